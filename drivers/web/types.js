@@ -9,11 +9,12 @@
  */
 
 /**
- * The node's status: a subset of `GET /v1/status`, plus `online` and `deceived`.
+ * The node's status: a subset of `GET /v1/status`, plus the first three fields.
  *
  * @typedef {object} Condition
  * @property {boolean} online Whether it is connected to a full node.
  * @property {boolean} deceived Whether the server sent an invalid proof, which was discarded.
+ * @property {boolean} lacks_network_key Whether the network is private, and the page has no current key.
  * @property {string} address The page's account address.
  * @property {string} peer Its public key, as used in `seats`, `bets` and `shooter`.
  * @property {string} network The network's id.
@@ -40,7 +41,8 @@
 /** @typedef {import('./api.js').PlayerView} PlayerView */
 /** @typedef {import('./api.js').OddsView} OddsView */
 /** @typedef {import('./api.js').OperationRequest} Operation */
-/** @typedef {import('./api.js').PlayedView & {table?: number | null}} Played */
+/** @typedef {import('./api.js').PlayedView & {table?: number | null, cause?: Cause}} Played */
+/** @typedef {import('./api.js').Cause} Cause */
 /** @typedef {import('./api.js').ReceiptView} Shown */
 
 /**

@@ -12,6 +12,7 @@ extern crate alloc;
 extern crate std;
 
 mod account;
+mod cause;
 mod change;
 mod chat;
 pub mod endpoint;
@@ -55,6 +56,7 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
 pub use account::{AccountView, EscrowedSupply, SupplyView, account, supply};
+pub use cause::Cause;
 pub use change::applicants::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
 };

@@ -5,9 +5,11 @@ use alloc::string::{String, ToString as _};
 use alloc::collections::{BTreeMap, VecDeque, btree_map};
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{TableId, TransactionId};
+use bitcraps_protocol::chain::{Rejection, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::Notice;
+
+use crate::Cause;
 
 /// The maximum number of transactions, and of rolls, tracked. The oldest are evicted first.
 const CAPACITY: usize = 4096;
@@ -45,7 +47,7 @@ pub struct Outcomes {
 #[derive(Debug, Default)]
 struct Entry {
     roll: Option<(TableId, Round)>,
-    end: Option<Result<(Height, Option<TableId>), String>>,
+    end: Option<Result<(Height, Option<TableId>), Rejection>>,
 }
 
 #[derive(Debug)]
@@ -75,7 +77,7 @@ impl Outcomes {
                 self.transactions.entry(*id).or_default().end = Some(Ok((*height, *table)));
             }
             Notice::Failed { id, rejection } => {
-                self.transactions.entry(*id).or_default().end = Some(Err(rejection.to_string()));
+                self.transactions.entry(*id).or_default().end = Some(Err(rejection.clone()));
             }
             Notice::Settled { table, round, dice } => {
                 self.rolls
@@ -109,12 +111,17 @@ impl Outcomes {
         self.transactions.entries.get(&id)?.roll
     }
 
+    /// Returns the cause of a transaction's failure, if it failed.
+    pub fn cause(&self, id: TransactionId) -> Option<Cause> {
+        self.transactions.entries.get(&id)?.end.as_ref()?.as_ref().err().map(Cause::from)
+    }
+
     /// Returns the current outcome of a transaction.
     pub fn get(&self, id: TransactionId) -> Outcome {
         let Some(entry) = self.transactions.entries.get(&id) else { return Outcome::Unknown };
         let (height, table) = match &entry.end {
             None => return Outcome::Waiting,
-            Some(Err(reason)) => return Outcome::Failed { reason: reason.clone() },
+            Some(Err(reason)) => return Outcome::Failed { reason: reason.to_string() },
             Some(Ok(end)) => *end,
         };
         let Some(roll) = entry.roll else { return Outcome::Final { height, table, dice: None } };
@@ -192,5 +199,15 @@ mod tests {
         let finalized = Outcome::Final { height: Height(3), table: None, dice: None };
         assert_eq!(outcomes.get(id(1)), finalized);
         assert_eq!(outcomes.get(id(CAPACITY)), finalized);
+    }
+
+    #[test]
+    fn failed_transaction_has_a_cause() {
+        let mut outcomes = Outcomes::default();
+        let id = Hash([1; 32]);
+        outcomes.expect(id, None);
+        assert_eq!(outcomes.cause(id), None);
+        outcomes.note(&Notice::Failed { id, rejection: Rejection::NoAccount });
+        assert_eq!(outcomes.cause(id).unwrap().code, "no_account");
     }
 }

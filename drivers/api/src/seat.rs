@@ -18,7 +18,7 @@ use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
 use crate::table::{name, no_table};
-use crate::{Failure, HostingView, TransactionView};
+use crate::{Cause, Failure, HostingView, TransactionView};
 
 /// The maximum lag of the latest block time on an idle network: two block intervals plus a margin.
 const BLOCK_TIME_LAG_MS: u64 = 25_000;
@@ -46,6 +46,9 @@ pub struct PlayerView {
     pub shooter: Option<String>,
     /// The reason why this player cannot throw the dice, if any.
     pub cannot_roll: Option<String>,
+    /// The machine-readable form of `cannot_roll`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cannot_roll_cause: Option<Cause>,
     /// The time left in the betting window, or `None` if no bet is up or all players are ready.
     pub betting_left_ms: Option<u64>,
     /// The time until the house throws for the shooter, or `None` if no bet is up.
@@ -100,6 +103,9 @@ pub struct StandingView {
 pub struct ClosedView {
     /// The reason.
     pub why: String,
+    /// The machine-readable form of `why`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
     /// The kinds of bet.
     pub bets: Vec<String>,
 }
@@ -210,6 +216,7 @@ impl Sight {
         });
         let closed = view.closed.iter().map(|closed| ClosedView {
             why: closed.why.to_string(),
+            cause: Some(Cause::from(&closed.why)),
             bets: closed.bets.iter().map(ToString::to_string).collect(),
         });
         PlayerView {
@@ -221,6 +228,7 @@ impl Sight {
             rolling: view.rolling,
             point: view.point.map(Number::total),
             shooter: view.shooter.map(|shooter| shooter.to_string()),
+            cannot_roll_cause: view.cannot_roll.as_ref().map(Cause::from),
             cannot_roll: view.cannot_roll.map(|why| why.to_string()),
             betting_left_ms: view.betting_left_ms,
             house_throws_in_ms: view.house_throws_in_ms,

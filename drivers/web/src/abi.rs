@@ -171,7 +171,9 @@ pub extern "C" fn follow(now: f64, table: u32) {
 #[unsafe(no_mangle)]
 pub extern "C" fn poll() -> u32 {
     let instance = instance();
-    let Some(output) = instance.page.as_mut().and_then(Page::poll) else { return 0 };
+    let Some((output, cause)) = instance.page.as_mut().and_then(Page::poll_with_cause) else {
+        return 0;
+    };
     let message = match output {
         Output::Send { link, frame } => {
             (instance.link, instance.output) = (link, frame.to_vec());
@@ -185,7 +187,7 @@ pub extern "C" fn poll() -> u32 {
             json!({ "question": question, "answer": answer })
         }
         Output::Answer { question, answer: Err(failure) } => {
-            json!({ "question": question, "failure": failure })
+            json!({ "question": question, "failure": failure, "cause": cause })
         }
         Output::Event(event) => json!({ "event": event }),
         Output::Keep { name, value } => json!({ "keep": name, "value": value }),
@@ -211,8 +213,17 @@ pub extern "C" fn wants_link() -> u32 {
 /// Outputs the node's status.
 #[unsafe(no_mangle)]
 pub extern "C" fn condition() -> u32 {
+    #[derive(Serialize)]
+    struct Extended {
+        #[serde(flatten)]
+        condition: crate::Condition,
+        lacks_network_key: bool,
+    }
     let instance = instance();
-    let condition = instance.page().map(|page| page.condition());
+    let condition = instance.page().map(|page| Extended {
+        condition: page.condition(),
+        lacks_network_key: page.lacks_network_key(),
+    });
     instance.answer(condition)
 }
 

@@ -13,13 +13,13 @@ use core::future::{Future, poll_fn};
 use core::task::Poll;
 use core::time::Duration;
 
-use bitcraps_api::{EventView, Failure, Outcome, Outcomes};
+use bitcraps_api::{Cause, EventView, Failure, Outcome, Outcomes};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
 use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::NoProof;
+use bitcraps_protocol::node::{NoProof, NotTaken};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
@@ -41,7 +41,7 @@ pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
 pub(crate) enum Request {
     Proof(Subject, Slot<Result<Proven, NoProof>>),
-    Command(Box<Command>, Slot<Result<CommandId, Failure>>),
+    Command(Box<Command>, Slot<Result<CommandId, NotTaken>>),
     Subscribe(Vec<StateKey>, Option<TableId>),
 }
 
@@ -177,7 +177,7 @@ impl Bridge {
         &self,
         command: Command,
         roll: Option<(TableId, Round)>,
-    ) -> Result<CommandId, Failure> {
+    ) -> Result<CommandId, NotTaken> {
         let slot = Slot::default();
         self.0.borrow_mut().requests.push_back(Request::Command(Box::new(command), slot.clone()));
         let id = filled(&slot).await?;
@@ -192,6 +192,11 @@ impl Bridge {
             outcome => Poll::Ready(outcome),
         })
         .await
+    }
+
+    /// Returns the cause of a transaction's failure, if it failed.
+    pub(crate) fn cause(&self, id: TransactionId) -> Option<Cause> {
+        self.0.borrow().outcomes.cause(id)
     }
 
     /// Sleeps for `pause`. A zero duration yields to other events.

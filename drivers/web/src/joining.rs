@@ -17,6 +17,10 @@ use bytes::Bytes;
 
 use crate::boundary::Output;
 
+/// The failure of a page that cannot read a private network's messages.
+pub(crate) const NO_KEY: &str = "the network is private, and this page has no key for it or an \
+                                 old one; ask a member for a ticket";
+
 /// A page that does not have the genesis yet.
 #[derive(Debug)]
 pub(crate) struct Joining {
@@ -110,10 +114,7 @@ impl Joining {
             }
             Ok(None) => None,
             Err(_) => {
-                self.failed = Some(
-                    "the network is private, and this page has no key for it or an old one; ask a \
-                     member for a ticket",
-                );
+                self.failed = Some(NO_KEY);
                 None
             }
         }

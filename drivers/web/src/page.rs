@@ -15,7 +15,9 @@ use core::time::Duration;
 
 use bitcraps_api::gateway::PAGE_TRANSPORT;
 use bitcraps_api::ticket::Ticket;
-use bitcraps_api::{Code, EventView, Failure, TrustedVerdict, VerdictView, check, hex, phrase};
+use bitcraps_api::{
+    Cause, Code, EventView, Failure, TrustedVerdict, VerdictView, check, hex, phrase,
+};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::{
@@ -24,7 +26,7 @@ use bitcraps_protocol::event::{
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{
-    LightNode, LightOutput, LightSetup, NoProof, QuestionId, SubmissionId,
+    LightNode, LightOutput, LightSetup, NoProof, NotTaken, QuestionId, SubmissionId,
 };
 use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_protocol::rng::Rng;
@@ -37,8 +39,8 @@ use crate::boundary::{Happened, Output};
 use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
 use crate::group::GroupClaim;
-use crate::joining::{Joining, Next};
-use crate::question::{Question, RequestContext};
+use crate::joining::{Joining, NO_KEY, Next};
+use crate::question::{Question, RequestContext, RequestError};
 use crate::routes::directory;
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
@@ -73,12 +75,15 @@ pub struct Page {
     /// Whether the page subscribes to the followed table.
     wants_pushes: bool,
     bridge: Bridge,
-    tasks: Vec<(u32, Task<Result<Value, Failure>>)>,
+    tasks: Vec<(u32, Task<Result<Value, RequestError>>)>,
+    /// The causes of the refusals in `outputs`, by request number.
+    causes: BTreeMap<u32, Cause>,
     watched: Option<(TableId, Task<()>)>,
     /// The earliest time at which headers are stored again.
     trail_at: Time,
     questions: BTreeMap<QuestionId, Slot<Result<bitcraps_protocol::light::Proven, NoProof>>>,
-    submissions: BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, Failure>>>,
+    submissions:
+        BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, NotTaken>>>,
     outputs: VecDeque<Output>,
 }
 
@@ -115,6 +120,7 @@ impl Page {
             wants_pushes: true,
             bridge: Bridge::default(),
             tasks: Vec::new(),
+            causes: BTreeMap::new(),
             watched: None,
             trail_at: now,
             questions: BTreeMap::new(),
@@ -225,11 +231,19 @@ impl Page {
 
     /// Returns the next action for the page's script.
     pub fn poll(&mut self) -> Option<Output> {
-        let output = self.outputs.pop_front();
-        if let Some(Output::Close { link, .. }) = &output {
+        self.poll_with_cause().map(|(output, _)| output)
+    }
+
+    /// Like [`poll`](Self::poll), with the cause if the output is the answer to a refused request.
+    pub fn poll_with_cause(&mut self) -> Option<(Output, Option<Cause>)> {
+        let output = self.outputs.pop_front()?;
+        let mut cause = None;
+        if let Output::Close { link, .. } = &output {
             self.links.remove(link);
+        } else if let Output::Answer { question, .. } = &output {
+            cause = self.causes.remove(question);
         }
-        output
+        Some((output, cause))
     }
 
     /// Returns the time at which to handle the next [`Happened::Tick`].
@@ -256,6 +270,15 @@ impl Page {
                 Condition::of_newcomer(&self.start, waiting_for)
             }
             Stage::Following(node) => Condition::of_node(&node.status(), self.is_deceived),
+        }
+    }
+
+    /// Returns whether the network is private and the page has no key for it, or an outdated one.
+    pub fn lacks_network_key(&self) -> bool {
+        match &self.stage {
+            Stage::Mining(_) => false,
+            Stage::Joining(joining) => joining.failed == Some(NO_KEY),
+            Stage::Following(node) => node.lacks_network_key(),
         }
     }
 
@@ -372,6 +395,10 @@ impl Page {
         self.tasks.retain_mut(|(question, task)| match task.as_mut().poll(&mut context) {
             Poll::Pending => true,
             Poll::Ready(answer) => {
+                let answer = answer.map_err(|RequestError { failure, cause }| {
+                    self.causes.extend(cause.map(|cause| (*question, cause)));
+                    failure
+                });
                 outputs.push_back(Output::Answer { question: *question, answer });
                 false
             }
@@ -391,7 +418,7 @@ impl Page {
                 },
                 Request::Command(command, slot) => match node.submit(self.now, *command) {
                     Ok(id) => drop(self.submissions.insert(id, slot)),
-                    Err(refusal) => slot.set(Some(Err(refusal.into()))),
+                    Err(refusal) => slot.set(Some(Err(NotTaken::Refused(refusal)))),
                 },
                 Request::Subscribe(keys, table) if self.wants_pushes => {
                     let keys = List::new(keys).expect("`watch` has at most three keys");
@@ -460,7 +487,7 @@ impl Page {
             }
             LightOutput::Submitted { submission, answer } => {
                 if let Some(slot) = self.submissions.remove(&submission) {
-                    slot.set(Some(answer.map_err(Failure::from)));
+                    slot.set(Some(answer));
                 }
             }
             LightOutput::Keep(bytes) => {

@@ -9,13 +9,14 @@ use core::time::Duration;
 
 use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{
-    ChatRequest, Code, Failure, OddsView, OperationRequest, Outcome, PlayedView, TransactionView,
-    TrustedVerdict, check, proved,
+    Cause, ChatRequest, Code, Failure, OddsView, OperationRequest, Outcome, PlayedView,
+    TransactionView, TrustedVerdict, check, proved,
 };
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Address;
+use bitcraps_protocol::node::NotTaken;
 use bitcraps_protocol::receipt::{Asked, Proven, Receipt, Trust};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -138,6 +139,28 @@ struct CheckedReceipt {
     receipt: String,
 }
 
+/// A failed request, with the cause if the node or the chain refused it.
+pub(crate) struct RequestError {
+    pub(crate) failure: Failure,
+    pub(crate) cause: Option<Cause>,
+}
+
+impl From<Failure> for RequestError {
+    fn from(failure: Failure) -> Self {
+        Self { failure, cause: None }
+    }
+}
+
+impl From<NotTaken> for RequestError {
+    fn from(why: NotTaken) -> Self {
+        let cause = match &why {
+            NotTaken::Refused(refusal) => Some(refusal.into()),
+            NotTaken::Unproven(_) | NotTaken::Unnamed | NotTaken::Silence => None,
+        };
+        Self { failure: why.into(), cause }
+    }
+}
+
 #[derive(Clone)]
 pub(crate) struct RequestContext {
     pub(crate) bridge: Bridge,
@@ -184,7 +207,7 @@ fn chat_command(table: u32, text: String) -> Result<Command, Failure> {
 }
 
 impl RequestContext {
-    pub(crate) async fn answer(self, question: Question) -> Result<Value, Failure> {
+    pub(crate) async fn answer(self, question: Question) -> Result<Value, RequestError> {
         let (bridge, own) = (&self.bridge, self.address.get().peer);
         let prove = |subject| bridge.prove(subject);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
@@ -203,8 +226,9 @@ impl RequestContext {
             Question::Standings { id, with_accounts } => {
                 let game = proved::standings(prove, TableId(id), with_accounts).await?;
                 // `Value` has no integers beyond 64 bits, which net winnings may reach.
-                serde_json::to_value(game)
-                    .map_err(|_| Failure::new(Code::Failed, "the winnings are too large to show"))
+                serde_json::to_value(game).map_err(|_| {
+                    Failure::new(Code::Failed, "the winnings are too large to show").into()
+                })
             }
             Question::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
             Question::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
@@ -231,7 +255,7 @@ impl RequestContext {
                 let verdict = TrustedVerdict::new(verdict, Some(genesis));
                 json(&CheckedReceipt { verdict, receipt: bitcraps_api::hex(&bytes) })
             }
-            Question::Submit { operation } => json(&self.submit(operation).await?),
+            Question::Submit { operation } => self.submit(operation).await,
             Question::Say { table, text } => {
                 proved::may_speak(&proved::table_entry(prove, TableId(table)).await?.1, own)?;
                 let id = bridge.submit(chat_command(table, text)?, None).await?;
@@ -279,7 +303,7 @@ impl RequestContext {
         }
     }
 
-    async fn submit(&self, operation: OperationRequest) -> Result<PlayedView, Failure> {
+    async fn submit(&self, operation: OperationRequest) -> Result<Value, RequestError> {
         let (bridge, own) = (&self.bridge, self.address.get().peer);
         let prove = |subject| bridge.prove(subject);
         let operation = match operation.unnamed_odds() {
@@ -302,10 +326,14 @@ impl RequestContext {
             }
             _ => None,
         };
-        Ok(PlayedView::new(TransactionView::of(id, outcome, ""), rolled))
+        let mut played = json(&PlayedView::new(TransactionView::of(id, outcome, ""), rolled))?;
+        if let Some(cause) = bridge.cause(id) {
+            played["cause"] = json(&cause)?;
+        }
+        Ok(played)
     }
 }
 
-fn json(value: &impl Serialize) -> Result<Value, Failure> {
+fn json(value: &impl Serialize) -> Result<Value, RequestError> {
     Ok(serde_json::to_value(value).expect("answers are plain data"))
 }

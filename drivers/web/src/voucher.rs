@@ -48,7 +48,11 @@ pub(crate) async fn claim(
             return Ok(Claim::TakenBefore);
         }
         let payment = voucher.payment(account, height, to.get(), network);
-        match bridge.submit(Command::Submit(payment.signed().clone()), None).await {
+        match bridge
+            .submit(Command::Submit(payment.signed().clone()), None)
+            .await
+            .map_err(Failure::from)
+        {
             Ok(id) => {
                 if let Outcome::Final { .. } = bridge.settled(id).await {
                     return Ok(Claim::Received { amount: account.balance.0 });

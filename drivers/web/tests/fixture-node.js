@@ -6,15 +6,10 @@
  * @module
  */
 
+import { Refused } from '../page/node/core.js';
 import { Scenes } from '../page/node/scene.js';
 
-export class Refused extends Error {
-  /** @param {string} code @param {string} message */
-  constructor(code, message) {
-    super(message);
-    this.code = code;
-  }
-}
+export { Refused };
 
 export class PageNode extends EventTarget {
   /** @type {import('./scenes.js').Answers} */
@@ -25,6 +20,8 @@ export class PageNode extends EventTarget {
   reads = 0;
   /** The reason for which operations are refused, if any. */
   refusal = '';
+  /** @type {import('../types.js').Cause | null} */
+  cause = null;
   /** Whether operations stay pending. */
   isSlow = false;
   invitation = null;
@@ -75,7 +72,7 @@ export class PageNode extends EventTarget {
   /** @param {{type: string}} operation */
   submit(operation) {
     this.sent.push(operation);
-    const outcome = this.refusal ? Promise.reject(new Refused('refused', this.refusal)) : Promise.resolve({ state: 'final' });
+    const outcome = this.refusal ? Promise.reject(new Refused('refused', this.refusal, this.cause)) : Promise.resolve({ state: 'final' });
     return { outcome: this.isSlow ? new Promise(() => {}) : outcome };
   }
 

@@ -75,10 +75,10 @@ test('refusals are plain sentences, and appear only after a try', () =>
     assert.equal(await page.locator('#toast').textContent(), '');
     await touch(page, spot('pass'));
     assert.deepEqual([await latest(), await sent(page)], ['That bet opens again after a 9 or a 7. Try Come instead.', []]);
-    await setNode(page, { refusal: 'that round is not open: the next roll is round 14. Try again' });
+    await setNode(page, { refusal: 'any wording', cause: { code: 'wrong_round', value: '14' } });
     await touch(page, spot('come'));
     assert.deepEqual([await latest(), await page.locator(`${spot('come')} .stake`).count()], ['Too late for that roll.', 0]);
-    await setNode(page, { refusal: 'the sender has no account yet: it gets one when somebody pays its address' });
+    await setNode(page, { refusal: 'any wording', cause: { code: 'no_account' } });
     await show(page, scene('point', { isWatching: true }));
     await touch(page, '#go');
     assert.equal(await latest(), 'You have no chips yet. Ask the host for an invitation.');

@@ -65,6 +65,7 @@ export function scene(phase, { players, shooter = 2, round = 7, seat: changes = 
       ...seat, ...shared, table: 1, player: keyOf(0), seated: !isWatching && seated.length > 0, away: false, balance: 546, last_roll: null,
       bets: own.map(({ bet, amount, working }) => ({ bet, amount, working })), on_table: own.reduce((sum, { amount }) => sum + amount, 0),
       cannot_roll: shooter === 0 && own.length ? null : 'the shooter needs a line bet on the come-out',
+      cannot_roll_cause: shooter === 0 && own.length ? null : { code: 'shooter_needs_line_bet' },
       betting_left_ms: bets.length ? 80_000 : null, house_throws_in_ms: bets.length ? 140_000 : null, ...changes,
     },
   };

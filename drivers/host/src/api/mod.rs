@@ -49,15 +49,15 @@ pub use application::apply_on_start;
 pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::names;
 pub use bitcraps_api::{
-    AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
-    ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView, FailedView,
-    Failure, HeaderView, InvitationRequest, LeavingView, LifeState, LifeView, LineView, LinesView,
-    MarkView, OddsView, OperationRequest, Outcome, Outcomes, Path, PeerView, PendingKeyView,
-    PlayedView, PlayerView, PluginView, PrivateView, ReasonView, ReceiptView, RelayView,
-    RolledView, RotationRequest, RotationView, SeatView, Share, SnapshotView, StandingView,
-    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
-    peer, receipt, receipt_material, status, supply, table, tables,
+    AccountView, AwayView, BanView, BetView, Cause, ChangeRequest, ChangesView, ChatRequest,
+    ChatView, ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView,
+    FailedView, Failure, HeaderView, InvitationRequest, LeavingView, LifeState, LifeView, LineView,
+    LinesView, MarkView, OddsView, OperationRequest, Outcome, Outcomes, Path, PeerView,
+    PendingKeyView, PlayedView, PlayerView, PluginView, PrivateView, ReasonView, ReceiptView,
+    RelayView, RolledView, RotationRequest, RotationView, SeatView, Share, SnapshotView,
+    StandingView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
+    TransactionState, TransactionView, UnreachableView, VerdictView, account, changes, check,
+    event, header, lines, peer, receipt, receipt_material, status, supply, table, tables,
 };
 pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,

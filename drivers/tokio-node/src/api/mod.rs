@@ -18,7 +18,7 @@ use std::time::Duration;
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::CONNECTIONS;
 pub use bitcraps_host::api::{
-    AccountView, AwayView, BanView, BetView, BlockView, BlocksView, ChatRequest, ChatView,
+    AccountView, AwayView, BanView, BetView, BlockView, BlocksView, Cause, ChatRequest, ChatView,
     CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
     EventView, Failure, FailureBody, GatewayProblem, GatewayView, HandLine, HeaderView, HealthView,
     HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest, InvitationView, LedgerView,

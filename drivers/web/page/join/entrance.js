@@ -113,8 +113,7 @@ async function offerKey(node, seed) {
 /** Explains a private network to a page without its key, and a gateway's refusal. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
 function watchPrivacy(node, screen) {
   const timer = setInterval(() => {
-    const { trust, online, halted, waiting_for: cause } = node.condition;
-    const isShutOut = /network is private/.test(cause);
+    const { trust, online, halted, lacks_network_key: isShutOut } = node.condition;
     if (isShutOut) screen.stop(words.privateTitle, words.private);
     else if (node.isRefused) screen.stop(words.failedTitle, words.denied);
     if (isShutOut || node.isRefused || (trust && online) || halted) clearInterval(timer);

@@ -9,11 +9,12 @@ import { ROOT } from './origin.js';
 
 /** Why something was refused: `code` as in the local API, and a message for people. */
 export class Refused extends Error {
-  /** @param {string} code @param {string} message */
-  constructor(code, message) {
+  /** @param {string} code @param {string} message @param {import('../../types.js').Cause | null} [cause] */
+  constructor(code, message, cause) {
     super(message);
     this.name = 'Refused';
     this.code = code;
+    this.cause = cause;
   }
 }
 

@@ -20,6 +20,9 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 /** Whether `error` is a refusal with one of these codes. @param {unknown} error @param {string[]} codes */
 export const hasCode = (error, ...codes) => error instanceof Refused && codes.includes(error.code);
 
+/** Returns the cause of a refusal, if it has one. @param {unknown} error */
+export const causeOf = (error) => (error instanceof Refused ? error.cause : null);
+
 /**
  * Rejects with the API's code, with `unreachable`, or with `unsupported` if the server lacks the route or is not a node.
  *

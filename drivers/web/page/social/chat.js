@@ -5,6 +5,7 @@
  * @module
  */
 
+import { causeOf } from '../node/server.js';
 import { clock } from '../text/format.js';
 import { trouble, words } from '../text/social.js';
 import { avatar, colourOf } from '../ui/avatar.js';
@@ -163,7 +164,7 @@ export class Chat extends EventTarget {
       if (this.#field.value.startsWith(typed)) this.#field.value = this.#field.value.slice(typed.length);
       this.#sheet.body.scrollTop = this.#sheet.body.scrollHeight;
     } catch (error) {
-      this.#sheet.error(/too many chat/.test(String(error)) ? words.chat.tooFast : trouble(error));
+      this.#sheet.error(causeOf(error)?.code === 'chat_rate_limit' ? words.chat.tooFast : trouble(error));
     }
     this.#isSending = false;
   }

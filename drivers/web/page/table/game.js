@@ -7,7 +7,7 @@
  */
 
 import { listOf } from '../felt/bets.js';
-import { hasCode } from '../node/server.js';
+import { causeOf, hasCode } from '../node/server.js';
 import { messageOf, say, sentence } from '../text/format.js';
 import { words } from '../text/table.js';
 import { execute } from '../ui/forms.js';
@@ -26,13 +26,18 @@ const MAX_REPLAYED = 4;
 /** How long a closed table's last roll is shown. */
 const LAST_ROLL_MS = 5000;
 
-/** Rewrites a refusal of the node as a sentence for players. @param {string} why */
-export function plain(why) {
-  for (const [pattern, wording] of words.refusals) {
-    const match = pattern.exec(why);
-    if (match) return wording.replaceAll('$1', match[1] ?? '');
-  }
-  return sentence(why);
+/**
+ * Words a refusal for players.
+ *
+ * @param {string} why The node's message, for causes that the page has no sentence for.
+ * @param {import('../../types.js').Cause | null} [cause]
+ */
+export function plain(why, cause) {
+  if (!cause) return sentence(why);
+  const { code, value } = cause;
+  const [flat = '', n = ''] = code === 'no_flat_bet' ? (value ?? '').split(':') : ['', value ?? ''];
+  const wording = words.noFlatBet[flat] ?? words.refusals[code];
+  return wording ? say(wording, { n }) : sentence(why);
 }
 
 /** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
@@ -280,7 +285,7 @@ export class Game extends EventTarget {
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;
     } catch (error) {
-      this.tell(plain(messageOf(error)), true);
+      this.tell(plain(messageOf(error), causeOf(error)), true);
       return null;
     } finally {
       this.#doing.splice(this.#doing.indexOf(operation.type), 1);

@@ -92,7 +92,7 @@ function turnOf(game, { seat, table, players }) {
     if (game.doing.has('roll')) {
       return late.length ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values } : { sentence: status.rolling, button: 'rolling' };
     }
-    if (seat.cannot_roll) return { sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll) : status.youBet, button: seat.point ? 'needsBet' : 'needsLine' };
+    if (seat.cannot_roll) return { sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll, seat.cannot_roll_cause) : status.youBet, button: seat.point ? 'needsBet' : 'needsLine' };
     return late.length ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values } : { sentence: status.youRoll, button: 'roll' };
   }
   const values = { who: shooter?.name ?? words.rail.nobody };

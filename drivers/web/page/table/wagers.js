@@ -95,7 +95,7 @@ export class Wagers extends EventTarget {
     if (!seat) return words.status.connecting;
     if (isRolling) return words.did.rolling;
     const closed = seat.closed.find(({ bets }) => bets.includes(bet));
-    if (closed) return plain(closed.why);
+    if (closed) return plain(closed.why, closed.cause);
     if (!seat.balance && !seat.seated) return words.status.noChips;
     const price = this.choice(bet)?.minimum_price ?? 0;
     const values = { bet: nameOf(bet), n: chips(price), balance: chips(seat.balance) };

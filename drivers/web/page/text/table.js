@@ -234,24 +234,27 @@ export const words = {
     noNumbers: 'You already have those numbers, or too few chips.',
   },
 
-  /** Replacements for the node's refusals. `$1` is the first group of the pattern. @type {[RegExp, string][]} */
-  refusals: [
-    [/has no account yet: it gets one/, 'You have no chips yet. Ask the host for an invitation.'],
-    [/the next roll is round/, 'Too late for that roll.'],
-    [/^the dice are in the air/, 'No more bets: the dice are rolling.'],
-    [/^the point is (\d+): this bet opens/, 'That bet opens again after a $1 or a 7. Try Come instead.'],
-    [/^the puck is off/, 'That bet opens once there is a point. Try the pass line.'],
-    [/^these odds go behind come:(\d+)/, 'Come bets move here when a $1 is rolled. Tap the number above to bet on it now.'],
-    [/^these odds go behind pass/, 'Odds go behind a pass line bet, and you have none.'],
-    [/^these odds go behind dont_pass/, 'Lay odds go behind a don’t pass bet, and you have none.'],
-    [/^these odds go behind/, 'These odds need a bet on that number first.'],
-    [/is a contract bet now/, 'That bet stays up until it wins or loses.'],
-    [/^your flat bet allows odds of at most (\d+)/, 'Your bet allows at most $1 in odds.'],
-    [/^the shooter needs a line bet/, 'Bet on the pass line or don’t pass before you roll.'],
-    [/^no bet is up that a roll could decide/, 'Place a bet before you roll.'],
-    [/^the table is paused/, 'The host has paused the game.'],
-    [/^the bank of .* cannot cover/, 'The bank cannot cover that bet. Try a smaller one.'],
-  ],
+  /** The node's refusals, by the code of their cause. `{n}` is its value. @type {Record<string, string>} */
+  refusals: {
+    no_account: 'You have no chips yet. Ask the host for an invitation.',
+    wrong_round: 'Too late for that roll.',
+    rolling: 'No more bets: the dice are rolling.',
+    puck_on: 'That bet opens again after a {n} or a 7. Try Come instead.',
+    puck_off: 'That bet opens once there is a point. Try the pass line.',
+    no_flat_bet: 'These odds need a bet on that number first.',
+    contract_bet: 'That bet stays up until it wins or loses.',
+    over_odds_cap: 'Your bet allows at most {n} in odds.',
+    shooter_needs_line_bet: 'Bet on the pass line or don’t pass before you roll.',
+    nothing_to_roll: 'Place a bet before you roll.',
+    paused: 'The host has paused the game.',
+    bank_cannot_cover: 'The bank cannot cover that bet. Try a smaller one.',
+  },
+  /** `no_flat_bet`, by the kind of the missing bet. @type {Record<string, string>} */
+  noFlatBet: {
+    come: 'Come bets move here when a {n} is rolled. Tap the number above to bet on it now.',
+    pass: 'Odds go behind a pass line bet, and you have none.',
+    dont_pass: 'Lay odds go behind a don’t pass bet, and you have none.',
+  },
 
   guide: {
     skip: 'Skip',

@@ -74,6 +74,6 @@ export function checkName(typed) {
 /** Submits an operation, and rejects unless it becomes final. @param {import('../node/node.js').PageNode} node @param {import('../../types.js').Operation} operation */
 export async function execute(node, operation) {
   const played = await node.submit(operation).outcome;
-  if (played.state === 'failed') throw new Refused('failed', played.reason ?? '');
+  if (played.state === 'failed') throw new Refused('failed', played.reason ?? '', played.cause);
   return played;
 }

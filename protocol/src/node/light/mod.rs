@@ -290,6 +290,11 @@ impl LightNode {
         self.mesh.reached()
     }
 
+    /// Returns whether peers use a network key that this node does not have.
+    pub const fn lacks_network_key(&self) -> bool {
+        self.saw_unknown_key
+    }
+
     /// Returns the node's current status, without the fields that require the state.
     pub fn status(&self) -> Status {
         let (validators, genesis) = (self.follower.validators(), self.follower.genesis());
