@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 /// The searched directories. Anything else in the root may be a user's own.
 const SOURCES: [&str; 7] = [".ci", ".github", "benches", "drivers", "fuzz", "protocol", "sim"];
 const ROOT_FILES: [&str; 3] = ["CHANGELOG.md", "Cargo.toml", "README.md"];
-const GENERATED: [&str; 5] = ["artifacts", "built", "corpus", "node_modules", "target"];
+const GENERATED: [&str; 6] = ["api.d.ts", "artifacts", "built", "corpus", "node_modules", "target"];
 
 static ROOT: LazyLock<PathBuf> =
     LazyLock::new(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap());
