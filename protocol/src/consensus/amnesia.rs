@@ -124,6 +124,8 @@ impl Consensus {
 
     fn override_loss(&mut self) {
         self.overridden = true;
+        self.must_jump = true;
+        self.is_unsure = false;
         self.memory = Memory::Intact;
         self.persist(Entry::Overridden);
     }
@@ -157,7 +159,7 @@ impl Consensus {
     /// Whether this validator may notarize, propose or finalize in `view`.
     pub(super) fn may_vote_in(&self, view: View) -> bool {
         match self.memory {
-            Memory::Intact => true,
+            Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
             Memory::Barred { maximum } => view > maximum.next(),
         }
@@ -166,7 +168,7 @@ impl Consensus {
     /// Whether this validator has recovered, so that it may nullify and answer others.
     pub(super) fn has_recovered(&self) -> bool {
         match self.memory {
-            Memory::Intact => true,
+            Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
             Memory::Barred { maximum } => self.highest_view() > maximum.next(),
         }

@@ -124,6 +124,8 @@ impl Consensus {
         for vote in votes.into_vec() {
             self.restore_vote(vote)?;
         }
+        self.must_jump |= overridden && cast == Cast::default();
+        self.is_unsure &= !overridden;
         self.ballot.resume(cast);
         self.overridden = overridden;
         match barred {

@@ -11,6 +11,7 @@ use alloc::{format, vec};
 use serde::{Deserialize, Serialize};
 
 use super::amnesia::{Memory, UNKNOWN};
+use super::branches::is_jump;
 use super::restore::Misplaced;
 use super::{
     Block, Certificate, Consensus, Decided, Entry, Message, Output, Request, Status, ValidatorSet,
@@ -136,9 +137,7 @@ impl Consensus {
             true => ended.end.block.header,
             false => *self.tree.root(),
         };
-        let overridden = self.overridden;
         self.begin_epoch(ended, &closing, root);
-        self.overridden = overridden;
         if matches!(self.memory, Memory::Barred { .. }) {
             self.start_recovery();
         }
@@ -157,9 +156,8 @@ impl Consensus {
             return;
         }
         let remembers = matches!(self.memory, Memory::Intact) && !self.is_unsure;
-        let (root, overridden) = (*self.tree.root(), self.overridden);
+        let root = *self.tree.root();
         self.begin_epoch(Ended { end, remembers }, &closing, root);
-        self.overridden = overridden;
         if matches!(self.memory, Memory::Barred { .. }) {
             self.start_recovery();
         }
@@ -192,6 +190,9 @@ impl Consensus {
         {
             self.observations = before.observations;
         }
+        self.overridden = before.overridden && ended.remembers;
+        // Views continue from the last ordinary block, which undoes a jump among closing blocks.
+        self.must_jump = before.must_jump || is_jump(root.0.view, ended.end.block.header.view);
         self.is_unsure = !ended.remembers;
         if self.is_unsure && self.signer.is_some() {
             self.memory = Memory::Barred { maximum: UNKNOWN };
@@ -234,11 +235,16 @@ impl Consensus {
     pub(super) fn on_other_epoch(&mut self, link: LinkId, epoch: Epoch, message: Message) {
         if epoch > self.epoch() {
             // The neighbour is ahead. Once it has this node's status, it helps it catch up.
-            if let Message::Status(Status { finalized, .. }) = message {
+            if let Message::Status(Status { finalized, .. }) = message
+                && !self.has_jumped()
+            {
                 self.sync.claim(link, finalized);
             }
             self.send_status_to_lagging(link);
         } else {
+            if let Message::Vote(vote) = message {
+                self.check_earlier_vote(link, epoch, vote);
+            }
             self.help(link, epoch, message);
         }
     }

@@ -8,6 +8,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::block::is_body_of;
+use super::branches::is_jump;
 use super::tree::Verdict;
 use super::{
     Block, Certificate, Consensus, Decided, Entry, Finalization, Headline, Input, Justification,
@@ -128,7 +129,8 @@ impl Consensus {
             return;
         }
         let waited = self.now >= self.pacemaker.idle_until(self.demand.brisk);
-        if !self.demand.content && !waited {
+        // The first block after a jump is the proof that nodes on the old branch wait for.
+        if !self.demand.content && !waited && !is_jump(self.tip().view, self.view) {
             return;
         }
         let tip = self.tip().hash;

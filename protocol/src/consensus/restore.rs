@@ -96,6 +96,8 @@ impl Consensus {
             Entry::Overridden => {
                 self.memory = Memory::Intact;
                 self.overridden = true;
+                self.must_jump = true;
+                self.is_unsure = false;
             }
         }
         Ok(())
@@ -154,6 +156,7 @@ impl Consensus {
             return Err(Misplaced::Vote);
         }
         self.ballot.record(&vote);
+        self.must_jump = false;
         let view = vote.view();
         self.rounds.entry(view).or_default().keep(Verified::from_journal(vote));
         match vote.statement {

@@ -2,13 +2,13 @@
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Found, Lack, LightAnswer, Subject, Trail};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
+use crate::consensus::branches::{conflict_reason, conflicts, is_jump};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch};
@@ -318,17 +318,55 @@ impl Follower {
         let below = header.height.0.checked_sub(1).map(Height);
         let parent = below.and_then(|height| self.header(height));
         let fits = self.header(header.height).is_none_or(|known| known == header)
-            && parent.is_none_or(|parent| parent.hash() == header.parent.hash);
+            && parent.is_none_or(|parent| parent.hash() == header.parent.hash)
+            && self.tip().is_none_or(|tip| !conflicts(tip, header));
         if fits { Ok(()) } else { Err(self.contradiction(header.height)) }
     }
 
     fn contradiction(&self, height: Height) -> Lie {
-        let (n, f) = (self.validators.len(), self.validators.faults());
-        Lie::Contradiction(format!(
-            "two conflicting chains were finalized at height {height}: at least {} of the {n} \
-             validators signed both, so this network cannot be trusted",
-            n - 2 * f
-        ))
+        Lie::Contradiction(conflict_reason(&self.validators, height))
+    }
+
+    /// Whether a header, if it conflicts with the tip, is of a branch that a restore has replaced.
+    fn is_superseded(&self, header: &Header) -> bool {
+        self.tip().is_some_and(|tip| {
+            is_jump(header.view, tip.view) || (self.validators.len() == 1 && header.view < tip.view)
+        })
+    }
+
+    /// Whether a header is of such a branch. Anybody may still have one, so it is ignored.
+    fn is_abandoned(&self, header: &Header) -> bool {
+        self.is_superseded(header) && self.compare(header).is_err()
+    }
+
+    /// Checks that a block is not on a newer branch. It is verified only if it is, and never added.
+    pub(crate) fn check_branch(&self, decided: &Decided) -> Result<(), Lie> {
+        let header = &decided.block.header;
+        let Some(finalization) = &decided.finalization else { return Ok(()) };
+        if header.epoch != self.epoch() || self.is_superseded(header) {
+            return Ok(());
+        }
+        self.compare(header).map_err(|conflict| match self.is_signed(header, finalization) {
+            true => conflict,
+            false => Lie::Unproven(Fault::BadCertificate),
+        })
+    }
+
+    /// Fails if the only validator has jumped in an earlier epoch, and so has lost this one.
+    fn check_earlier(&self, trail: &Trail) -> Result<(), Lie> {
+        let Some((tip, last)) = self.tip().zip(trail.headers.last()) else { return Ok(()) };
+        let is_lost = self.validators.len() == 1
+            && tip.epoch == self.epoch()
+            && is_jump(tip.view, last.view)
+            && self.is_signed(last, &trail.finalization);
+        if is_lost { Err(self.contradiction(last.height)) } else { Ok(()) }
+    }
+
+    /// Whether the current validators finalized a header, in that header's epoch.
+    fn is_signed(&self, header: &Header, finalization: &Finalization) -> bool {
+        let context = Context { epoch: header.epoch, ..self.context };
+        (finalization.view, finalization.block) == (header.view, header.hash())
+            && finalization.verify(&self.validators, &context, |_: &_| false).is_ok()
     }
 
     /// Verifies the response to a request for `subject`, in which this node reported height
@@ -347,6 +385,7 @@ impl Follower {
         if let (Subject::Entry(StateKey::End(epoch)), Found::Entry(entry, _)) = (subject, &found)
             && let StateEntry::End(end) = &**entry
             && *epoch == self.context.epoch
+            && !self.is_superseded(&end.block.header)
         {
             self.cross(end)?;
         }
@@ -357,7 +396,11 @@ impl Follower {
                 self.lacks_end = true;
                 None
             }
-            Some(trail) if self.is_earlier(trail) => None,
+            Some(trail) if self.is_earlier(trail) => {
+                self.check_earlier(trail)?;
+                None
+            }
+            Some(trail) if trail.headers.last().is_some_and(|it| self.is_abandoned(it)) => None,
             Some(trail) => {
                 self.follow(trail)?;
                 trail.headers.last().copied()
@@ -397,6 +440,9 @@ impl Follower {
                 let Ok(proven) = verdict.end else { return unproven };
                 if proven.player != *player {
                     return unproven;
+                }
+                if self.is_abandoned(&proven.header) {
+                    return Ok(Judged::Nothing(Lack::Behind));
                 }
                 self.compare(&proven.header)?;
                 // Other verifiers may know only the genesis.

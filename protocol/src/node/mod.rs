@@ -35,6 +35,7 @@ mod tests;
 #[expect(deprecated, reason = "released path")]
 pub use crate::compat::LightAction;
 pub use crate::consensus::Past;
+pub use crate::consensus::branches::RESTORED_GAME;
 pub use common::newcomer::{Introduction, OldKey};
 pub use common::output::{LightOutput, NoProof, NotTaken, QuestionId, SubmissionId};
 #[cfg(all(test, not(feature = "simulation")))]

@@ -43,6 +43,7 @@ mod load;
 mod offload;
 mod pending;
 mod private;
+mod restored;
 mod snapshots;
 mod subscriptions;
 mod tables;

@@ -97,7 +97,14 @@ impl Consensus {
     /// Handles a response with finalized blocks. Each must be intact and have valid certificates.
     pub(super) fn on_decided(&mut self, link: LinkId, blocks: Vec<Decided>) {
         let asked = self.sync.fetch.as_ref().filter(|fetch| fetch.link == link);
-        let Some(mut height) = asked.map(|fetch| fetch.from) else { return };
+        let asked = asked.map(|fetch| fetch.from);
+        if self.on_other_branch(link, &blocks) {
+            if asked.is_some() {
+                self.abandon_fetch();
+            }
+            return;
+        }
+        let Some(mut height) = asked else { return };
         let Some(first) = blocks.first() else { return self.on_declined(link, height) };
         if first.block.is_closing() {
             self.end_fetch();

@@ -382,6 +382,7 @@ impl Consensus {
     }
 
     fn on_status(&mut self, link: LinkId, status: Status) {
+        let status = self.compare_status(link, status);
         self.sync.set_status(link, Some(status));
         if let Some(known) = self.sync.links.get_mut(&link) {
             known.view = status.view;

@@ -22,6 +22,7 @@ impl Node {
                     Some(Entry::Decided(decided)) => Some(decided),
                     Some(_) | None => None,
                 };
+                self.serve_deferred_queries(height, decided.as_ref());
                 self.consensus.handle(self.now, consensus::Input::Loaded { height, decided });
             }
             Event::WallClock { unix_ms } => {

@@ -21,6 +21,7 @@ impl Node {
             consensus::Output::Persist(position, entry) => {
                 if let consensus::Entry::Decided(decided) = &entry {
                     self.sync.on_decided(decided);
+                    self.announce_jump(decided);
                 }
                 if let consensus::Entry::Base { .. } | consensus::Entry::BaseInEpoch { .. } = entry
                 {

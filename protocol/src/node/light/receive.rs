@@ -7,7 +7,7 @@ use super::queries::MIN_POLL_INTERVAL;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
-use crate::light::PushMessage;
+use crate::light::{Lie, PushMessage};
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{DIRECTORY_PROBE, Packet};
@@ -43,7 +43,7 @@ impl LightNode {
             }
             FromMesh::Peer(FromPeer::Message(delivery)) => {
                 // Any gossip was sent before the peer knew that this is a light node.
-                if delivery.gossip.is_none() {
+                if delivery.gossip.is_none() && self.halted.is_none() {
                     self.on_delivery(delivery);
                 }
             }
@@ -86,6 +86,13 @@ impl LightNode {
             Ok(Packet::Consensus(Message::Status(status))) => {
                 if status.finalized > self.follower.height() {
                     self.poll_at = self.poll_at.min(self.now + MIN_POLL_INTERVAL);
+                }
+            }
+            Ok(Packet::Consensus(Message::Decided(blocks))) => {
+                match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it)) {
+                    Ok(()) => {}
+                    Err(Lie::Unproven(fault)) => self.penalise(link, fault),
+                    Err(Lie::Contradiction(reason)) => self.halt(reason),
                 }
             }
             Ok(Packet::Reaction { id, reaction }) => self.outbox.on_reaction(link, &id, reaction),

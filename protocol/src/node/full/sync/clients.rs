@@ -4,15 +4,19 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::block::Height;
 use crate::chain::{Chain, Nonce, SignedTransaction, Transaction, TransactionId};
 use crate::event::LinkId;
 use crate::identity::PeerId;
+use crate::light::Question;
 use crate::mesh::{Bucket, Rate};
 use crate::node::full::pending::{CONGESTED_SHARE, admits};
 use crate::time::Time;
 
 /// The maximum number of pending transactions per light node.
 const MAX_PENDING: usize = 64;
+/// The maximum number of deferred queries per light node. Further ones are dropped.
+const MAX_DEFERRED: usize = 128;
 /// How long after an overload refusal the sender's later nonces are refused too: the retry hint.
 const RETRY_WINDOW: Duration = Duration::from_secs(1);
 /// The rate of overload refusals above which a link is throttled, because responding costs too
@@ -40,6 +44,8 @@ struct Client {
     throttled_until: Time,
     /// Whether it has had a pending transaction since its last push.
     needs_headers: bool,
+    /// Queries that wait for the block above the first one's height. At most [`MAX_DEFERRED`].
+    deferred: Vec<Question>,
 }
 
 impl LightClients {
@@ -50,8 +56,14 @@ impl LightClients {
         }
         let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
         let refusals = Bucket::new(now, REFUSAL_RATE);
-        let client =
-            Client { pending, refused, refusals, throttled_until: now, needs_headers: false };
+        let client = Client {
+            pending,
+            refused,
+            refusals,
+            throttled_until: now,
+            needs_headers: false,
+            deferred: Vec::new(),
+        };
         self.clients.insert(link, client).is_none()
     }
 
@@ -67,6 +79,25 @@ impl LightClients {
 
     pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
         self.clients.keys().copied()
+    }
+
+    pub(super) fn has_deferred(&self, link: LinkId) -> bool {
+        self.clients.get(&link).is_some_and(|client| !client.deferred.is_empty())
+    }
+
+    pub(super) fn defer(&mut self, link: LinkId, query: Question) {
+        if let Some(client) = self.clients.get_mut(&link)
+            && client.deferred.len() < MAX_DEFERRED
+        {
+            client.deferred.push(query);
+        }
+    }
+
+    /// Removes the queries that wait for the block at `height`.
+    pub(super) fn take_deferred(&mut self, height: Height) -> Vec<(LinkId, Vec<Question>)> {
+        let waits = |it: &Client| it.deferred.first().is_some_and(|it| it.above.next() == height);
+        let clients = self.clients.iter_mut().filter(|(_, client)| waits(client));
+        clients.map(|(link, client)| (*link, core::mem::take(&mut client.deferred))).collect()
     }
 
     pub(super) fn note_submission(&mut self, link: LinkId) {

@@ -319,7 +319,8 @@ impl Node {
         }
         let Some((certified, ends)) = proof else { return };
         let Header { epoch, height, view, time, .. } = certified.header;
-        if height <= self.consensus.finalized().height {
+        // A higher block of an earlier view is on an abandoned branch.
+        if height <= self.consensus.finalized().height || view <= self.consensus.finalized().view {
             return;
         }
         for end in ends.into_iter().take_while(|end| end.block.header.epoch < epoch) {

@@ -3,16 +3,21 @@
 //!
 //! A light node resends a transaction to query it again, so losing state here is harmless.
 
+use alloc::vec;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
+use crate::block::{Height, View};
 use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
-use crate::consensus;
-use crate::event::{Fault, LinkId, Refusal};
+use crate::consensus::branches::is_jump;
+use crate::consensus::{self, Decided, Message};
+use crate::event::{Action, Fault, LinkId, RecordKey, Refusal};
 use crate::light::{Found, Lack, LightAnswer, Objection, PushMessage, Question, Reaction, Reason};
 use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::{PACKET_BYTES, Packet};
 use crate::node::full::Node;
+use crate::wire::List;
 
 /// The minimum cost of a submission: a signature check, and a trial execution after its sender's
 /// pending transactions. It allows a few hundred per second.
@@ -56,7 +61,19 @@ impl Node {
     }
 
     pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
+        // Responses may skip headers, which would hide that the light node's block was abandoned.
+        // After a restore, it is therefore first sent the block that should follow its own.
+        let tip = self.consensus.finalized();
+        let needs_next_block = !self.sync.is_light_link(link)
+            && is_jump(View(tip.height.0), tip.view)
+            && (Height(1)..tip.height).contains(&query.above);
         self.add_client(link);
+        if needs_next_block {
+            self.actions.push(Action::Load { key: RecordKey::Block(query.above.next()) });
+        }
+        if needs_next_block || self.sync.clients.has_deferred(link) {
+            return self.sync.clients.defer(link, query);
+        }
         self.sync.subscribers.note_height(link, query.above);
         let reads_slices = self.sync.snapshots.reads_slices(link);
         let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
@@ -67,6 +84,34 @@ impl Node {
             let (subject, found) = (query.subject, Found::Nothing(Lack::TooLarge));
             self.unicast(link, &Packet::Light(LightAnswer { subject, trail: None, found }));
         }
+    }
+
+    /// Answers the queries that waited for the block at `height`, which may have been pruned.
+    pub(crate) fn serve_deferred_queries(&mut self, height: Height, decided: Option<&Decided>) {
+        for (link, queries) in self.sync.clients.take_deferred(height) {
+            if let Some(decided) = decided {
+                self.send_header(link, decided);
+            }
+            queries.into_iter().for_each(|query| self.serve_query(link, query));
+        }
+    }
+
+    /// Sends the first block after a restore to all light nodes, because pushes may skip it.
+    pub(crate) fn announce_jump(&mut self, decided: &Decided) {
+        let header = &decided.block.header;
+        if is_jump(header.parent.view, header.view) {
+            for link in self.light_links().collect::<Vec<_>>() {
+                self.send_header(link, decided);
+            }
+        }
+    }
+
+    /// Sends a final block without its body, in a message that older light nodes ignore.
+    fn send_header(&mut self, link: LinkId, decided: &Decided) {
+        let mut decided = decided.clone();
+        decided.block.body.clear();
+        let blocks = List::new(vec![decided]).expect("one block fits");
+        self.respond(link, &Packet::Consensus(Message::Decided(blocks)));
     }
 
     pub(super) fn offer_pushes(&mut self, link: LinkId) {
