@@ -18,8 +18,10 @@ use bitcraps_host::api::{
     TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
+    ActivityView, Code, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
 };
+use bitcraps_host::runtime::old_branch;
+use bitcraps_protocol::node::RESTORED_GAME;
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
@@ -421,6 +423,9 @@ impl Client {
     ) -> Result<Response<Incoming>, ClientError> {
         let unreachable = |source| {
             let data_dir = self.socket.parent().unwrap_or(&self.socket).to_owned();
+            if old_branch::is_marked(&data_dir) {
+                return Failure::new(Code::Halted, RESTORED_GAME).into();
+            }
             ClientError::Unreachable { data_dir, source }
         };
         let short = ShortPath::to(&self.socket).map_err(unreachable)?;

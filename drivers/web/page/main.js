@@ -9,6 +9,7 @@ import { askForTv, parseLink, wantsTv } from './join/address.js';
 import { Chat } from './social/chat.js';
 import { byId, h } from './ui/dom.js';
 import { enter } from './join/entrance.js';
+import { isGameRestored } from './join/restored.js';
 import { Game } from './table/game.js';
 import { connectHeader, emptyHeader } from './table/header.js';
 import { Lobby } from './social/lobby.js';
@@ -69,7 +70,7 @@ game.addEventListener('closed', () => lobby.open());
 let halted;
 node.addEventListener('change', () => {
   const why = node.condition.halted;
-  if (!why || halted) return;
+  if (!why || halted || isGameRestored(node)) return;
   const sheet = (halted = new Sheet('halted', words.status.halted));
   sheet.addEventListener('close', () => location.reload());
   sheet.open(h('p', {}, capital(why)), h('button', { type: 'button', class: 'primary', onclick: () => sheet.close() }, text.reload));

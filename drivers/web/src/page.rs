@@ -81,6 +81,8 @@ pub struct Page {
     watched: Option<(TableId, Task<()>)>,
     /// The earliest time at which headers are stored again.
     trail_at: Time,
+    /// The latest trail, if it arrived before then.
+    unsaved_trail: Option<Bytes>,
     questions: BTreeMap<QuestionId, Slot<Result<bitcraps_protocol::light::Proven, NoProof>>>,
     submissions:
         BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, NotTaken>>>,
@@ -123,6 +125,7 @@ impl Page {
             causes: BTreeMap::new(),
             watched: None,
             trail_at: now,
+            unsaved_trail: None,
             questions: BTreeMap::new(),
             submissions: BTreeMap::new(),
             outputs: VecDeque::new(),
@@ -493,7 +496,10 @@ impl Page {
             LightOutput::Keep(bytes) => {
                 if self.now >= self.trail_at {
                     self.trail_at = self.now + TRAIL_WRITE_INTERVAL;
+                    self.unsaved_trail = None;
                     self.keep("trail", json!(hex(&bytes)));
+                } else {
+                    self.unsaved_trail = Some(bytes);
                 }
                 return false;
             }
@@ -520,6 +526,12 @@ impl Page {
                     self.is_deceived |= is_forgery(fault);
                 } else if let Notice::PeerUp { link, peer } = notice {
                     self.links.insert(link, Some(peer));
+                }
+                // The host may come back without these blocks, which a reload must still notice.
+                if matches!(notice, Notice::PeerDown { .. } | Notice::Halted { .. })
+                    && let Some(bytes) = self.unsaved_trail.take()
+                {
+                    self.keep("trail", json!(hex(&bytes)));
                 }
                 self.bridge.note(&notice);
                 let event = bitcraps_api::event(&notice);

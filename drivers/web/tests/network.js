@@ -182,6 +182,7 @@ export class Night {
   #running = null;
   /** @type {{port: number, close: () => void} | null} */
   #front = null;
+  #port = 0;
   /** The address of the page, with a final slash. */
   origin = '';
   /** The group link. */
@@ -213,12 +214,19 @@ export class Night {
   /** Starts the host, or starts it again. Each start has a new port, which browsers treat as a new address. */
   async run() {
     const port = await freePort();
+    this.#port = port;
     const options = ['--as', 'Anna', '--buy-in', '500', '--listen', '127.0.0.1:0', '--lan', 'off', '--web', `127.0.0.1:${port}`];
     this.#running = await start(node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags), '"hosting"');
     if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port);
     this.origin = `http://127.0.0.1:${this.#front?.port ?? port}/`;
     const { link, host_link: hostLink } = JSON.parse(this.#running.line);
     [this.link, this.hostLink] = [this.here(link ?? ''), this.here(hostLink ?? '')];
+  }
+
+  /** Replaces the host's process with one that serves the same address. @param {(home: string, web: string) => Promise<Running>} begin */
+  async restart(begin) {
+    await this.#running?.stop();
+    this.#running = await begin(join(this.folder, 'host'), `127.0.0.1:${this.#port}`);
   }
 
   /** Returns a link with the address of this run's page. @param {string} link */

@@ -261,6 +261,9 @@ fn log(node: &str, view: View, height: Height, notice: &Notice) {
         Notice::Undelivered { id, to } => {
             log_at!(info, id = id.short(), to = to.short(), "direct message not delivered");
         }
+        Notice::Halted { reason } if reason == bitcraps_protocol::node::RESTORED_GAME => {
+            log_at!(error, reason, "the node has halted; ask the game's host");
+        }
         Notice::Halted { reason } => {
             log_at!(error, reason, "the node has halted; keep its data directory, and report this");
         }

@@ -20,6 +20,7 @@ use crate::runtime::faults::Faults;
 use crate::runtime::handle::Handle;
 use crate::runtime::inbox::Inbox;
 use crate::runtime::machine::Machine;
+use crate::runtime::old_branch;
 use crate::runtime::run::Loop;
 use crate::runtime::status::StatusCell;
 use crate::runtime::trail::StateFile;
@@ -144,6 +145,7 @@ impl Host {
         if let Err(error) = machine.role().remember(&data_dir) {
             tracing::warn!(%error, "cannot store the node's role for the next start; check the disk");
         }
+        old_branch::clear(data_dir.directory());
         let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
         let inbox = Inbox::new();

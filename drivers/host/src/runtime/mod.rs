@@ -15,6 +15,8 @@ mod machine;
 mod metrics;
 #[cfg(all(test, feature = "loom"))]
 mod models;
+#[doc(hidden)]
+pub mod old_branch;
 mod run;
 mod services;
 mod status;

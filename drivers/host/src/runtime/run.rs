@@ -17,7 +17,7 @@ use bitcraps_protocol::event::{
 };
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::Subject;
-use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, SubmissionId};
+use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, RESTORED_GAME, SubmissionId};
 use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::history::Indexer;
@@ -38,6 +38,7 @@ use crate::runtime::known_validators::KnownValidators;
 use crate::runtime::links::LinkSink;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
+use crate::runtime::old_branch;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supply::SupplyCheck;
 use crate::runtime::trail::StateFile;
@@ -599,6 +600,9 @@ impl Loop {
         }
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
             self.faults.mark_changed();
+        }
+        if matches!(&notice, Notice::Halted { reason } if reason == RESTORED_GAME) {
+            old_branch::mark(&self.data_dir);
         }
         self.metrics.counted.note(&notice);
         self.observers.retain_mut(|observer| observer(&notice).is_continue());

@@ -16,16 +16,16 @@ const BUY_IN: u64 = 500;
 const ROLLS: u64 = 30;
 
 /// A running `host` or `join`, with everything that it has printed.
-struct Terminal {
+pub(crate) struct Terminal {
     name: &'static str,
-    home: PathBuf,
-    client: Client,
-    process: Child,
+    pub(crate) home: PathBuf,
+    pub(crate) client: Client,
+    pub(crate) process: Child,
     printed: Arc<Mutex<String>>,
 }
 
 impl Terminal {
-    fn start(directory: &Path, name: &'static str, arguments: &[&str]) -> Self {
+    pub(crate) fn start(directory: &Path, name: &'static str, arguments: &[&str]) -> Self {
         println!("{name}$ bitcraps {}", arguments.join(" "));
         let home = directory.join(name);
         let mut command = command(Path::new(BITCRAPS), &home, arguments);
@@ -38,14 +38,14 @@ impl Terminal {
         Self { name, client: Client::new(&home).with_retries(100), home, process, printed }
     }
 
-    fn join(directory: &Path, name: &'static str, link: &str, extra: &[&str]) -> Self {
+    pub(crate) fn join(directory: &Path, name: &'static str, link: &str, extra: &[&str]) -> Self {
         let listen = free_place();
         let arguments = ["join", link, "--name", name, "--listen", &listen];
         Self::start(directory, name, &[&arguments, extra].concat())
     }
 
     /// Waits for a line that contains `text`, and returns it.
-    async fn prints(&self, text: &str) -> String {
+    pub(crate) async fn prints(&self, text: &str) -> String {
         let find = |printed: &str| printed.lines().find(|it| it.contains(text)).map(str::to_owned);
         until(&format!("{} prints {text}", self.name), async || find(&self.printed.lock().unwrap()))
             .await

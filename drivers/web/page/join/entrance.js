@@ -20,6 +20,7 @@ import { lasting, setScope } from '../ui/stored.js';
 import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
 import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
+import { isGameRestored, watchRestore } from './restored.js';
 import { Welcome } from './welcome.js';
 
 /** @typedef {import('../../types.js').Claim} Claim */
@@ -48,6 +49,7 @@ async function openNode(isSpectator) {
   const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
   const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
   setScope(node.scope ?? '');
+  watchRestore(node);
   // This drops a host link that cannot work here.
   if (node.isStandalone && hostLink.isHeld) await hostLink.read().catch(() => {});
   if (node.hasNewKey && !isSpectator) setConsent(node, 'new');
@@ -93,7 +95,8 @@ export async function enter(isSpectator) {
     const isStale = arrival.host && !hostLink.isHeld;
     return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
   } catch (error) {
-    if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
+    if (node && isGameRestored(node)) screen.close();
+    else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
     else if (error instanceof WebAssembly.CompileError || error instanceof EvalError) screen.stop(words.noWasmTitle, words.blockedWasm);
     else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error));
     else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);

@@ -65,6 +65,13 @@ export class Book {
     storeList(`seen.${this.#id}`, [...others, { table, round }].slice(-MAX_TABLES));
   }
 
+  /** Forgets all rolls, because a restored game uses their numbers again. */
+  clear() {
+    this.pages = [];
+    storeList(`rolls.${this.#id}`, []);
+    storeList(`seen.${this.#id}`, []);
+  }
+
   /** Returns all rolls as CSV. */
   csv() {
     const quoted = (/** @type {string | number} */ value) => {

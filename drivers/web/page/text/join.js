@@ -13,6 +13,13 @@ export const doorText = {
   unsupported: 'The host’s version of BitCraps cannot do this.',
   standalone: 'This works only on the page that the host’s own computer serves.',
 
+  restored: {
+    title: 'The game has gone back',
+    what: 'The game was probably restored from a backup, so recent bets and payments may be undone. Ask the host what happened.',
+    next: 'If you continue, you keep your key and play with the chips that the backup has. Your list of past rolls starts again.',
+    go: 'Continue with the restored game',
+  },
+
   join: {
     invited: 'You’re invited to play',
     invitedBy: '{name} invited you to play',

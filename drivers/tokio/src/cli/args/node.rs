@@ -337,6 +337,12 @@ pub(crate) enum Store {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Set a stopped node's blocks aside, to follow a game that was restored from a backup
+    Reset {
+        /// Only show what would be done
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Take a snapshot at the next final block, to speed up the next start
     #[command(after_help = SNAPSHOT_HELP)]
     Snapshot,

@@ -5,16 +5,18 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::OperationRequest;
+use bitcraps_host::runtime::old_branch;
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{self, Flags, Layer};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::night::{Night, execute};
 use crate::cli::dev;
-use crate::cli::exit::{Usage, sentence};
+use crate::cli::exit::{Stopped, Usage, sentence};
+use crate::cli::operate::reset::reset;
 use crate::cli::output::aside;
 
 /// The directory of the bots' nodes, inside the host's.
@@ -48,7 +50,17 @@ pub(super) async fn start(
         }
         let (host, name) = (host.clone(), format!("bot-{number}"));
         bots.spawn(async move {
-            if let Err(error) = play(&host, &data_dir, peer, &name, table, buy_in).await {
+            let run = async {
+                let played = play(&host, &data_dir, peer, &name, table, buy_in).await;
+                if !old_branch::is_marked(data_dir.directory()) {
+                    return played;
+                }
+                // The bots belong to the host, who chose to restore the game.
+                let stopped = data_dir.clone();
+                spawn_blocking(move || reset(&stopped, false)).await??;
+                play(&host, &data_dir, peer, &name, table, buy_in).await
+            };
+            if let Err(error) = run.await {
                 aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
             }
         });
@@ -79,14 +91,22 @@ async fn play(
         execute(&host.with_retries(u32::MAX), grant).await.context("cannot pay its buy-in")?;
     }
     let height = host.status().await?.height;
-    while client.status().await?.height < height {
-        sleep(POLL_INTERVAL).await;
-    }
-    if account.nonce == 0 {
-        let rename = OperationRequest::SetName { name: name.to_owned() };
-        execute(&client.with_retries(u32::MAX), rename).await?;
-    }
-    dev::play_as_bot(client, table).await
+    let playing = async {
+        while client.status().await?.height < height {
+            sleep(POLL_INTERVAL).await;
+        }
+        if account.nonce == 0 {
+            let rename = OperationRequest::SetName { name: name.to_owned() };
+            execute(&client.with_retries(u32::MAX), rename).await?;
+        }
+        dev::play_as_bot(client, table).await
+    };
+    let played = tokio::select! {
+        played = playing => played,
+        _ = node.ended() => Ok(()),
+    };
+    Stopped::check(node.stop().await)?;
+    played
 }
 
 /// Returns the address at which this machine reaches its own listener.

@@ -10,6 +10,7 @@ pub(super) mod health;
 pub(super) mod key;
 pub(super) mod metrics;
 pub(super) mod node;
+pub(super) mod reset;
 pub(super) mod status;
 pub(super) mod store;
 pub(super) mod supervisor;

@@ -59,6 +59,7 @@ pub(crate) async fn run(
     match command {
         Store::Check => check(data_dir, session.output),
         Store::Repair { dry_run } => repair(data_dir, dry_run, session.output),
+        Store::Reset { dry_run } => super::reset::run(data_dir, dry_run, session.output),
         Store::Snapshot => snapshot(session).await,
     }
 }

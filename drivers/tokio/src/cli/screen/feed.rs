@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest};
+use bitcraps_protocol::node::RESTORED_GAME;
 use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
@@ -30,6 +31,8 @@ pub(super) enum Update {
     Table(Box<Game>),
     Tables(Vec<HostedSummary>),
     Closed,
+    /// The node has halted, because the game was restored from a backup.
+    Restored,
     /// A request failed; the feed retries.
     Error(String),
 }
@@ -54,6 +57,9 @@ impl Feed {
                 let update = match error {
                     ClientError::Refused(failure) if failure.code == Code::NotFound => {
                         Update::Closed
+                    }
+                    ClientError::Refused(failure) if failure.message == RESTORED_GAME => {
+                        Update::Restored
                     }
                     ClientError::Unreachable { .. } => {
                         Update::Error("cannot reach the node; reconnecting…".into())

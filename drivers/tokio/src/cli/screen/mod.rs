@@ -21,6 +21,7 @@ use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{ChatRequest, HostedSummary};
+use bitcraps_protocol::node::RESTORED_GAME;
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -31,7 +32,7 @@ use self::model::{Request, Screen};
 use self::terminal::Tty;
 use self::theme::Theme;
 use super::args;
-use super::exit::Interrupted;
+use super::exit::{Interrupted, Stopped};
 use super::output::{Output, aside, has_unicode, words};
 use super::session::Session;
 
@@ -143,7 +144,7 @@ impl App {
                     Some(Err(_)) | None => Some(Request::Quit),
                 },
                 Some(update) = self.feed.next() => {
-                    self.apply(update);
+                    self.apply(update)?;
                     None
                 }
                 Some(update) = self.night.next() => {
@@ -165,7 +166,7 @@ impl App {
         }
     }
 
-    fn apply(&mut self, update: Update) {
+    fn apply(&mut self, update: Update) -> Result<(), Stopped> {
         match update {
             Update::Table(game) => {
                 self.read_at = Instant::now();
@@ -178,7 +179,10 @@ impl App {
                 self.screen.show_error("this table has closed; any bets were decided or returned");
             }
             Update::Error(why) => self.screen.connection_error = Some(why),
+            // The message does not fit the status line, and its advice needs the shell.
+            Update::Restored => return Err(Stopped::halted(RESTORED_GAME.into())),
         }
+        Ok(())
     }
 
     /// Executes a request, and returns whether to quit.

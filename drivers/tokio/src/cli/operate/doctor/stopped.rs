@@ -37,6 +37,10 @@ pub(super) async fn checks(
     }
     merge(earlier, check("journal", stored_blocks(&data_dir)));
     let mut checks = Vec::new();
+    if bitcraps_host::runtime::old_branch::is_marked(data_dir.directory()) {
+        let next = "`bitcraps store reset --dry-run` shows what a reset would set aside";
+        checks.push(check("chain", Err((error.to_string(), next))));
+    }
     // The only validator needs nobody, so its former peers may be offline.
     let is_alone = start.status.as_ref().is_some_and(|it| it.validator.is_some() && it.quorum == 1);
     let peers = match Addresses::read(config, &data_dir) {

@@ -1,0 +1,78 @@
+//! Players' nodes and a bot return to a game that was restored from a backup.
+
+use std::path::Path;
+
+use bitcraps_tokio::client::Client;
+
+use crate::cluster::{answer, fails, free_place, until};
+use crate::night::Terminal;
+use crate::support::{json, run};
+
+const MESSAGE: &str = "probably restored from a backup";
+
+async fn reaches_view(home: &Path, view: u64) {
+    let client = Client::new(home);
+    let is_there = async || (client.status().await.ok()?.view >= view).then_some(());
+    until("a node follows the host", is_there).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn returning_nodes_explain_a_restore_and_continue_after_a_reset() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let listen = free_place();
+    let hosting = ["host", "--bots", "1", "--listen", &listen, "--web", "off", "--no-qr"];
+    let mut host = Terminal::start(directory, "host", &hosting);
+    let link = host.prints("ticket3").await.trim().to_owned();
+    let home = host.home.clone();
+    let bot = home.join("bots/1");
+    let target = directory.join("backups").display().to_string();
+    answer(&home, &["backup", "create", "--target", &target]).await;
+    let roles: [(_, &[&str]); 2] = [("ben", &[]), ("lea", &["--light"])];
+    let players = roles.map(|(name, flags)| Terminal::join(directory, name, &link, flags));
+    for player in &players {
+        player.prints("your name is").await;
+    }
+    assert_eq!(run(&players[0].home, &["store", "reset"]).status.code(), Some(4), "it is running");
+    reaches_view(&bot, host.client.status().await.unwrap().view).await;
+
+    host.process.kill().await.unwrap();
+    assert!(fails(&home, &["store", "reset", "--dry-run"]).await.contains("only validator"));
+    std::fs::remove_dir_all(home.join("journal")).unwrap();
+    answer(&home, &["backup", "restore", "--target", &target]).await;
+    // Without links, it cannot fetch the lost blocks.
+    let alone = ["node", "--accept-lost-journal", "--listen", "off", "--deny", "peer:*"];
+    let mut host = Terminal::start(directory, "host", &alone);
+    host.prints("ready").await;
+    answer(&home, &["name", "anna"]).await;
+    host.process.kill().await.unwrap();
+    let host = Terminal::start(directory, "host", &hosting);
+    host.prints("ticket3").await;
+
+    for (mut player, (name, flags)) in players.into_iter().zip(roles) {
+        player.prints(MESSAGE).await;
+        assert_eq!(player.process.wait().await.unwrap().code(), Some(4));
+        let home = &player.home;
+        for command in ["status", "play"] {
+            assert!(fails(home, &[command]).await.contains(MESSAGE), "{command}");
+        }
+        assert!(String::from_utf8_lossy(&run(home, &["doctor"]).stdout).contains(MESSAGE));
+
+        let aside = home.join("journal.replaced-1");
+        let mut plan = json(home, &["store", "reset", "--dry-run"]);
+        assert_eq!(plan["blocks"] == 0, name == "lea");
+        assert!(!aside.exists());
+        plan["changed"] = true.into();
+        assert_eq!(json(home, &["store", "reset"]), plan);
+        assert!(aside.join(if name == "lea" { "light" } else { "history.redb" }).exists());
+        assert_eq!(json(home, &["store", "reset"])["changed"], false);
+
+        let player = Terminal::join(directory, name, &link, flags);
+        player.prints("your name is").await;
+        assert_eq!(json(home, &["balance"])["balance"], 1_000);
+    }
+    let status = host.client.status().await.unwrap();
+    assert!(status.bans.is_empty());
+    reaches_view(&bot, status.view).await;
+    assert!(bot.join("journal.replaced-1").exists());
+}

@@ -1,0 +1,48 @@
+// @ts-check
+/**
+ * The way back into a game that its host has restored from a backup.
+ *
+ * @module
+ */
+
+import { Book } from '../social/book.js';
+import { doorText } from '../text/join.js';
+import { h } from '../ui/dom.js';
+import { Sheet } from '../ui/sheet.js';
+import { ofGame } from '../ui/stored.js';
+import { parseLink } from './address.js';
+import { reloadWithKey } from './keys.js';
+
+/** @typedef {import('../node/node.js').PageNode} PageNode */
+
+const words = doorText.restored;
+
+/** Whether the node has halted because the host no longer has its latest block. @param {PageNode} node */
+export const isGameRestored = (node) => /restored from a backup/.test(node.condition.halted ?? '');
+
+/** Asks the player whether to continue, as soon as the node has proof of a restore. @param {PageNode} node */
+export function watchRestore(node) {
+  node.addEventListener('change', function ask() {
+    if (!isGameRestored(node)) return;
+    node.removeEventListener('change', ask);
+    const sheet = new Sheet('restored', words.title);
+    // Nothing works behind the sheet, and closing it is not consent.
+    sheet.element.querySelector('.sheet-close')?.remove();
+    sheet.addEventListener('close', () => sheet.open());
+    const button = h('button', { type: 'button', class: 'primary', onclick: () => rejoin(node) }, words.go);
+    sheet.open(h('p', {}, words.what), h('p', {}, words.next), button);
+  });
+}
+
+/** Forgets the old branch. The reload drops pending transactions. @param {PageNode} node */
+function rejoin(node) {
+  ofGame.set('trail', null);
+  ofGame.set('claims', null);
+  new Book(node.condition.network, node.key.peer).clear();
+  // The player's joining may be undone too.
+  const { ticket } = parseLink(ofGame.get('link') ?? '');
+  if (ticket && !parseLink(location.hash).ticket) {
+    history.replaceState(null, '', `#${[ticket, location.hash.slice(1)].filter(Boolean).join('&')}`);
+  }
+  reloadWithKey(node);
+}
