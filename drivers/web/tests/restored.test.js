@@ -28,14 +28,12 @@ test('a page explains a restore, and rejoins with its key only after a tap', asy
   });
   const message = page.locator('#restored[open]', { hasText: 'may be undone' });
   await message.waitFor();
-  await page.screenshot({ path: '/tmp/r/1.png' });
   await audit(page);
   await page.keyboard.press('Escape');
   await page.reload();
   await message.waitFor();
-  await page.screenshot({ path: '/tmp/r/2.png' });
 
-  await button(page, 'Continue with the restored game').tap();
+  await button(page, 'Rejoin the game').tap();
   await button(page, 'Join with 500 chips').waitFor();
   await joinAs(page, page.url(), 'Maya');
   await hasChips(page, 500);

@@ -27,7 +27,6 @@ export function watchRestore(node) {
     node.removeEventListener('change', ask);
     const sheet = new Sheet('restored', words.title);
     // Nothing works behind the sheet, and closing it is not consent.
-    sheet.element.querySelector('.sheet-close')?.remove();
     sheet.addEventListener('close', () => sheet.open());
     const button = h('button', { type: 'button', class: 'primary', onclick: () => rejoin(node) }, words.go);
     sheet.open(h('p', {}, words.what), h('p', {}, words.next), button);

@@ -14,10 +14,10 @@ export const doorText = {
   standalone: 'This works only on the page that the host’s own computer serves.',
 
   restored: {
-    title: 'The game has gone back',
+    title: 'Game restored',
     what: 'The game was probably restored from a backup, so recent bets and payments may be undone. Ask the host what happened.',
-    next: 'If you continue, you keep your key and play with the chips that the backup has. Your list of past rolls starts again.',
-    go: 'Continue with the restored game',
+    next: 'If you rejoin, you keep your key and play with the chips that the backup has. Your list of past rolls starts again.',
+    go: 'Rejoin the game',
   },
 
   join: {

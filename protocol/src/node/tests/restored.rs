@@ -6,7 +6,9 @@ use super::epochs::{await_epoch, command};
 use super::light::LIGHT;
 use super::*;
 use crate::block::View;
-use crate::node::RESTORED_GAME;
+use crate::consensus::Message;
+use crate::node::{Packet, RESTORED_GAME};
+use crate::wire::List;
 
 const HOST: usize = 0;
 const FULL: usize = 1;
@@ -170,6 +172,26 @@ fn the_old_branch_halts_nobody_on_the_new_one() {
 }
 
 #[test]
+fn a_forged_branch_is_only_its_senders_fault() {
+    let mut world = game_with_light();
+    world.any_may_close = true;
+    wait(&mut world);
+    let last = back_up(&world).pop().unwrap();
+    let Ok(Entry::Decided(mut forged)) = Entry::from_bytes(&last.bytes) else { panic!() };
+    forged.block.header.view = View(START_MS);
+    let finalization = forged.finalization.as_mut().unwrap();
+    finalization.view = forged.block.header.view;
+    finalization.block = forged.block.hash();
+    let packet = Packet::Consensus(Message::Decided(List::new(vec![forged]).unwrap()));
+    let Host { node, links, .. } = &mut world.hosts[HOST];
+    links.values().for_each(|link| node.as_mut().unwrap().unicast(*link, &packet));
+    world.deliver(HOST, Event::Tick);
+    world.run_until(Duration::from_millis(100), |_| false);
+    assert_eq!(halts(&world), [None, None, None]);
+    assert!(status(&world, HOST).peers.is_empty());
+}
+
+#[test]
 fn a_lost_epoch_is_detected() {
     let mut world = game_with_light();
     let backup = back_up(&world);
@@ -199,7 +221,9 @@ fn repeated_restores_do_not_repeat_the_dice() {
         world.connect(FULL, HOST);
         wait(&mut world);
         [(); 4].map(|()| {
-            world.bet(FULL, "pass", 10);
+            if world.node(FULL).state().table(TABLE).unwrap().table.point().is_none() {
+                world.bet(FULL, "pass", 10);
+            }
             world.roll(FULL)
         })
     });

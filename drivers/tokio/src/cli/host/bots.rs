@@ -58,6 +58,7 @@ pub(super) async fn start(
                 // The bots belong to the host, who chose to restore the game.
                 let stopped = data_dir.clone();
                 spawn_blocking(move || reset(&stopped, false)).await??;
+                aside(&format!("{name} now follows the restored game; no action is needed"));
                 play(&host, &data_dir, peer, &name, table, buy_in).await
             };
             if let Err(error) = run.await {
