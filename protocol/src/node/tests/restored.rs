@@ -2,96 +2,96 @@
 
 use alloc::string::String;
 
-use super::epochs::{await_epoch, command};
-use super::light::LIGHT;
+use super::epochs::await_epoch;
 use super::*;
 use crate::block::View;
 use crate::consensus::Message;
-use crate::node::{Packet, RESTORED_GAME};
+use crate::node::{Packet, Past, RESTORED_GAME};
 use crate::wire::List;
 
 const HOST: usize = 0;
 const FULL: usize = 1;
 const NEWCOMER: usize = 2;
+const LIGHT: usize = 3;
 /// Long enough for the jump, and for several exchanges of statuses.
 const PAUSE: Duration = Duration::from_secs(15);
 
 /// Starts a host with a table, and a full node. The harness fails a test in which a link is closed.
-fn game() -> World {
-    let mut world = World::stopped(1, 4, |_, _| false, true);
-    world.start(HOST);
-    world.open_table();
-    world.start(FULL);
-    world.connect(FULL, HOST);
-    world
+fn game() -> Network {
+    let mut net = Network::validators(1).players(3).links(|_, _| false).build();
+    net.start(HOST);
+    net.open_table();
+    net.start(FULL);
+    net.connect(FULL, HOST);
+    net
 }
 
-fn game_with_light() -> World {
-    let mut world = game();
-    world.start_light([7; 32]);
-    world.connect(LIGHT, HOST);
-    world
+fn game_with_light() -> Network {
+    let mut net = game();
+    net.start_light(LIGHT, [7; 32]);
+    net.connect(LIGHT, HOST);
+    net
 }
 
-fn wait(world: &mut World) {
-    world.run_until(PAUSE, |_| false);
+fn wait(net: &mut Network) {
+    net.run_for(PAUSE);
 }
 
-fn grow(world: &mut World, blocks: usize) {
+fn grow(net: &mut Network, blocks: usize) {
     for _ in 0..blocks {
-        let to = world.address(FULL);
-        let id = world.submit(HOST, Operation::Transfer { to, amount: Chips(10) }).unwrap();
-        assert!(world.run_until(PAUSE, |world| world.done(HOST, id).is_some()));
+        let to = net.address(FULL);
+        let id = net.submit(HOST, Operation::Transfer { to, amount: Chips(10) }).unwrap();
+        assert!(net.run_until(PAUSE, |net| net.done(HOST, id).is_some()));
     }
 }
 
-fn back_up(world: &World) -> Vec<Record> {
-    let entries = world.hosts[HOST].journal.iter().map(|it| Entry::from_bytes(&it.bytes).unwrap());
+fn back_up(net: &Network) -> Vec<Record> {
+    let entries = entries(net, HOST);
     let entries = entries.filter(|it| matches!(it, Entry::Decided(_) | Entry::Ended(_)));
     entries.map(|it| it.without_votes().to_record()).collect()
 }
 
 /// Restores the host, and restarts it without the override. It has no links afterwards.
-fn restore(world: &mut World, backup: &[Record]) {
-    world.kill(HOST);
-    wait(world);
-    let host = &mut world.hosts[HOST];
+fn restore(net: &mut Network, backup: &[Record]) {
+    net.crash(HOST);
+    wait(net);
+    let host = &mut net.hosts[HOST];
     host.journal = backup.to_vec();
     host.durable = backup.len();
     host.past = Past::Overridden;
     host.notices.clear();
-    world.start(HOST);
-    restart(world);
+    net.start(HOST);
+    restart(net);
 }
 
-fn restart(world: &mut World) {
-    world.run_until(Duration::from_millis(100), |_| false);
-    world.kill(HOST);
-    world.hosts[HOST].past = Past::Lost;
-    world.start(HOST);
+fn restart(net: &mut Network) {
+    net.run_for(Duration::from_millis(100));
+    net.crash(HOST);
+    net.hosts[HOST].past = Past::Lost;
+    net.start(HOST);
 }
 
 /// Plays on, and then restores the host to its present state.
-fn lose(world: &mut World, blocks: usize) {
-    let backup = back_up(world);
-    grow(world, blocks);
-    wait(world);
-    restore(world, &backup);
+fn lose(net: &mut Network, blocks: usize) {
+    let backup = back_up(net);
+    grow(net, blocks);
+    wait(net);
+    restore(net, &backup);
 }
 
-fn reconnect(world: &mut World) {
-    world.connect(FULL, HOST);
-    world.connect(LIGHT, HOST);
-    wait(world);
+fn reconnect(net: &mut Network) {
+    net.connect(FULL, HOST);
+    net.connect(LIGHT, HOST);
+    wait(net);
 }
 
-fn status(world: &World, index: usize) -> crate::node::Status {
-    let light = world.hosts[index].light.as_ref();
-    light.map_or_else(|| world.node(index).status(), LightNode::status)
+fn status(net: &Network, index: usize) -> crate::node::Status {
+    let light = net.hosts[index].light.as_ref();
+    light.map_or_else(|| net.node(index).status(), LightNode::status)
 }
 
-fn halts(world: &World) -> [Option<String>; 3] {
-    [HOST, FULL, LIGHT].map(|index| status(world, index).halted)
+fn halts(net: &Network) -> [Option<String>; 3] {
+    [HOST, FULL, LIGHT].map(|index| status(net, index).halted)
 }
 
 fn both_halted() -> [Option<String>; 3] {
@@ -102,70 +102,70 @@ fn both_halted() -> [Option<String>; 3] {
 fn returning_nodes_halt_on_their_own_branch() {
     // The new branch is lower, higher, and higher by more than a trail.
     for new_blocks in [1, 12, 80] {
-        let mut world = game_with_light();
-        lose(&mut world, 6);
-        let before = [FULL, LIGHT].map(|index| status(&world, index).block);
-        grow(&mut world, new_blocks);
-        world.connect(FULL, HOST);
-        world.connect(LIGHT, HOST);
-        world.run_until(Duration::from_secs(1), |_| false);
-        assert_eq!(halts(&world), both_halted(), "{new_blocks}");
-        assert_eq!([FULL, LIGHT].map(|index| status(&world, index).block), before);
-        grow(&mut world, 1);
-        assert!(!world.hosts[HOST].notices.iter().any(|it| matches!(it, Notice::Evidence { .. })));
+        let mut net = game_with_light();
+        lose(&mut net, 6);
+        let before = [FULL, LIGHT].map(|index| status(&net, index).block);
+        grow(&mut net, new_blocks);
+        net.connect(FULL, HOST);
+        net.connect(LIGHT, HOST);
+        net.run_for(Duration::from_secs(1));
+        assert_eq!(halts(&net), both_halted(), "{new_blocks}");
+        assert_eq!([FULL, LIGHT].map(|index| status(&net, index).block), before);
+        grow(&mut net, 1);
+        assert!(!net.hosts[HOST].notices.iter().any(|it| matches!(it, Notice::Evidence { .. })));
     }
 }
 
 #[test]
 fn a_connected_light_node_halts_at_the_first_new_block() {
-    let mut world = game_with_light();
-    lose(&mut world, 2);
-    let restored = status(&world, HOST).height;
-    world.connect(LIGHT, HOST);
-    assert!(world.run_until(PAUSE, |world| status(world, HOST).height > restored));
-    assert_eq!(status(&world, LIGHT).halted, None, "so far, the host only lags");
-    world.run_until(Duration::from_millis(20), |_| false);
-    assert_eq!(status(&world, LIGHT).halted.as_deref(), Some(RESTORED_GAME));
+    let mut net = game_with_light();
+    lose(&mut net, 2);
+    let restored = status(&net, HOST).height;
+    net.connect(LIGHT, HOST);
+    assert!(net.run_until(PAUSE, |net| status(net, HOST).height > restored));
+    assert_eq!(status(&net, LIGHT).halted, None, "so far, the host only lags");
+    net.run_for(Duration::from_millis(20));
+    assert_eq!(status(&net, LIGHT).halted.as_deref(), Some(RESTORED_GAME));
 }
 
 #[test]
 fn a_restore_without_loss_halts_nobody() {
     for new_blocks in [1, 80] {
-        let mut world = game_with_light();
-        wait(&mut world);
-        let backup = back_up(&world);
-        restore(&mut world, &backup);
-        grow(&mut world, new_blocks);
-        let height = status(&world, HOST).height;
-        reconnect(&mut world);
-        assert_eq!(halts(&world), [None, None, None]);
-        assert!([FULL, LIGHT].iter().all(|index| status(&world, *index).height >= height));
+        let mut net = game_with_light();
+        wait(&mut net);
+        let backup = back_up(&net);
+        restore(&mut net, &backup);
+        grow(&mut net, new_blocks);
+        let height = status(&net, HOST).height;
+        reconnect(&mut net);
+        assert_eq!(halts(&net), [None, None, None]);
+        assert!([FULL, LIGHT].iter().all(|index| status(&net, *index).height >= height));
     }
 }
 
 #[test]
 fn the_host_first_fetches_the_blocks_that_a_peer_has() {
-    let mut world = game_with_light();
-    lose(&mut world, 70);
-    let height = status(&world, FULL).height;
-    reconnect(&mut world);
-    assert_eq!(halts(&world), [None, None, None]);
-    assert!(status(&world, FULL).height > height);
+    let mut net = game_with_light();
+    lose(&mut net, 70);
+    let height = status(&net, FULL).height;
+    reconnect(&mut net);
+    assert_eq!(halts(&net), [None, None, None]);
+    assert!(status(&net, FULL).height > height);
 }
 
 #[test]
 fn the_old_branch_halts_nobody_on_the_new_one() {
-    let mut world = game();
-    lose(&mut world, 20);
-    grow(&mut world, 1);
-    world.start(NEWCOMER);
-    world.start_light([7; 32]);
+    let mut net = game();
+    lose(&mut net, 20);
+    grow(&mut net, 1);
+    net.start(NEWCOMER);
+    net.start_light(LIGHT, [7; 32]);
     for index in [LIGHT, NEWCOMER] {
-        world.connect(index, HOST);
-        wait(&mut world);
-        world.connect(index, FULL);
-        wait(&mut world);
-        let status = status(&world, index);
+        net.connect(index, HOST);
+        wait(&mut net);
+        net.connect(index, FULL);
+        wait(&mut net);
+        let status = status(&net, index);
         assert_eq!(status.halted, None);
         assert!(status.view > View(START_MS), "it stays on the new branch");
     }
@@ -173,58 +173,59 @@ fn the_old_branch_halts_nobody_on_the_new_one() {
 
 #[test]
 fn a_forged_branch_is_only_its_senders_fault() {
-    let mut world = game_with_light();
-    world.any_may_close = true;
-    wait(&mut world);
-    let last = back_up(&world).pop().unwrap();
+    let mut net = game_with_light();
+    net.any_may_close = true;
+    wait(&mut net);
+    let last = back_up(&net).pop().unwrap();
     let Ok(Entry::Decided(mut forged)) = Entry::from_bytes(&last.bytes) else { panic!() };
+    forged.block.header.height = Height(1);
     forged.block.header.view = View(START_MS);
     let finalization = forged.finalization.as_mut().unwrap();
     finalization.view = forged.block.header.view;
     finalization.block = forged.block.hash();
     let packet = Packet::Consensus(Message::Decided(List::new(vec![forged]).unwrap()));
-    let Host { node, links, .. } = &mut world.hosts[HOST];
+    let Host { node, links, .. } = &mut net.hosts[HOST];
     links.values().for_each(|link| node.as_mut().unwrap().unicast(*link, &packet));
-    world.deliver(HOST, Event::Tick);
-    world.run_until(Duration::from_millis(100), |_| false);
-    assert_eq!(halts(&world), [None, None, None]);
-    assert!(status(&world, HOST).peers.is_empty());
+    net.deliver(HOST, Event::Tick);
+    net.run_for(Duration::from_millis(100));
+    assert_eq!(halts(&net), [None, None, None]);
+    assert!(status(&net, HOST).peers.is_empty());
 }
 
 #[test]
 fn a_lost_epoch_is_detected() {
-    let mut world = game_with_light();
-    let backup = back_up(&world);
-    command(&mut world, HOST, Command::Upgrade).unwrap();
-    await_epoch(&mut world, 1);
-    wait(&mut world);
-    restore(&mut world, &backup);
-    grow(&mut world, 1);
-    reconnect(&mut world);
-    assert_eq!(halts(&world), both_halted());
-    grow(&mut world, 1);
+    let mut net = game_with_light();
+    let backup = back_up(&net);
+    net.command(HOST, Command::Upgrade).unwrap();
+    await_epoch(&mut net, 1);
+    wait(&mut net);
+    restore(&mut net, &backup);
+    grow(&mut net, 1);
+    reconnect(&mut net);
+    assert_eq!(halts(&net), both_halted());
+    grow(&mut net, 1);
 }
 
 #[test]
 fn repeated_restores_do_not_repeat_the_dice() {
-    let mut world = game();
-    grow(&mut world, 20);
-    wait(&mut world);
-    world.execute(FULL, Operation::Sit { table: TABLE });
-    let backup = back_up(&world);
+    let mut net = game();
+    grow(&mut net, 20);
+    wait(&mut net);
+    net.execute(FULL, Operation::Sit { table: TABLE });
+    let backup = back_up(&net);
     let nights = [(); 2].map(|()| {
-        world.kill(FULL);
-        world.hosts[FULL].durable = 0;
-        world.hosts[FULL].notices.clear();
-        restore(&mut world, &backup);
-        world.start(FULL);
-        world.connect(FULL, HOST);
-        wait(&mut world);
+        net.crash(FULL);
+        net.hosts[FULL].durable = 0;
+        net.hosts[FULL].notices.clear();
+        restore(&mut net, &backup);
+        net.start(FULL);
+        net.connect(FULL, HOST);
+        wait(&mut net);
         [(); 4].map(|()| {
-            if world.node(FULL).state().table(TABLE).unwrap().table.point().is_none() {
-                world.bet(FULL, "pass", 10);
+            if net.table(FULL).point().is_none() {
+                net.bet(FULL, "pass", 10);
             }
-            world.roll(FULL)
+            net.roll(FULL)
         })
     });
     assert_ne!(nights[0], nights[1]);
@@ -232,16 +233,16 @@ fn repeated_restores_do_not_repeat_the_dice() {
 
 #[test]
 fn an_override_outlasts_an_epoch_and_a_restart() {
-    let mut world = game();
-    world.kill(FULL);
-    let node = world.hosts[HOST].node.as_mut().unwrap();
-    node.upgrade_to(world.now, crate::chain::rules::COUNCIL).unwrap();
-    world.deliver(HOST, Event::Tick);
-    await_epoch(&mut world, 1);
-    let backup = back_up(&world);
-    restore(&mut world, &backup);
-    command(&mut world, HOST, Command::Upgrade).unwrap();
-    await_epoch(&mut world, 2);
-    restart(&mut world);
-    grow(&mut world, 1);
+    let mut net = game();
+    net.crash(FULL);
+    let node = net.hosts[HOST].node.as_mut().unwrap();
+    node.upgrade_to(net.now, crate::chain::rules::COUNCIL).unwrap();
+    net.deliver(HOST, Event::Tick);
+    await_epoch(&mut net, 1);
+    let backup = back_up(&net);
+    restore(&mut net, &backup);
+    net.command(HOST, Command::Upgrade).unwrap();
+    await_epoch(&mut net, 2);
+    restart(&mut net);
+    grow(&mut net, 1);
 }
