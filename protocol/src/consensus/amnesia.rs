@@ -117,7 +117,7 @@ impl Consensus {
             Past::Overridden => self.override_loss(),
             Past::Accepted if lacks_votes => self.override_loss(),
             Past::Lost if !is_barred && !is_covered => self.start_recovery(),
-            Past::Known if lacks_votes => self.start_recovery(),
+            Past::Known | Past::Lost if lacks_votes => self.start_recovery(),
             Past::Known | Past::Lost | Past::Accepted => {}
         }
     }

@@ -12,8 +12,9 @@ use super::steps::{
 };
 use super::world::{commitments, context, key, machine};
 use crate::block::{Closing, Header, Height, Parent, View};
+use crate::consensus::amnesia::UNKNOWN;
 use crate::consensus::{
-    Block, Consensus, Decided, Demand, Entry, Finalization, Input, Justification, Message,
+    Block, Consensus, Decided, Demand, Ended, Entry, Finalization, Input, Justification, Message,
     Notarization, Output, Past, Proposal, Request, Statement, Status,
 };
 use crate::identity::Epoch;
@@ -80,6 +81,23 @@ fn a_closing_block_gets_a_vote_only_if_it_names_the_next_epoch() {
         outputs.extend(handle(&mut node, Input::Validated { block, valid: true }));
         let notarize = Statement::Notarize { view: View(1), block, time: node.clock(Time::ZERO) };
         assert_eq!(votes_cast(&outputs), [if next == 1 { notarize } else { NULLIFY }], "{next}");
+    }
+}
+
+#[test]
+fn missing_votes_restart_recovery_in_an_epoch_after_the_loss() {
+    for lacks_votes in [false, true] {
+        let mut node = machine(4, 3, Time::ZERO);
+        let ended = Ended { end: decided(closing(1), 3), remembers: true };
+        node.restore(Entry::Ended(ended.into())).unwrap();
+        if lacks_votes {
+            node.restore(Entry::Barred { maximum: UNKNOWN }).unwrap();
+        }
+        node.resume(Time::ZERO, 2, Past::Lost);
+        let is_inquiry = |output: &Output| {
+            matches!(output, Output::Broadcast { message: Message::Inquiry(_), .. })
+        };
+        assert_eq!(drain(&mut node).iter().any(is_inquiry), lacks_votes);
     }
 }
 
