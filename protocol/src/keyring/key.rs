@@ -41,6 +41,11 @@ pub struct NetworkKey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyId([u8; 8]);
 
+impl KeyId {
+    /// Marks an envelope under the pairwise key of its sender and recipient.
+    pub(crate) const PAIRWISE: Self = Self([0; 8]);
+}
+
 /// A message encrypted under a network key, untrusted until it is decrypted.
 ///
 /// The nonce is a keyed hash of the message and its context, so the same message gives the same

@@ -14,6 +14,7 @@
 
 mod council;
 mod key;
+mod pairwise;
 mod rotation;
 #[cfg(test)]
 mod tests;

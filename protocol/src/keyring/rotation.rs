@@ -170,6 +170,11 @@ impl Endorsed {
         self.endorsements.iter().map(|(index, _)| *index)
     }
 
+    /// The members that receive the key.
+    pub(crate) fn members(&self) -> impl Iterator<Item = PeerId> {
+        self.rotation.members()
+    }
+
     /// Whether `member` receives the key.
     pub(crate) fn is_for(&self, member: &PeerId) -> bool {
         self.rotation.has(member)

@@ -26,7 +26,7 @@ pub(crate) enum Scope {
 
 impl Scope {
     /// The seal's associated data, which keeps relays from changing the scope or the lane.
-    fn bytes(self, lane: Lane) -> Vec<u8> {
+    pub(crate) fn bytes(self, lane: Lane) -> Vec<u8> {
         encode(&(lane, self))
     }
 }

@@ -1,6 +1,7 @@
 //! Private networks: sealing, key rotation and relays.
 
 mod abandoned;
+mod key_sync;
 mod members;
 
 use super::light::LIGHT;

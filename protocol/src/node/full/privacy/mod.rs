@@ -4,6 +4,7 @@
 //! seals nor peers that are not members.
 
 mod circuits;
+mod key_sync;
 mod keys;
 pub(crate) mod members;
 
@@ -23,6 +24,8 @@ use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
 use crate::wire::{Hash, List, encode};
 pub(super) use circuits::Circuits;
+pub(super) use key_sync::KeySync;
+use key_sync::Route;
 pub(crate) use keys::Privacy;
 use members::{MemberChanges, Roster};
 
@@ -99,7 +102,9 @@ impl Node {
             Unsealed::Forged => {}
             Unsealed::Foreign => {
                 self.privacy.on_unknown_key();
-                if self.privacy.may_request_rotation(self.now, link) {
+                if self.is_relay(link) {
+                    self.key_sync.on_unknown_key();
+                } else if self.privacy.may_request_rotation(self.now, link) {
                     self.unicast(link, &Packet::AskRotation);
                 }
                 if gossip.is_some() && self.privacy.is_stranger(link) {
@@ -198,10 +203,16 @@ impl Node {
     fn is_authorised(&self, link: LinkId) -> bool {
         self.privacy.is_member(link)
             || self.circuits.route(link).is_some()
-            || self
-                .mesh
-                .peer(link)
-                .is_some_and(|it| self.privacy.is_listed(it) || self.is_omitted(it))
+            || self.mesh.peer(link).is_some_and(|peer| self.is_entitled(peer))
+    }
+
+    /// Whether a peer is entitled to the newest key.
+    fn is_entitled(&self, peer: PeerId) -> bool {
+        self.privacy.is_listed(peer) || self.is_omitted(peer)
+    }
+
+    fn is_relay(&self, link: LinkId) -> bool {
+        self.privacy.is_stranger(link) && self.mesh.has_role(link, CircuitRole::Relay)
     }
 
     /// Whether a peer is entitled to the newest key, although its rotation does not list it.
@@ -288,7 +299,11 @@ impl Node {
             // It may be from a later epoch.
             Err(_) => {
                 self.charge_for(Work::Validators, link, UNKNOWN_ROTATION_COST);
-                self.request_ends(link);
+                if self.is_relay(link) {
+                    self.key_sync.on_unverified_rotation(endorsed);
+                } else {
+                    self.request_ends(link);
+                }
             }
         }
     }
@@ -296,6 +311,7 @@ impl Node {
     fn report_rotation(&mut self, id: Hash, heard: Heard) {
         self.privacy.report(id, heard, &mut self.actions);
         if heard == Heard::Changed {
+            self.key_sync = KeySync::default();
             let latecomers = self.roster().map(|roster| roster.latecomers());
             self.privacy.set_latecomers(latecomers.unwrap_or_default());
             // Members subscribe again with the new key.
@@ -321,9 +337,12 @@ impl Node {
         if self.privacy.is_private() && !self.is_authorised(link) {
             return;
         }
+        self.respond(link, &Packet::Ends(self.ends_from(from)));
+    }
+
+    fn ends_from(&self, from: Epoch) -> List<Decided, ENDS> {
         let ends = self.chain.state().ends().chain(self.consensus.ended().map(|it| &it.end));
-        let ends = page_of_ends(ends.filter(|end| end.block.header.epoch >= from), &self.hooks);
-        self.respond(link, &Packet::Ends(ends));
+        page_of_ends(ends.filter(|end| end.block.header.epoch >= from), &self.hooks)
     }
 
     pub(super) fn on_ends(&mut self, link: LinkId, ends: &[Decided]) {
@@ -343,7 +362,7 @@ impl Node {
         }
     }
 
-    /// Closes stale circuits and opens new ones, preferably to validators.
+    /// Closes stale circuits and opens new ones, preferably to validators. Also drives [`KeySync`].
     pub(super) fn update_circuits(&mut self) {
         let now = self.now;
         if self.circuits.deadline(self.privacy.has_strangers()).is_none_or(|at| at > now) {
@@ -351,8 +370,9 @@ impl Node {
         }
         let stale = self.circuits.refresh(now, &self.mesh, &self.hooks);
         self.close_circuits(stale);
-        let is_relay = |link: &LinkId| self.mesh.has_role(*link, CircuitRole::Relay);
-        let relays: Vec<LinkId> = self.privacy.strangers().filter(is_relay).collect();
+        let relays: Vec<LinkId> =
+            self.privacy.strangers().filter(|it| self.is_relay(*it)).collect();
+        self.sync_key(&relays);
         let validators: Vec<PeerId> = self.validator_peers().collect();
         loop {
             let (circuits, mesh) = (&mut self.circuits, &self.mesh);
@@ -378,7 +398,15 @@ impl Node {
             return self.penalise(relay, Fault::Unsolicited);
         }
         let scope = Scope::Between { from: peer, to: self.signer.peer() };
-        let opened = unseal(self.privacy.keyring(), self.now, scope, message);
+        let opened = unseal(self.privacy.keyring(), self.now, scope, message.clone());
+        if matches!(opened, Unsealed::Foreign) {
+            return match Packet::decode(&message) {
+                Ok(Packet::Sealed { lane, envelope }) if envelope.key == KeyId::PAIRWISE => {
+                    self.on_pairwise(Route { relay, peer }, lane, &envelope);
+                }
+                Ok(_) | Err(_) => self.key_sync.on_unknown_key(),
+            };
+        }
         if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened {
             // A member with an old key may send nothing else that would reveal it.
             if self.privacy.is_listed(peer) {
