@@ -150,6 +150,8 @@ impl World {
 
     /// Issues new invitations to members of a private network that lack its newest key because its
     /// validators have changed too. Their nodes restart with the invitations.
+    ///
+    /// The recovery phase does not call this: members must get the key from their peers.
     pub fn invite_again(&mut self, members: &BTreeSet<usize>) {
         let newest = |place: &usize| self.places[*place].keys.keys.first().cloned();
         let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);

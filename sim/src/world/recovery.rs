@@ -75,7 +75,6 @@ fn heal(world: &mut World) -> BTreeSet<usize> {
     world.checks.require_timeouts(Duration::ZERO);
     world.heal_links();
     world.owners.finish();
-    world.invite_again(&core);
     core.iter().for_each(|place| world.start(*place));
     core
 }
