@@ -87,6 +87,28 @@ async fn pay(member: &Member, to: &str, times: u32) -> (u64, u64, f64) {
     (after.view - before.view, after.height - before.height, pace)
 }
 
+/// Pays until the first node's peak memory stops growing faster than the second's.
+///
+/// The flood's concurrent replays take up to 25 MB, in steps whose timing depends on the scheduler
+/// and on huge pages. That can exceed the limit in two rounds, whereas a leak does so in all.
+async fn assert_memory_levels_off(cluster: &Cluster, to: &str) {
+    const ROUNDS: usize = 6;
+    const MAX_GROWTH_KILOBYTES: u64 = 10_000;
+    let memory = |index: usize| resident_kilobytes(&cluster.members[index]);
+    let mut peaks = vec![[0, 1].map(memory)];
+    for round in 0..ROUNDS {
+        pay(&cluster.members[0], to, 400).await;
+        let before = peaks[round];
+        let after = [0, 1].map(|index| memory(index).max(before[index]));
+        println!("peak memory: {before:?} kB became {after:?} kB");
+        if after[0] - before[0] < after[1] - before[1] + MAX_GROWTH_KILOBYTES {
+            return;
+        }
+        peaks.push(after);
+    }
+    panic!("memory keeps growing: {peaks:?} kB");
+}
+
 #[tokio::test]
 async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
     let mut cluster = Cluster::start(4).await;
@@ -107,8 +129,6 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
     .await;
     assert_eq!(crash.reason.as_deref(), Some("exit status: 3: out of luck"));
     pay(&cluster.members[0], &to, 40).await;
-    let memory = || [0, 1].map(|index| resident_kilobytes(&cluster.members[index]));
-    let before = memory();
     // A view without a block is one whose leader was too slow, which other programs can cause too.
     until("almost every view has a block", async || {
         let (views, blocks, pace) = pay(&cluster.members[0], &to, 200).await;
@@ -116,9 +136,7 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
         (views <= blocks + blocks / 20).then_some(())
     })
     .await;
-    let after = memory();
-    let grown = [0, 1].map(|index| after[index].saturating_sub(before[index]));
-    assert!(grown[0] < grown[1] + 10_000, "{before:?} kB became {after:?} kB");
+    assert_memory_levels_off(&cluster, &to).await;
     for name in ["hang", "flood"] {
         let plugin = plugin(&node, name).await;
         assert_eq!((plugin.state.as_str(), plugin.restarts), ("running", 0), "{name}");

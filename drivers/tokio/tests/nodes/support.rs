@@ -85,9 +85,11 @@ pub(crate) fn json(data_dir: &Path, arguments: &[&str]) -> Value {
 }
 
 /// Returns the resident memory of a process: from `/proc` on Linux, from `ps` elsewhere.
+///
+/// On Linux this excludes mapped files, because the kernel loads and evicts code at any time.
 pub(crate) fn resident_kilobytes(process: u32) -> u64 {
     if let Ok(status) = std::fs::read_to_string(format!("/proc/{process}/status")) {
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
         return line.trim().trim_end_matches(" kB").parse().unwrap();
     }
     let ps = Command::new("ps").args(["-o", "rss=", "-p", &process.to_string()]).output().unwrap();
