@@ -48,7 +48,7 @@ use dice::DiceState;
 use epochs::Epochs;
 use offload::Offload;
 use pending::Pending;
-use privacy::{Circuits, KeySync, Privacy};
+use privacy::{Circuits, Privacy};
 use proposer::Proposer;
 use receive::Gossip;
 use setup::{CannotStart, Setup, genesis_header};
@@ -72,7 +72,6 @@ pub struct Node {
     pub(super) sync: StateSync,
     pub(super) privacy: Privacy,
     circuits: Circuits,
-    key_sync: KeySync,
     messenger: Messenger,
     offload: Offload,
     pub(super) gossip: Option<Gossip>,
@@ -149,7 +148,6 @@ impl Node {
             sync: StateSync::new(config.snapshots, network, peers, hooks.clone()),
             privacy: Privacy::new(keyring, network, rng.fork("keyring"), work, now),
             circuits: Circuits::new(signer.peer(), work),
-            key_sync: KeySync::default(),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
             offload: Offload::default(),

@@ -13,6 +13,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::KeySync;
 use crate::event::LinkId;
 use crate::hooks::{Hooks, Limit, LimitGroup};
 use crate::identity::PeerId;
@@ -44,6 +45,8 @@ pub(crate) struct Circuits {
     last_target: PeerId,
     /// Each peer's work budget, as for a link.
     work: Buckets<PeerId>,
+    /// The requests for the newest key, without which there are no circuits.
+    key_sync: KeySync,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +57,7 @@ struct Circuit {
 }
 
 impl Circuits {
-    pub(crate) const fn new(own: PeerId, work: Rate) -> Self {
+    pub(crate) fn new(own: PeerId, work: Rate) -> Self {
         Self {
             own,
             circuits: BTreeMap::new(),
@@ -62,7 +65,16 @@ impl Circuits {
             refresh_at: Time::ZERO,
             last_target: own,
             work: Buckets::new(work, MAX_CIRCUITS.real),
+            key_sync: KeySync::default(),
         }
+    }
+
+    pub(super) const fn key_sync(&self) -> &KeySync {
+        &self.key_sync
+    }
+
+    pub(super) const fn key_sync_mut(&mut self) -> &mut KeySync {
+        &mut self.key_sync
     }
 
     /// Returns a circuit's remote peer and the link to its relay.

@@ -8,7 +8,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use super::{SUPPLEMENT_COST, UNKNOWN_ROTATION_COST};
+use super::{Route, SUPPLEMENT_COST, UNKNOWN_ROTATION_COST};
 use crate::consensus::Decided;
 use crate::event::LinkId;
 use crate::identity::PeerId;
@@ -68,21 +68,14 @@ impl KeySync {
     }
 }
 
-/// A peer, and the link to a relay that it is connected to.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Route {
-    pub(super) relay: LinkId,
-    pub(super) peer: PeerId,
-}
-
 impl Node {
     /// Asks the next member behind one of `relays` for the newest rotation, if that is due.
     pub(super) fn sync_key(&mut self, relays: &[LinkId]) {
-        if !self.key_sync.is_wanted || self.now < self.key_sync.not_before {
+        if !self.circuits.key_sync().is_wanted || self.now < self.circuits.key_sync().not_before {
             return;
         }
         let mut members = self.current_and_next_validators();
-        members.extend(&self.key_sync.hints);
+        members.extend(&self.circuits.key_sync().hints);
         match self.privacy.keyring().newest() {
             Some(newest) => members.extend(newest.members()),
             // A key from a ticket has no list to tell which accounts are excluded.
@@ -94,9 +87,10 @@ impl Node {
             let relay = *relays.iter().find(|relay| self.mesh.is_next_to(**relay, peer))?;
             Some(Route { relay, peer })
         });
-        let next = routes.min_by_key(|it| (Some(it.peer) <= self.key_sync.last_asked, it.peer));
+        let next =
+            routes.min_by_key(|it| (Some(it.peer) <= self.circuits.key_sync().last_asked, it.peer));
         if let Some(route) = next {
-            self.key_sync.on_request_sent(self.now, route.peer);
+            self.circuits.key_sync_mut().on_request_sent(self.now, route.peer);
             self.send_pairwise(route, &Packet::AskRotation);
         }
     }
@@ -106,7 +100,7 @@ impl Node {
     pub(super) fn on_pairwise(&mut self, route: Route, lane: Lane, envelope: &Envelope) {
         let Route { relay, peer } = route;
         let is_entitled = self.is_entitled(peer);
-        let is_awaited = self.key_sync.awaits(self.now, peer);
+        let is_awaited = self.circuits.key_sync().awaits(self.now, peer);
         if !(is_entitled || is_awaited) || self.mesh.is_throttled(self.now, relay, Work::Requests) {
             return;
         }
@@ -148,7 +142,7 @@ impl Node {
             Ok(Some((id, heard))) => self.report_rotation(id, heard),
             // There may be another page.
             Ok(None) => self.sync_ends(route),
-            Err(_) => _ = self.key_sync.asked.remove(&route.peer),
+            Err(_) => _ = self.circuits.key_sync_mut().asked.remove(&route.peer),
         }
     }
 

@@ -24,8 +24,7 @@ use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
 use crate::wire::{Hash, List, encode};
 pub(super) use circuits::Circuits;
-pub(super) use key_sync::KeySync;
-use key_sync::Route;
+use key_sync::KeySync;
 pub(crate) use keys::Privacy;
 use members::{MemberChanges, Roster};
 
@@ -35,6 +34,13 @@ const UNKNOWN_ROTATION_COST: u64 = 100;
 const SUPPLEMENT_COST: u64 = 2;
 /// The size of a page of epoch ends. It fits in one session record, so datagram links can carry it.
 const ENDS_BYTES: Limit<usize> = Limit::capacity(48 * 1024, 1024, "page of epoch ends full");
+
+/// A peer, and the link to a relay that it is connected to.
+#[derive(Clone, Copy, Debug)]
+struct Route {
+    relay: LinkId,
+    peer: PeerId,
+}
 
 impl Node {
     /// Returns the key that an invited player needs, if the network is private.
@@ -103,7 +109,7 @@ impl Node {
             Unsealed::Foreign => {
                 self.privacy.on_unknown_key();
                 if self.is_relay(link) {
-                    self.key_sync.on_unknown_key();
+                    self.circuits.key_sync_mut().on_unknown_key();
                 } else if self.privacy.may_request_rotation(self.now, link) {
                     self.unicast(link, &Packet::AskRotation);
                 }
@@ -300,7 +306,7 @@ impl Node {
             Err(_) => {
                 self.charge_for(Work::Validators, link, UNKNOWN_ROTATION_COST);
                 if self.is_relay(link) {
-                    self.key_sync.on_unverified_rotation(endorsed);
+                    self.circuits.key_sync_mut().on_unverified_rotation(endorsed);
                 } else {
                     self.request_ends(link);
                 }
@@ -311,7 +317,7 @@ impl Node {
     fn report_rotation(&mut self, id: Hash, heard: Heard) {
         self.privacy.report(id, heard, &mut self.actions);
         if heard == Heard::Changed {
-            self.key_sync = KeySync::default();
+            *self.circuits.key_sync_mut() = KeySync::default();
             let latecomers = self.roster().map(|roster| roster.latecomers());
             self.privacy.set_latecomers(latecomers.unwrap_or_default());
             // Members subscribe again with the new key.
@@ -404,7 +410,7 @@ impl Node {
                 Ok(Packet::Sealed { lane, envelope }) if envelope.key == KeyId::PAIRWISE => {
                     self.on_pairwise(Route { relay, peer }, lane, &envelope);
                 }
-                Ok(_) | Err(_) => self.key_sync.on_unknown_key(),
+                Ok(_) | Err(_) => self.circuits.key_sync_mut().on_unknown_key(),
             };
         }
         if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened {
