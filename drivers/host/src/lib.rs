@@ -54,3 +54,6 @@ pub use runtime::{
     Away, Exit, FailureKind, Gateways, Handle, Host, LinkInbound, LinkOutbound, LinkSink, Links,
     Route, Service, Services, StartError, Trouble, Unreachable,
 };
+
+#[doc(hidden)]
+pub use bitcraps_store::rescue;

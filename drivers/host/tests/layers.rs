@@ -28,6 +28,7 @@ const HOST: &str = "
     sys";
 
 const STORE: &str = "
+    rescue
     backup history identity role
     journal
     data_dir lock

@@ -27,6 +27,8 @@ const MILESTONE: &str = "milestone";
 const REMEMBERED: &str = "known-peers";
 const PORT: &str = "port";
 const VERIFIED: &str = "backup-verified";
+const GAME_BACKUPS: &str = "game-backups";
+const MOVED: &str = "moved";
 /// The read limit for small text files.
 const TEXT_BYTES: u64 = 16 * 1024;
 /// The maximum number of peers remembered across runs.
@@ -130,6 +132,18 @@ impl DataDir {
     /// Returns the path of the genesis file.
     pub fn genesis_path(&self) -> PathBuf {
         self.path.join(GENESIS)
+    }
+
+    /// Returns the directory of a hosted game's automatic backups.
+    #[doc(hidden)]
+    pub fn game_backups(&self) -> PathBuf {
+        self.path.join(GAME_BACKUPS)
+    }
+
+    /// Returns the path of the file that prevents a start once the game has been exported.
+    #[doc(hidden)]
+    pub fn moved_marker(&self) -> PathBuf {
+        self.path.join(MOVED)
     }
 
     /// Reads the network's genesis.

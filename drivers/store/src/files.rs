@@ -129,6 +129,8 @@ pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let unfinished = unfinished(path);
     ignore_missing(fs::remove_file(&unfinished))?;
     let mut file = private().write(true).create_new(true).open(&unfinished)?;
+    #[cfg(test)]
+    quota::charge(&file, bytes)?;
     file.write_all(bytes)?;
     sync(&file)?;
     fs::rename(&unfinished, path)?;
@@ -219,6 +221,29 @@ fn unfinished(path: &Path) -> PathBuf {
     name.push(".");
     name.push(UNFINISHED);
     name.into()
+}
+
+/// Lets a test fill the disk of its thread.
+#[cfg(test)]
+pub(crate) mod quota {
+    use std::cell::Cell;
+
+    use super::*;
+
+    thread_local! {
+        /// The bytes that can still be written.
+        pub(crate) static FREE: Cell<usize> = const { Cell::new(usize::MAX) };
+    }
+
+    /// Reserves space for `bytes`, or writes those that fit and fails.
+    pub(crate) fn charge(mut file: &File, bytes: &[u8]) -> io::Result<()> {
+        let free = FREE.replace(FREE.get().saturating_sub(bytes.len()));
+        if bytes.len() <= free {
+            return Ok(());
+        }
+        file.write_all(&bytes[..free])?;
+        Err(io::ErrorKind::StorageFull.into())
+    }
 }
 
 #[cfg(all(test, unix))]

@@ -21,6 +21,8 @@ pub mod journal;
 pub mod lock;
 mod owner;
 #[doc(hidden)]
+pub mod rescue;
+#[doc(hidden)]
 pub mod role;
 pub mod secret;
 #[doc(hidden)]

@@ -19,6 +19,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub struct Lock {
     file: File,
+    /// Also locked where the file system allows it, because the file can be deleted.
+    directory: Option<File>,
 }
 
 /// An error locking a data directory.
@@ -66,6 +68,9 @@ impl Lock {
         let failed = |source| LockError::Io { path: path.clone(), source };
         match owner::open(File::options().read(true).write(true), &path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                if let Some(directory) = lock_directory(data_dir)? {
+                    directory.unlock().map_err(failed)?;
+                }
                 access::directory(data_dir).map_err(failed)
             }
             file => Self::acquire(file.map_err(failed)?, data_dir).map(drop),
@@ -74,7 +79,11 @@ impl Lock {
 
     fn acquire(mut file: File, data_dir: &Path) -> Result<Self, LockError> {
         match retry(|| file.try_lock()) {
-            Ok(()) => Ok(Self { file }),
+            Ok(()) => {
+                let mut lock = Self { file, directory: None };
+                lock.directory = lock_directory(data_dir)?;
+                Ok(lock)
+            }
             Err(TryLockError::WouldBlock) => {
                 Err(LockError::Held { path: data_dir.to_owned(), process: read_process(&mut file) })
             }
@@ -89,7 +98,21 @@ impl Drop for Lock {
     fn drop(&mut self) {
         // Closing is not enough while a child spawned by another thread holds a copy of the
         // descriptor. If unlocking fails, the lock is released with the last copy.
-        let _ = self.file.unlock();
+        for file in self.directory.iter().chain([&self.file]) {
+            let _ = file.unlock();
+        }
+    }
+}
+
+/// Locks the directory itself. Returns `None` if that is unsupported, as on NFS.
+fn lock_directory(data_dir: &Path) -> Result<Option<File>, LockError> {
+    let Ok(directory) = File::open(data_dir) else { return Ok(None) };
+    match retry(|| directory.try_lock()) {
+        Ok(()) => Ok(Some(directory)),
+        Err(TryLockError::WouldBlock) => {
+            Err(LockError::Held { path: data_dir.to_owned(), process: None })
+        }
+        Err(TryLockError::Error(_)) => Ok(None),
     }
 }
 
@@ -138,6 +161,17 @@ mod tests {
         );
         drop(first);
         Lock::take(&data_dir).unwrap();
+    }
+
+    #[test]
+    fn deleting_the_file_does_not_release_the_lock() {
+        let directory = tempfile::tempdir().unwrap();
+        let first = Lock::take(directory.path()).unwrap();
+        std::fs::remove_file(directory.path().join(FILE)).unwrap();
+        assert!(matches!(Lock::check(directory.path()), Err(LockError::Held { .. })));
+        assert!(matches!(Lock::take(directory.path()), Err(LockError::Held { .. })));
+        drop(first);
+        Lock::take(directory.path()).unwrap();
     }
 
     #[test]

@@ -125,6 +125,15 @@ impl<E: From<LaunchError>> Report<E> {
             let next = "stop the process that holds it, or fix the file's owner and permissions";
             report.add("lock", free.map_err(StartError::from), next);
         }
+        if data_dir.moved_marker().exists() {
+            let reason = format!(
+                "this game was exported to another computer, or its import was interrupted; run \
+                 `bitcraps game import FILE`. If it has not run elsewhere and never will, delete {}",
+                data_dir.moved_marker().display()
+            );
+            let next = "run the game on one computer only";
+            report.add("game", Err(StartError::Refused(reason)), next);
+        }
         report.add("invitation", invitation(config, &data_dir, role), FIX_TICKET);
         let (Some(genesis), Some(key)) = (genesis, key) else { return report };
         let can_load = purpose == Purpose::DryRun && !report.has_refusal();

@@ -20,6 +20,7 @@ use bitcraps_protocol::wire::{Hash, Hasher};
 use chacha20poly1305::aead::{Aead as _, Payload};
 use chacha20poly1305::{ChaCha20Poly1305, KeyInit as _};
 
+use super::name::{Tag, checksum};
 use super::{Backup, BackupError, Target, Unfinished};
 use crate::journal::Origin;
 
@@ -107,6 +108,7 @@ pub(super) struct Writer<'a> {
     number: u64,
     items: Vec<u8>,
     bytes: u64,
+    checksum: Hasher,
 }
 
 impl<'a> Writer<'a> {
@@ -117,8 +119,11 @@ impl<'a> Writer<'a> {
     ) -> Result<Self, BackupError> {
         let bytes = header.encode();
         file.write_all(&bytes).map_err(BackupError::io(&file.place(), "write"))?;
+        let mut checksum = checksum();
+        checksum.update(&bytes);
         Ok(Self {
             file,
+            checksum,
             cipher: header.cipher(keypair),
             header: bytes,
             number: 0,
@@ -150,18 +155,23 @@ impl<'a> Writer<'a> {
         let written = self.file.write_all(&length.to_le_bytes());
         let written = written.and_then(|()| self.file.write_all(&sealed));
         written.map_err(|error| BackupError::io(&self.file.place(), "write")(error))?;
+        self.checksum.update(&length.to_le_bytes()).update(&sealed);
         self.bytes += 4 + u64::from(length);
         self.number += 1;
         self.items.clear();
         Ok(())
     }
 
-    /// Finishes the backup under `name`. Returns its size in bytes.
-    pub(super) fn end(mut self, name: &str) -> Result<u64, BackupError> {
+    /// Finishes the backup under the `name` for its checksum. Returns that name and its size.
+    pub(super) fn end(
+        mut self,
+        name: impl FnOnce(Tag) -> String,
+    ) -> Result<(String, u64), BackupError> {
         self.frame(true)?;
+        let name = name(Hash::from(&mut self.checksum).into());
         let (place, bytes) = (self.file.place(), self.bytes);
-        self.file.finish(name).map_err(BackupError::io(&place, "finish"))?;
-        Ok(bytes)
+        self.file.finish(&name).map_err(BackupError::io(&place, "finish"))?;
+        Ok((name, bytes))
     }
 }
 

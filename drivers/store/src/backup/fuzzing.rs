@@ -17,8 +17,8 @@ use bitcraps_protocol::wire::{Hash, Text};
 
 use super::file::{GENESIS, RECORD, Writer};
 use super::{
-    Backup, BackupError, EXTENSION, Found, Header, Records, Target, Unfinished, belongs, chain,
-    list, obsolete,
+    Backup, BackupError, EXTENSION, Found, Header, Records, Target, Unfinished, chain, list,
+    obsolete,
 };
 use crate::journal::Origin;
 
@@ -110,7 +110,7 @@ fn write(store: &Memory, index: u8, choices: &mut Choices<'_>) -> (String, Writt
         }
     }
     let name = format!("{created}-{index}-{after}-{newest}{EXTENSION}");
-    writer.end(&name).expect("memory does not fail");
+    writer.end(|_| name.clone()).expect("memory does not fail");
     if choices.rarely(4) {
         let mut files = store.files();
         let file = files.get_mut(&name).expect("it was just written");
@@ -180,7 +180,8 @@ fn genuine_records() -> Vec<Record> {
     let genesis = genesis.expect("one validator is a network");
     let mut setup = Setup::new(genesis, KEYPAIR.clone(), address.proof, [1; 32]);
     setup.config.snapshots.interval = 8;
-    let (mut now, mut records, mut checkpoints) = (Time::ZERO, Vec::new(), BTreeSet::new());
+    let mut now = Time::ZERO;
+    let mut records = Vec::new();
     let mut node = Node::new(setup, now, []).expect("there is no journal");
     while node.status().height < Height(10) {
         let transfer = Operation::Transfer { to: address, amount: Chips(1) };
@@ -194,7 +195,8 @@ fn genuine_records() -> Vec<Record> {
         now = node.deadline().expect("a validator has timers");
         node.handle(now, Event::Tick);
     }
-    records.retain(|record| belongs(record, Height(0), &mut checkpoints));
+    records
+        .retain(|record| Entry::from_bytes(&record.bytes).is_ok_and(|entry| entry.proves_itself()));
     records
 }
 

@@ -2,37 +2,51 @@
 //! key. They contain only verifiable data and therefore none of a validator's votes: a restored
 //! validator is treated as having lost its journal.
 //!
-//! An incremental backup contains only what came after a given height, and needs its predecessors
+//! An incremental backup contains only what came after a given block, and needs its predecessors
 //! back to a full backup. Restoring requires the identity, so keep its recovery phrase.
 //!
 //! Backups are stored in a [`Target`]: a [`Directory`], or any other store of named blobs.
 
+mod catalog;
+mod create;
 mod file;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+mod name;
+mod prune;
+mod read;
+mod restore;
+mod schedule;
 mod target;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{Label, Record};
-use bitcraps_protocol::identity::{Keypair, PeerId};
-use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::wire::Hash;
+use bitcraps_protocol::identity::PeerId;
 
-use crate::files;
-use crate::journal::{self, JournalError, Origin, Recovery};
-use file::{GENESIS, RECORD, Reader, Writer};
+use crate::journal::{JournalError, Origin, Tip};
+pub(crate) use catalog::claimed_height;
+pub use create::create;
 pub use file::{HEADER_BYTES, Header};
+use name::{Tag, Tags};
+pub use prune::obsolete;
+pub use read::{Records, Unusable, Verified, verify};
+pub use restore::restore;
+pub use schedule::{EVERY, FULL_EVERY, KEPT_DAYS, UNFINISHED_HOURS};
 pub use target::{Directory, Found, Target, Unfinished};
+#[doc(hidden)]
+pub use {
+    catalog::{Catalog, Choice, Intact},
+    create::Subject,
+    prune::Retention,
+    restore::Restore,
+    schedule::{Run, Schedule},
+};
 
 /// The file name suffix of backups.
 pub const EXTENSION: &str = ".backup";
-/// The number of records restored per sync.
-const BATCH: usize = 256;
 
 /// A backup in a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,7 +115,11 @@ pub enum BackupError {
         height: Height,
     },
     /// The destination already has a journal.
-    #[error("{path} already exists; restore into another data directory", path = .path.display())]
+    #[error(
+        "{path} already exists; add --replace to move it aside, or restore into another data \
+         directory",
+        path = .path.display()
+    )]
     Exists {
         /// The path.
         path: PathBuf,
@@ -115,83 +133,8 @@ impl BackupError {
         move |source| Self::Io { place, doing, source }
     }
 
-    fn at(path: &Path, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
+    pub(crate) fn at(path: &Path, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
         Self::io(&path.display().to_string(), doing)
-    }
-}
-
-/// Backs up the node in `data_dir`, which may be running, to `target`. The backup covers the
-/// blocks above `after`. It is a full backup if `after` is 0 or the node has pruned later blocks.
-/// `created` is the current Unix time in seconds.
-pub fn create(
-    data_dir: &Path,
-    genesis: &[u8],
-    (keypair, network): (&Keypair, Hash),
-    target: &dyn Target,
-    after: Height,
-    created: u64,
-) -> Result<Backup, BackupError> {
-    let origin = Origin { network, peer: keypair.peer() };
-    let after = if reaches_back_to(data_dir, origin, after)? { after } else { Height(0) };
-    let mut salt = [0; 16];
-    getrandom::fill(&mut salt)
-        .map_err(|error| BackupError::io("entropy", "read")(io::Error::other(error)))?;
-    let header = Header { origin, created, after, salt };
-    let mut writer = Writer::begin(target.begin(&header)?, header, keypair)?;
-    writer.item(GENESIS, genesis)?;
-    let mut newest = after;
-    let mut recovery = Recovery::open_whole(&journal::directory(data_dir), origin)?;
-    let mut checkpoints = BTreeSet::new();
-    for record in recovery.by_ref() {
-        if let Label::Block(height) = record.label {
-            newest = newest.max(height);
-        }
-        if belongs(&record, after, &mut checkpoints) {
-            writer.item(RECORD, &record.bytes)?;
-        }
-    }
-    if let Some(failure) = recovery.into_failure() {
-        return Err(failure.into());
-    }
-    // The salt distinguishes backups created in the same second.
-    let salt = u32::from_le_bytes([salt[0], salt[1], salt[2], salt[3]]);
-    let name = format!("{created}-{salt:08x}-{}-{}{EXTENSION}", after.0, newest.0);
-    let bytes = writer.end(&name)?;
-    Ok(Backup { name, origin, created, after, newest, bytes })
-}
-
-/// Returns whether the journal still has the block above `after`.
-fn reaches_back_to(data_dir: &Path, origin: Origin, after: Height) -> Result<bool, BackupError> {
-    let mut recovery = Recovery::open_whole(&journal::directory(data_dir), origin)?;
-    let first = recovery.find_map(|record| match record.label {
-        Label::Block(height) => Some(height),
-        Label::Plain | Label::Base { .. } | Label::Whole(_) => None,
-    });
-    Ok(first.is_none_or(|first| first <= after.next()))
-}
-
-/// Returns whether `record` belongs in a backup of the blocks above `after`. A snapshot is
-/// included with its checkpoint; `checkpoints` collects those included so far.
-fn belongs(record: &Record, after: Height, checkpoints: &mut BTreeSet<Hash>) -> bool {
-    if let Label::Block(height) = record.label {
-        return height > after;
-    }
-    match Entry::from_bytes(&record.bytes) {
-        Ok(Entry::Base { header, .. } | Entry::BaseInEpoch { header, .. }) => {
-            header.height > after && {
-                checkpoints.insert(header.hash());
-                true
-            }
-        }
-        Ok(Entry::Part { block, .. }) => after == Height(0) || checkpoints.contains(&block),
-        Ok(Entry::Snapshot(certified)) => {
-            after == Height(0) || checkpoints.contains(&certified.header.hash())
-        }
-        Ok(Entry::Ended(ended)) => {
-            ended.end.as_end().is_some_and(|closing| closing.height >= after)
-        }
-        Ok(entry) => entry.proves_itself(),
-        Err(_) => false,
     }
 }
 
@@ -219,191 +162,66 @@ pub fn list(target: &dyn Target) -> Result<Listing, BackupError> {
 
 fn parse_backup(found: Found) -> Result<Backup, BackupError> {
     let Found { name, header, bytes } = found;
-    let newest = name.strip_suffix(EXTENSION).and_then(|stem| stem.rsplit('-').next());
-    let newest = newest.and_then(|number| number.parse().ok()).map(Height);
-    match (newest, header.as_ref().and_then(Header::decode)) {
-        (Some(newest), Some(Header { origin, created, after, .. })) => {
-            Ok(Backup { name, origin, created, after, newest, bytes })
-        }
-        _ => Err(BackupError::NotBackup { name }),
+    let header = header.as_ref().and_then(Header::decode);
+    let Some((newest, header)) = name::newest(&name).zip(header) else {
+        return Err(BackupError::NotBackup { name });
+    };
+    // Otherwise it could pass for another node's backup, and be skipped silently.
+    if Tags::of(&name).is_some_and(|tags| tags.header != Tag::of_header(&header)) {
+        return Err(BackupError::Damaged { name, what: "its header was modified" });
     }
+    let Header { origin, created, after, .. } = header;
+    Ok(Backup { name, origin, created, after, newest, bytes })
 }
 
 /// Returns the backups needed to restore `last`, from a full backup up to `last` itself.
 pub fn chain(backups: &[Backup], last: &Backup) -> Result<Vec<Backup>, BackupError> {
-    let mut chain = vec![last.clone()];
-    while let Some(first) = chain.last().filter(|first| first.after > Height(0)) {
-        let fits = |it: &&Backup| {
-            it.origin == first.origin
-                && it.newest == first.after
-                && it.created <= first.created
-                // Backups without a new block can follow each other in either order.
-                && chain.iter().all(|later| later.name != it.name)
-        };
-        let before = backups.iter().rev().find(fits).cloned();
-        let (name, height) = (first.name.clone(), first.after);
-        chain.push(before.ok_or(BackupError::Missing { name, height })?);
-    }
-    chain.reverse();
-    Ok(chain)
-}
-
-/// Returns the backups that can be removed: those created before `oldest` that are needed neither
-/// by a later backup nor by the newest one.
-pub fn obsolete(backups: &[Backup], oldest: u64) -> Vec<Backup> {
-    let mut needed = Vec::new();
-    for backup in backups.iter().filter(|it| it.created >= oldest).chain(backups.last()) {
-        needed.extend(chain(backups, backup).unwrap_or_else(|_| vec![backup.clone()]));
-    }
-    backups.iter().filter(|it| it.created < oldest && !needed.contains(it)).cloned().collect()
-}
-
-/// An iterator over the records in a chain of backups, which authenticates them as it reads. An
-/// error ends the iteration and is returned by [`finish`](Self::finish).
-pub struct Records<'a> {
-    target: &'a dyn Target,
-    waiting: Vec<Backup>,
-    keypair: Keypair,
-    reader: Option<Reader<'a>>,
-    snapshots: journal::SnapshotFilter,
-    genesis: Option<Vec<u8>>,
-    newest: Height,
-    failure: Option<BackupError>,
-}
-
-impl<'a> Records<'a> {
-    /// Opens a chain of backups in `target`.
-    pub fn open(target: &'a dyn Target, chain: &[Backup], keypair: &Keypair) -> Self {
-        Self {
-            target,
-            waiting: chain.iter().rev().cloned().collect(),
-            keypair: keypair.clone(),
-            reader: None,
-            snapshots: journal::SnapshotFilter::default(),
-            genesis: None,
-            newest: Height(0),
-            failure: None,
+    let mut chain = vec![last];
+    let mut visited = BTreeSet::from([&last.name]);
+    let mut orphan = None;
+    while let Some(&first) = chain.last() {
+        if first.after == Height(0) {
+            return Ok(chain.into_iter().rev().cloned().collect());
+        }
+        match backups.iter().rfind(|base| first.extends(base) && visited.insert(&base.name)) {
+            Some(base) => chain.push(base),
+            None => orphan = orphan.or(chain.pop()),
         }
     }
-
-    /// Reads the genesis, which precedes the first record.
-    pub fn genesis(&mut self) -> Result<Vec<u8>, BackupError> {
-        let first = self.advance()?;
-        assert!(first.is_none() || self.genesis.is_some(), "records come after the genesis");
-        self.genesis.clone().ok_or_else(|| BackupError::NotBackup { name: "it".into() })
-    }
-
-    /// Reads the rest. Returns the newest block's height, or the error that ended iteration.
-    pub fn finish(mut self) -> Result<Height, BackupError> {
-        while self.next().is_some() {}
-        self.failure.take().map_or(Ok(self.newest), Err)
-    }
-
-    /// Returns the next record, or `None` at the end and once after the first genesis.
-    fn advance(&mut self) -> Result<Option<Record>, BackupError> {
-        loop {
-            let Some(reader) = &mut self.reader else {
-                let Some(backup) = self.waiting.pop() else { return Ok(None) };
-                self.reader = Some(Reader::open(self.target, &backup, &self.keypair)?);
-                continue;
-            };
-            let item = reader.item()?;
-            let damaged = |what| BackupError::Damaged { name: reader.backup.name.clone(), what };
-            match item {
-                Some((GENESIS, bytes)) => {
-                    let is_first = self.genesis.is_none();
-                    if self.genesis.get_or_insert_with(|| bytes.clone()) != &bytes {
-                        return Err(damaged("it belongs to another network"));
-                    }
-                    if is_first {
-                        return Ok(None);
-                    }
-                }
-                Some((RECORD, _)) if self.genesis.is_none() => {
-                    return Err(damaged("it does not begin with a genesis"));
-                }
-                Some((RECORD, bytes)) => {
-                    let entry = Entry::from_bytes(&bytes)
-                        .map_err(|_| damaged("this version cannot read one of its records"))?;
-                    if !self.snapshots.keeps(&entry) {
-                        continue;
-                    }
-                    let record = entry.without_votes().to_record();
-                    if let Label::Block(height) = record.label {
-                        self.newest = self.newest.max(height);
-                    }
-                    return Ok(Some(record));
-                }
-                Some(_) => {
-                    return Err(damaged("it contains an unknown item type"));
-                }
-                None => {
-                    if self.newest != reader.backup.newest {
-                        return Err(damaged("the height in its name does not match its content"));
-                    }
-                    self.reader = None;
-                }
-            }
-        }
-    }
+    let Backup { name, after, .. } = orphan.unwrap_or(last);
+    Err(BackupError::Missing { name: name.clone(), height: *after })
 }
 
-impl Iterator for Records<'_> {
-    type Item = Record;
-
-    fn next(&mut self) -> Option<Record> {
-        if self.failure.is_some() {
-            return None;
-        }
-        let mut advanced = self.advance();
-        if self.reader.is_some() && matches!(advanced, Ok(None)) {
-            // That was the genesis.
-            advanced = self.advance();
-        }
-        advanced.unwrap_or_else(|failure| {
-            self.failure = Some(failure);
-            None
-        })
+impl Backup {
+    /// Returns whether its name shows another block at the height of `tip`.
+    pub(crate) fn contradicts(&self, tip: Tip) -> bool {
+        self.newest == tip.height
+            && Tags::of(&self.name).is_some_and(|tags| tags.tip != tip.hash.into())
     }
-}
 
-/// Writes a new journal in `data_dir` from a verified chain of backups. The journal records that
-/// the key's votes are lost. Fails if a journal already exists.
-pub fn restore(
-    data_dir: &Path,
-    (target, chain): (&dyn Target, &[Backup]),
-    keypair: &Keypair,
-) -> Result<Height, BackupError> {
-    let directory = journal::directory(data_dir);
-    let is_unused = journal::is_unused(&directory).map_err(BackupError::at(&directory, "read"))?;
-    let Some(last) = chain.last().filter(|_| is_unused) else {
-        return Err(BackupError::Exists { path: directory });
-    };
-    let fresh = directory.with_extension("restored");
-    files::ignore_missing(fs::remove_dir_all(&fresh)).map_err(BackupError::at(&fresh, "remove"))?;
-    let mut journal = journal::begin_after_loss(&fresh, last.origin)?;
-    let mut records = Records::open(target, chain, keypair);
-    for (count, record) in records.by_ref().enumerate() {
-        journal.append(journal.next(), &record)?;
-        if count % BATCH == BATCH - 1 {
-            journal.sync()?;
+    fn extends(&self, base: &Self) -> bool {
+        if base.newest != self.after || base.origin != self.origin {
+            return false;
+        }
+        match Tags::of(&self.name).zip(Tags::of(&base.name)) {
+            // A backup without a new block would only be another file that can be damaged.
+            Some((own, other)) => own.base == other.tip && base.after < base.newest,
+            None => base.created <= self.created,
         }
     }
-    journal.sync()?;
-    let newest = records.finish()?;
-    drop(journal);
-    files::ignore_missing(fs::remove_dir_all(&directory))
-        .map_err(BackupError::at(&directory, "replace"))?;
-    fs::rename(&fresh, &directory).map_err(BackupError::at(&directory, "create"))?;
-    files::sync_directory(data_dir).map_err(BackupError::at(data_dir, "sync"))?;
-    Ok(newest)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::slice::from_ref;
 
+    use bitcraps_protocol::identity::Keypair;
+    use bitcraps_protocol::journal::Entry;
+    use bitcraps_protocol::wire::Hash;
+
     use super::*;
+    use crate::journal::{self, Recovery};
 
     const NETWORK: Hash = Hash([1; 32]);
     const GENESIS_BYTES: &[u8] = b"genesis";
@@ -510,7 +328,10 @@ mod tests {
         ));
         assert_eq!(obsolete(&all, 5), [one.clone(), two]);
         assert_eq!(obsolete(&all, 2), []);
-        assert_eq!(obsolete(&[one], 100), [], "the newest stays");
+        assert_eq!(obsolete(from_ref(&one), 100), [], "the newest stays");
+        assert_eq!(obsolete(&[one.clone(), backup(6, 0, 0)], 100), [], "and the highest");
+        let foreign = Backup { origin: Origin { peer: PeerId([9; 32]), ..origin }, ..three };
+        assert_eq!(obsolete(&[one, foreign], 100), [], "of each node");
     }
 
     #[test]

@@ -70,6 +70,8 @@ impl Directory {
     fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
         let paths = files::entries(&self.0).map_err(BackupError::at(&self.0, "read"))?;
         let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
+        // macOS keeps a file's attributes in `._NAME` on network drives and memory sticks.
+        let names = names.filter(|name| !name.starts_with("._"));
         Ok(names.filter(|name| name.ends_with(suffix)).map(str::to_owned).collect())
     }
 }
@@ -113,7 +115,7 @@ impl Target for Directory {
 
     fn remove(&self, name: &str) -> Result<(), BackupError> {
         let path = self.0.join(name);
-        fs::remove_file(&path).map_err(BackupError::at(&path, "remove"))
+        files::ignore_missing(fs::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
     }
 
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
@@ -142,6 +144,8 @@ struct PartialFile<'a> {
 
 impl Write for PartialFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        #[cfg(test)]
+        files::quota::charge(&self.file, bytes)?;
         self.file.write(bytes)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::block::Height;
+use bitcraps_protocol::block::{BlockHash, Height};
 use bitcraps_protocol::chain::game::{Movement, MovementKind};
 use bitcraps_protocol::chain::{
     Cause, Effects, Operation, Slot, State, TableEffect, TableId, rules,
@@ -18,12 +18,13 @@ use super::activity::{Activity, ActivityKind};
 use super::buffer::{RowBuffer, RowCache, Seat};
 use super::entry::{Entry, EntryKind, Owner, Session};
 use super::replay::Executed;
-use super::store::{ACTIVITY, CHECKPOINTS, Coverage, ROLLS};
+use super::store::{ACTIVITY, BLOCKS, CHECKPOINTS, Coverage, ROLLS, fingerprint};
 
 pub(super) struct BatchWriter<'t> {
     rows: RowBuffer<'t>,
     rolls: Table<'t, (u32, u64), u64>,
     checkpoints: Table<'t, u64, u64>,
+    blocks: Table<'t, u64, u64>,
     activity: Table<'t, u64, &'static [u8]>,
     facts: Option<Coverage>,
 }
@@ -62,6 +63,7 @@ impl<'t> BatchWriter<'t> {
             rows: RowBuffer::open(writing, cache)?,
             rolls: writing.open_table(ROLLS)?,
             checkpoints: writing.open_table(CHECKPOINTS)?,
+            blocks: writing.open_table(BLOCKS)?,
             activity: writing.open_table(ACTIVITY)?,
             facts: None,
         })
@@ -81,6 +83,12 @@ impl<'t> BatchWriter<'t> {
     /// Sets the coverage as of this batch.
     pub(super) const fn set_coverage(&mut self, facts: Coverage) {
         self.facts = Some(facts);
+    }
+
+    /// Records which block is indexed at `height`.
+    pub(super) fn identify(&mut self, height: u64, hash: BlockHash) -> Result<(), HistoryError> {
+        self.blocks.insert(height, fingerprint(hash))?;
+        Ok(())
     }
 
     /// Records that a replay can start at `position` with the state at `height`.

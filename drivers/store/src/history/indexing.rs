@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use super::books::BatchWriter;
 use super::buffer::{MAX_ENTRIES, RowCache};
 use super::replay::{Next, Replay};
+use super::store::fingerprint;
 use super::{Coverage, History, HistoryError, Waiter};
 
 /// The poll interval for new blocks while no request is waiting.
@@ -117,7 +118,7 @@ impl<'a> Indexing<'a> {
         facts: &mut Option<Coverage>,
     ) -> Result<(), HistoryError> {
         match next {
-            Next::Checkpoint(height, position) => writer.checkpoint(*height, *position)?,
+            Next::Checkpoint(height, position) => return writer.checkpoint(*height, *position),
             Next::State { slot, fetched } => {
                 let height = slot.height.0;
                 let missing = match facts {
@@ -139,7 +140,8 @@ impl<'a> Indexing<'a> {
         if let Some(facts) = facts {
             writer.set_coverage(*facts);
         }
-        Ok(())
+        let (height, hash) = replay.tip();
+        writer.identify(height, hash)
     }
 
     /// Returns the next item in the journal that is not indexed yet.
@@ -148,23 +150,32 @@ impl<'a> Indexing<'a> {
         replay: &mut Replay,
         facts: Option<Coverage>,
     ) -> Result<Option<Next>, HistoryError> {
-        let height = facts.map(|facts| facts.height);
         while let Some(next) = replay.next_unchecked()? {
-            let is_new = match &next {
-                Next::Checkpoint(..) => true,
-                Next::State { slot, .. } => height.is_none_or(|height| slot.height.0 > height),
-                Next::Block(executed) => {
-                    height.is_none_or(|height| executed.decided.block.header.height.0 > height)
+            let (height, _) = replay.tip();
+            match facts {
+                Some(facts) if height <= facts.height && !matches!(next, Next::Checkpoint(..)) => {
+                    self.check_branch(replay, facts)?;
                 }
-            };
-            if is_new {
-                return Ok(Some(next));
+                Some(_) | None => return Ok(Some(next)),
             }
             if self.is_stopped() {
                 break;
             }
         }
         Ok(None)
+    }
+
+    /// Fails if the replayed block is not the one that was indexed at its height, as after a sole
+    /// validator was restored from a backup. A journal that is merely behind keeps its index.
+    fn check_branch(&self, replay: &Replay, facts: Coverage) -> Result<(), HistoryError> {
+        let (height, hash) = replay.tip();
+        let is_same = match self.history.store.block(height)? {
+            Some(indexed) => indexed == fingerprint(hash),
+            // An index without fingerprints can only be compared by its result.
+            None if height == facts.height => self.history.has_balances_of(replay.state())?,
+            None => true,
+        };
+        is_same.then_some(()).ok_or(HistoryError::Damaged("it has blocks that were discarded"))
     }
 
     /// Collects new requests, and sleeps for up to `timeout` if there are none.

@@ -29,8 +29,10 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::Position;
+use bitcraps_protocol::identity::NetworkId;
 use futures_channel::oneshot;
 use redb::ReadableTable as _;
 
@@ -113,6 +115,15 @@ impl Drop for Indexer {
     }
 }
 
+/// Returns the height that the index of a stopped node has reached, or 0 if it cannot be read.
+pub(crate) fn indexed_height(data_dir: &Path, network: NetworkId) -> Height {
+    let store = Store::new(data_dir, network);
+    let is_open = data_dir.join(store::FILE).exists() && store.try_open().is_ok();
+    let facts = if is_open { store.facts().ok().flatten() } else { None };
+    store.close();
+    Height(facts.map_or(0, |facts| facts.height))
+}
+
 /// Lowers the calling thread's scheduling priority below that of the node's thread.
 pub fn lower_thread_priority() {
     // Best effort: otherwise the thread runs at normal priority.
@@ -178,10 +189,15 @@ impl History {
                 Err(redb::TableError::TableDoesNotExist(_)) => return Ok(None),
                 checkpoints => checkpoints?,
             };
-            let Some(newest) = checkpoints.range(..height)?.next_back() else { return Ok(None) };
-            let (height, position) = newest?;
-            let (height, position) = (height.value(), Position(position.value()));
-            Ok(Follower::has(&self.journal, position).then_some((height, position)))
+            // A repair or restore moves the checkpoints to other positions.
+            for row in checkpoints.range(..height)?.rev() {
+                let (height, position) = row?;
+                let position = Position(position.value());
+                if Follower::has_checkpoint(&self.journal, position, height.value()) {
+                    return Ok(Some((height.value(), position)));
+                }
+            }
+            Ok(None)
         })
     }
 }

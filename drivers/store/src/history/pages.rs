@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_protocol::chain::State;
 use redb::{ReadOnlyTable, ReadTransaction, ReadableTable, TableError};
 
 use super::entry::{Book, Entry, Owner, Session};
@@ -56,6 +57,19 @@ impl History {
             let mut page = Page { facts, book: Some(book.clone()), ..Page::default() };
             page.read(reading, &book, scope)?;
             Ok(page)
+        })
+    }
+
+    /// Returns whether every account's book ends with its balance in `state`.
+    pub(super) fn has_balances_of(&self, state: &State) -> Result<bool, HistoryError> {
+        self.store.read(|reading| {
+            for (peer, account) in state.accounts() {
+                let book = book(reading, Owner::Account(peer))?;
+                if book.map_or(0, |book| book.balance.0) != account.balance.0 {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
         })
     }
 

@@ -21,6 +21,8 @@ const LATER_CHECKPOINTS: u32 = 2;
 pub(super) struct Replay {
     directory: PathBuf,
     replica: Replica,
+    /// The hash of the replica's last block.
+    hash: BlockHash,
     follower: Follower,
     beginnings: Beginnings,
     /// A record to process after the last returned state.
@@ -66,6 +68,7 @@ impl Replay {
         Self {
             directory: directory.to_owned(),
             replica: Replica::new(genesis),
+            hash: genesis.network(),
             follower: Follower::new(directory, position),
             beginnings: Beginnings::default(),
             held: None,
@@ -76,6 +79,11 @@ impl Replay {
     /// Returns the state after the last item. Its root and proofs are valid only once it is checked.
     pub(super) const fn state(&self) -> &State {
         self.replica.state()
+    }
+
+    /// Returns the height and hash of the last block.
+    pub(super) const fn tip(&self) -> (u64, BlockHash) {
+        (self.replica.slot().height.0, self.hash)
     }
 
     /// Returns the next item, or `None` if the node has not written it yet.
@@ -116,6 +124,7 @@ impl Replay {
                             let (header, state) = *found;
                             self.check()?;
                             self.replica.adopt(&header, state);
+                            self.hash = header.hash();
                             return Ok(Some(self.begin(!follows)));
                         }
                         Found::Never => {}
@@ -157,6 +166,7 @@ impl Replay {
         let rules = rolling.collect();
         let executed = self.replica.execute(header, &decided.block.body);
         let (body, effects) = executed.map_err(|why| invalid(header.height, &why))?;
+        self.hash = header.hash();
         Ok(Executed { decided, body, effects, rules })
     }
 }

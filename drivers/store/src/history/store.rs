@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{PoisonError, RwLock};
 use std::{fs, io};
 
+use bitcraps_protocol::block::BlockHash;
 use bitcraps_protocol::identity::NetworkId;
 use bitcraps_protocol::wire::{decode, encode};
 use redb::{
@@ -55,6 +56,8 @@ pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::n
 /// A block's time and its [`Activity`](super::Activity), by height. Files of 0.2.0 and earlier lack
 /// this table, and their blocks have no such events.
 pub(super) const ACTIVITY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("activity");
+/// The [`fingerprint`]s of the indexed blocks, by height. Files of 0.3.0 and earlier lack them.
+pub(super) const BLOCKS: TableDefinition<'_, u64, u64> = TableDefinition::new("blocks");
 
 /// The range of blocks that the history covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,7 +141,7 @@ impl Store {
         Ok(())
     }
 
-    fn try_open(&self) -> Result<(), HistoryError> {
+    pub(super) fn try_open(&self) -> Result<(), HistoryError> {
         // Created here, so that only the owner can read it.
         let file = crate::files::private().read(true).write(true).create(true).open(&self.path)?;
         let bytes = file.metadata()?.len();
@@ -175,6 +178,14 @@ impl Store {
         self.read(|reading| match reading.open_table(FACTS) {
             Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
             table => table?.get(())?.map(|bytes| stored(bytes.value())).transpose(),
+        })
+    }
+
+    /// Returns the fingerprint of the indexed block at `height`, if it is known.
+    pub(super) fn block(&self, height: u64) -> Result<Option<u64>, HistoryError> {
+        self.read(|reading| match reading.open_table(BLOCKS) {
+            Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
+            table => Ok(table?.get(height)?.map(|row| row.value())),
         })
     }
 
@@ -242,6 +253,11 @@ fn set_aside(path: &Path) -> io::Result<()> {
     let is_smaller = bytes(path) < bytes(&kept);
     let moved = if is_smaller { fs::remove_file(path) } else { fs::rename(path, kept) };
     crate::files::ignore_missing(moved)
+}
+
+/// Returns the first 8 bytes of a block's hash.
+pub(super) fn fingerprint(hash: BlockHash) -> u64 {
+    u64::from_le_bytes(*hash.0.first_chunk().expect("a hash has 32 bytes"))
 }
 
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {

@@ -113,7 +113,7 @@ impl World {
     fn submit(&mut self, player: usize, operation: Operation) -> bool {
         let key = &self.keys[player];
         let nonce = self.nonces.get(&key.peer()).copied().unwrap_or_default() + 1;
-        let expires = bitcraps_protocol::block::Height(self.node.header().height.0 + 1000);
+        let expires = Height(self.node.header().height.0 + 1000);
         let transaction =
             Transaction { sender: address(key), nonce: Nonce(nonce), expires, operation };
         let signed = transaction.sign(key, self.genesis.network()).signed().clone();
@@ -257,6 +257,17 @@ fn wait(history: &History, height: u64) {
     }
 }
 
+impl History {
+    /// Blocks until a request for the block at `height` would be answered.
+    pub(crate) fn wait_for(&self, height: u64) {
+        let mut request = std::pin::pin!(self.catch_up_within(height, Duration::from_secs(60)));
+        let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+        while request.as_mut().poll(&mut context).is_pending() {
+            thread::sleep(FAST_POLL);
+        }
+    }
+}
+
 fn all(history: &History, owner: Owner) -> Page {
     history.page(Scope { owner, table: None, last: usize::MAX, since: 0 }).unwrap()
 }
@@ -308,6 +319,39 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
         assert_eq!(all(&keeper.history(), Owner::Bank(1)).entries, bank.entries);
     }
     assert!(world.directory.path().join(store::DAMAGED_FILE).is_file());
+}
+
+#[test]
+fn index_of_a_discarded_branch_is_rebuilt() {
+    let indexed = |seed: u8, rolls: usize| {
+        let mut world = World::new();
+        world.rng = Rng::new([seed; 32]);
+        world.open_table();
+        world.play(rolls);
+        world.adds_up(&world.keep().history());
+        world
+    };
+    let file = |world: &World| world.directory.path().join(store::FILE);
+    let world = indexed(1, 4);
+    // Another branch that is longer or shorter, and this branch, each also as 0.3.0 indexed it.
+    for (seed, rolls, has_hashes, rebuilds) in
+        [(2, 8, true, 1), (2, 2, true, 1), (2, 2, false, 1), (1, 8, true, 0), (1, 2, false, 0)]
+    {
+        let other = indexed(seed, rolls);
+        fs::copy(file(&other), file(&world)).unwrap();
+        if !has_hashes {
+            let database = redb::Database::open(file(&world)).unwrap();
+            let writing = database.begin_write().unwrap();
+            assert!(writing.delete_table(store::BLOCKS).unwrap());
+            writing.commit().unwrap();
+        }
+        let indexer = world.keep();
+        let history = indexer.history();
+        history.wait_for(world.node.header().height.0);
+        assert_eq!(history.store.rebuilds(), rebuilds, "{seed} {rolls} {has_hashes}");
+        let is_ahead = seed == 1 && rolls > 4;
+        if is_ahead { &other } else { &world }.adds_up(&history);
+    }
 }
 
 #[test]

@@ -33,6 +33,7 @@ use bitcraps_api::user_file;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use zeroize::Zeroizing;
 
+use crate::data_dir::DataDir;
 use crate::files;
 use crate::journal;
 use crate::lock::{Lock, LockError};
@@ -113,7 +114,7 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// An identity or a journal already exists.
-    #[error("{path} already exists; choose another data directory", path = .path.display())]
+    #[error("{path} already exists; {}", conflict_advice(.path), path = .path.display())]
     Exists {
         /// The identity file.
         path: PathBuf,
@@ -123,8 +124,8 @@ pub enum IdentityError {
     BadPhrase(String),
     /// A journal exists, but the key that wrote it does not.
     #[error(
-        "{path} is missing, but a journal exists: restore the file from a copy, or choose \
-         another data directory",
+        "{path} is missing, but its key has data here: restore the file from a copy or from its \
+         recovery phrase (`bitcraps key import`), or choose another data directory",
         path = .path.display()
     )]
     Missing {
@@ -226,12 +227,13 @@ impl Identity {
         Ok((identity, true))
     }
 
-    /// Fails if `data_dir`, which has no identity, must not get a new one because it has a journal.
+    /// Fails if `data_dir`, which has no identity, must not get a new one because it has a journal
+    /// or a game's backups.
     pub fn check_creation(data_dir: &Path) -> Result<(), IdentityError> {
         let journal = journal::directory(data_dir);
         match journal::is_unused(&journal) {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(IdentityError::Missing { path: data_dir.join(FILE) }),
+            Ok(true) if !DataDir::new(data_dir).game_backups().exists() => Ok(()),
+            Ok(_) => Err(IdentityError::Missing { path: data_dir.join(FILE) }),
             Err(source) => Err(IdentityError::Io { path: journal, source }),
         }
     }
@@ -268,8 +270,8 @@ impl Identity {
         journal::prepare_for(&journal, self.keypair.peer()).map_err(failed)
     }
 
-    /// Restores an identity from its recovery phrase into `data_dir`, which must not have one. The
-    /// key may have been used elsewhere, so its journal is treated as lost.
+    /// Restores an identity from its recovery phrase into `data_dir`, which must not have one. A
+    /// journal there must be this key's. Without one, the key's journal is treated as lost.
     pub fn import(
         data_dir: &Path,
         phrase: &str,
@@ -281,11 +283,15 @@ impl Identity {
         let _lock = Lock::take(data_dir)?;
         let journal = journal::directory(data_dir);
         let failed = |source| IdentityError::Io { path: journal.clone(), source };
-        if path.exists() || !journal::is_unused(&journal).map_err(failed)? {
+        if path.exists() {
             return Err(IdentityError::Exists { path });
         }
-        journal::unprepare(&journal).map_err(failed)?;
         let identity = Self::of_seed(&seed, bits);
+        let origin = journal::origin(&journal).map_err(|error| failed(io::Error::other(error)))?;
+        if origin.is_some_and(|origin| origin.peer != identity.keypair.peer()) {
+            return Err(IdentityError::Exists { path: journal });
+        }
+        journal::unprepare(&journal).map_err(failed)?;
         identity.store(data_dir, passphrase, Cost::RECOMMENDED)?;
         Ok(identity)
     }
@@ -340,6 +346,13 @@ impl Identity {
             stored.secret = Secret::Sealed(sealed);
         }
         Ok(stored)
+    }
+}
+
+fn conflict_advice(path: &Path) -> &'static str {
+    match path.ends_with(FILE) {
+        true => "move it away if it is unusable, or choose another data directory",
+        false => "use the key that wrote it, or choose another data directory",
     }
 }
 
@@ -495,6 +508,21 @@ mod tests {
         let other = directory.path().join("other");
         let refused = Identity::import(&other, short, 0, None);
         assert!(matches!(refused, Err(IdentityError::BadPhrase(_))));
+    }
+
+    #[test]
+    fn import_accepts_only_its_own_journal() {
+        let directory = tempfile::tempdir().unwrap();
+        let home = directory.path();
+        let (identity, _) = Identity::load_or_create(home, 0, None).unwrap();
+        let origin = Origin { network: Hash([1; 32]), peer: identity.keypair.peer() };
+        let journal = journal::directory(home);
+        Recovery::open(&journal, origin).unwrap().finish().unwrap();
+        fs::remove_file(home.join(FILE)).unwrap();
+        let stranger = Identity::import(home, &Identity::generate(0).unwrap().phrase(), 0, None);
+        assert!(matches!(stranger, Err(IdentityError::Exists { path }) if path == journal));
+        let imported = Identity::import(home, &identity.phrase(), 0, None).unwrap();
+        assert!(!journal_is_lost(home, &imported));
     }
 
     /// Returns whether a start with `identity` in `data_dir` would treat its journal as lost.

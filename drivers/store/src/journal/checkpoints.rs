@@ -22,17 +22,22 @@ pub(super) struct Outline {
 /// Reads the start of each segment. An unreadable segment is treated as having no checkpoint; the
 /// error is reported when it is read in full.
 pub(super) fn outline(directory: &Path, firsts: &[Position]) -> Vec<Outline> {
-    let checkpoint = |first: &Position| {
-        let mut reader = Reader::open(&segment_path(directory, *first)).ok()?;
-        match reader.next().ok()? {
-            Found::Entry(Entry::Record {
-                record: Record { label: Label::Base { height, follows }, .. },
-                position,
-            }) if position == *first => Some((height, follows)),
-            Found::Entry(_) | Found::End | Found::Damage => None,
-        }
-    };
-    firsts.iter().map(|first| Outline { first: *first, checkpoint: checkpoint(first) }).collect()
+    firsts
+        .iter()
+        .map(|first| Outline { first: *first, checkpoint: at(directory, *first) })
+        .collect()
+}
+
+/// Returns the checkpoint that starts the segment `first`, if any, as in [`Outline`].
+pub(super) fn at(directory: &Path, first: Position) -> Option<(Height, bool)> {
+    let mut reader = Reader::open(&segment_path(directory, first)).ok()?;
+    match reader.next().ok()? {
+        Found::Entry(Entry::Record {
+            record: Record { label: Label::Base { height, follows }, .. },
+            position,
+        }) if position == first => Some((height, follows)),
+        Found::Entry(_) | Found::End | Found::Damage => None,
+    }
 }
 
 /// Skips the orphaned segments left by an interrupted removal.

@@ -30,6 +30,8 @@ impl SegmentFile {
         let mut file = &*self.file;
         #[cfg(test)]
         super::cache::written(&self.path, file.stream_position()?, bytes.len());
+        #[cfg(test)]
+        files::quota::charge(file, bytes)?;
         file.write_all(bytes)
     }
 

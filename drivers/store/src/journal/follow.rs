@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::event::{Position, Record};
 
-use super::format::{Entry, Found, Reader};
-use super::{JournalError, segment_path, segments};
+use super::format::{Entry, Found, HEADER_BYTES, Reader};
+use super::{JournalError, checkpoints, segment_path, segments};
 
 /// Reads a journal's records in order, and resumes when more are appended.
 ///
@@ -27,6 +27,11 @@ impl Follower {
     /// Returns whether a segment starts at `position`.
     pub fn has(directory: &Path, position: Position) -> bool {
         segment_path(directory, position).exists()
+    }
+
+    /// Returns whether the checkpoint of `height` is at `position`.
+    pub(crate) fn has_checkpoint(directory: &Path, position: Position, height: u64) -> bool {
+        checkpoints::at(directory, position).is_some_and(|(found, _)| found.0 == height)
     }
 
     /// Returns the next record, or `None` if the node has not written one yet.
@@ -54,6 +59,14 @@ impl Follower {
                     return Ok(Some((position, record)));
                 }
                 Found::Entry(Entry::Mark { .. }) => {}
+                // The node replaces an empty segment when it moves to a newer format.
+                Found::End
+                    if offset == HEADER_BYTES as u64
+                        && Reader::open(&reader.path)
+                            .is_ok_and(|new| new.header != reader.header) =>
+                {
+                    self.reader = None;
+                }
                 found @ (Found::End | Found::Damage) => {
                     // The node may be in the middle of writing this entry.
                     reader.seek(offset)?;

@@ -124,12 +124,12 @@ impl Header {
             return Err(damaged());
         }
         let version = u32::from_le_bytes(fields.take());
-        let is_intact = header_checksum(&bytes[..SEALED_BYTES]) == bytes[SEALED_BYTES..];
+        // Every version keeps this header, so that a damaged number is not taken for a newer one.
+        if header_checksum(&bytes[..SEALED_BYTES]) != bytes[SEALED_BYTES..] {
+            return Err(damaged());
+        }
         if !(OLDEST..=WITH_EPOCHS).contains(&version) {
             return Err(JournalError::Version { path: path.to_owned(), found: version });
-        }
-        if !is_intact {
-            return Err(damaged());
         }
         let origin = Origin { network: Hash(fields.take()), peer: PeerId(fields.take()) };
         let [after_loss] = fields.take();
@@ -354,6 +354,30 @@ impl Reader {
         let mut rest = Vec::new();
         self.file.read_to_end(&mut rest).map_err(self.io())?;
         Ok(rest.windows(ENTRY_BYTES).any(|window| self.is_later_mark(window, position)))
+    }
+
+    /// Moves to the first intact entry at or after `offset`, and returns whether there is one. The
+    /// entry at `offset` is tried again, because the node may have finished writing it.
+    pub(super) fn skip_damage(&mut self) -> Result<bool, JournalError> {
+        let begin = self.offset;
+        self.seek(begin)?;
+        let mut rest = Vec::new();
+        self.file.read_to_end(&mut rest).map_err(self.io())?;
+        let first = self.header.first.0;
+        let positions = first..=first.saturating_add(begin + rest.len() as u64);
+        for (offset, window) in (begin..).zip(rest.windows(ENTRY_BYTES)) {
+            let prefix = window.first_chunk().and_then(Prefix::decode);
+            let is_plausible = prefix.is_some_and(|prefix| {
+                positions.contains(&prefix.position.0) && prefix.checksum != [0; CHECKSUM_BYTES]
+            });
+            if is_plausible {
+                self.seek(offset)?;
+                if let Found::Entry(_) = self.next()? {
+                    return self.seek(offset).map(|()| true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     fn is_later_mark(&self, window: &[u8], position: Position) -> bool {

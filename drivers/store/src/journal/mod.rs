@@ -20,6 +20,11 @@ mod format;
 mod index;
 mod power;
 mod recovery;
+mod repair;
+mod replace;
+mod salvage;
+mod scan;
+mod tip;
 mod trial;
 mod watermark;
 
@@ -36,9 +41,7 @@ use bytes::Bytes;
 use crate::{access, files};
 #[doc(hidden)]
 pub use background::Background;
-#[doc(hidden)]
-pub use check::begin_after_loss;
-pub use check::{Findings, Repaired, check, repair};
+pub use check::{Findings, check};
 use dedup::Dedup;
 use disk::SegmentFile;
 #[doc(hidden)]
@@ -48,10 +51,18 @@ use format::{Entry, Found, Header, Reader, SegmentKey};
 use index::Index;
 pub use power::cut_power;
 pub use recovery::{Opened, Recovery};
-pub(crate) use trial::SnapshotFilter;
+#[doc(hidden)]
+pub use repair::Repair;
+pub use repair::{Repaired, check_start, repair, repair_start};
+#[doc(hidden)]
+pub use replace::begin_after_loss;
+pub(crate) use replace::{Aside, Replacement};
+pub(crate) use salvage::{Salvage, SnapshotFilter};
+pub(crate) use scan::{Scanner, origin};
+pub(crate) use tip::{Loss, Tip, final_height, tips};
 #[doc(hidden)]
 pub use trial::replay;
-pub use trial::{check_start, repair_start};
+pub(crate) use trial::{obstacle, refusal, start};
 use watermark::Watermark;
 
 /// The size at which a new segment starts: 64 MiB, a few days of play.
@@ -215,6 +226,12 @@ impl JournalError {
             | Self::Version { .. }
             | Self::Foreign { .. } => None,
         }
+    }
+
+    /// Returns whether the journal's content is at fault, not the disk or the program's version.
+    fn is_damage(&self) -> bool {
+        !matches!(self, Self::Version { .. })
+            && self.system().is_none_or(|kind| kind == io::ErrorKind::InvalidData)
     }
 
     /// Returns whether the disk is full or the quota is exceeded.

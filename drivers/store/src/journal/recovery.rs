@@ -80,14 +80,14 @@ impl Recovery {
         let mut opened = Opened { fresh, journal_lost: firsts.is_empty() && !fresh };
         let outlines = checkpoints::outline(directory, &firsts);
         let outlines = checkpoints::without_leftovers(&outlines);
-        if let Some(first) = outlines.first() {
+        let beginning = beginning(directory, outlines);
+        if let Some(first) = outlines.get(beginning) {
             let header = Reader::open(&segment_path(directory, first.first))?.header;
             opened.journal_lost = header.after_loss;
         } else if !firsts.is_empty() {
             let directory = directory.to_owned();
             return Err(JournalError::MissingSegment { directory, position: Position(0) });
         }
-        let beginning = beginning(directory, outlines);
         let mut blocks = Index::new();
         checkpoints::index(directory, outlines, beginning, &mut blocks);
         let waiting: Vec<_> = outlines[beginning..].iter().rev().map(|it| it.first).collect();

@@ -745,6 +745,16 @@ fn follower_tails_the_journal_and_skips_removed_segments() {
 }
 
 #[test]
+fn follower_reopens_an_empty_segment_that_was_replaced() {
+    let (directory, mut journal) = journal_with(&[]);
+    let mut follower = Follower::new(directory.path(), Position(0));
+    assert_eq!(follower.next().unwrap(), None);
+    let end_of_epoch = plain(&[10]);
+    write(&mut journal, &[vec![end_of_epoch.clone()]]);
+    assert_eq!(follower.next().unwrap(), Some((Position(0), end_of_epoch)));
+}
+
+#[test]
 fn records_appended_during_a_sync_join_the_next_batch() {
     let directory = prepared();
     let (_, journal) = recover(directory.path()).unwrap();

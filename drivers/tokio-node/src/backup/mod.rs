@@ -13,54 +13,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::Handle;
-use bitcraps_host::backup::{self, Listing, Records};
-pub use bitcraps_host::backup::{Backup, BackupError, Target};
-use bitcraps_protocol::block::Height;
+pub use bitcraps_host::backup::{
+    Backup, BackupError, EVERY, FULL_EVERY, KEPT_DAYS, Target, UNFINISHED_HOURS, Unusable,
+    Verified, verify,
+};
+use bitcraps_host::backup::{Catalog, Directory, Run, Schedule, Subject};
+use bitcraps_host::data_dir::DataDir;
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::identity::{Keypair, ProofOfWork};
-use bitcraps_protocol::node::{CannotStart, Node, Setup};
-use bitcraps_protocol::time::Time;
-use bitcraps_protocol::wire::Hash;
+use bitcraps_protocol::identity::Keypair;
 
-/// The interval between incremental backups.
-pub const EVERY: Duration = Duration::from_secs(60 * 60);
-/// The interval between full backups.
-pub const FULL_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
-/// The retention period of backups, in days.
-pub const KEPT_DAYS: u64 = 30;
-/// The age in hours at which an incomplete backup counts as abandoned.
-pub const UNFINISHED_HOURS: u64 = 24;
 const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
 
 const FAILURE_HINT: &str = "check the `backup` setting, and the target's free space and \
                            permissions; `bitcraps backup create` retries immediately";
 
-/// An error from [`verify`].
-#[derive(Debug, thiserror::Error)]
-pub enum Unusable {
-    /// The backup cannot be read.
-    #[error(transparent)]
-    Backup(#[from] BackupError),
-    /// The backup is readable, but a node cannot start from it.
-    #[error("cannot start a node from {name}: {reason}")]
-    Refused {
-        /// The backup's name.
-        name: String,
-        /// The reason.
-        reason: String,
-    },
-}
-
-/// The tip of the chain in a verified backup.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified {
-    /// The network's genesis.
-    pub genesis: Genesis,
-    /// The height of the last block.
-    pub height: Height,
-    /// The state root after that block, which matches the block's header.
-    pub state_root: Hash,
-}
+const PROBLEM_HINT: &str = "backups continue; `bitcraps backup list` shows them";
 
 /// The node to back up.
 #[derive(Clone, Debug)]
@@ -74,68 +41,26 @@ pub struct Source {
 }
 
 impl Source {
-    /// Returns this node's newest backup in `target` that can be the base of an incremental one.
+    /// Returns this node's newest backup in `target`, if it can be the base of an incremental one.
     pub fn newest(&self, target: &dyn Target) -> Result<Option<Backup>, BackupError> {
-        let mut backups = backup::list(target)?.backups;
-        backups.retain(|it| self.is_own(it));
-        let is_complete = |it: &&Backup| backup::chain(&backups, it).is_ok();
-        Ok(backups.iter().rev().find(is_complete).cloned())
+        self.subject().base(&mut self.catalog(target)?, None)
     }
 
     /// Creates an incremental backup in `target`, or a full one if `full` or there is no base.
     pub fn create(&self, target: &dyn Target, full: bool) -> Result<Backup, BackupError> {
-        let before = if full { None } else { self.newest(target)? };
-        let after = before.map_or(Height(0), |before| before.newest);
+        let base = if full { None } else { self.newest(target)? };
+        let after = base.map(|base| base.newest).unwrap_or_default();
         let key = (&self.keypair, self.genesis.network());
-        backup::create(&self.data_dir, &self.genesis.encode(), key, target, after, unix_seconds())
+        let genesis = self.genesis.encode();
+        bitcraps_host::backup::create(&self.data_dir, &genesis, key, target, after, unix_seconds())
     }
 
-    fn is_own(&self, backup: &Backup) -> bool {
-        let origin = backup.origin;
-        (origin.network, origin.peer) == (self.genesis.network(), self.keypair.peer())
+    fn subject(&self) -> Subject<'_> {
+        Subject::new(&self.data_dir, &self.genesis, &self.keypair)
     }
 
-    /// Creates the backup that is due, prunes old ones, and returns the time until the next. Calls
-    /// `newest` with the newest backup.
-    fn run_due(
-        &self,
-        target: &dyn Target,
-        newest: &dyn Fn(&Backup),
-    ) -> Result<Duration, BackupError> {
-        let age = |backup: Option<&Backup>| {
-            let created = backup.map_or(0, |backup| backup.created);
-            Duration::from_secs(unix_seconds().saturating_sub(created))
-        };
-        let Listing { backups, unreadable } = backup::list(target)?;
-        let own: Vec<Backup> = backups.into_iter().filter(|it| self.is_own(it)).collect();
-        for error in &unreadable {
-            let error = bitcraps_host::exit::sentence(chain_of(error));
-            tracing::warn!(
-                error,
-                "cannot read a backup; old backups are not pruned until it is removed"
-            );
-        }
-        own.last().into_iter().for_each(newest);
-        let newest_full = own.iter().rfind(|it| it.after == Height(0));
-        if age(newest_full) >= FULL_EVERY {
-            newest(&self.create(target, true)?);
-        } else if age(own.last()) >= EVERY {
-            newest(&self.create(target, false)?);
-        } else {
-            return Ok(EVERY - age(own.last()));
-        }
-        // An unreadable backup may depend on any of the others.
-        if !unreadable.is_empty() {
-            return Ok(EVERY);
-        }
-        let oldest = hours_ago(KEPT_DAYS * 24);
-        for old in backup::obsolete(&own, oldest) {
-            target.remove(&old.name)?;
-        }
-        for left in target.leftovers(hours_ago(UNFINISHED_HOURS))? {
-            target.remove_leftover(&left)?;
-        }
-        Ok(EVERY)
+    fn catalog<'a>(&self, target: &'a dyn Target) -> Result<Catalog<'a>, BackupError> {
+        Catalog::open(target, self.subject().origin(), unix_seconds())
     }
 }
 
@@ -146,66 +71,52 @@ pub async fn keep_making(source: Source, target: Box<dyn Target>) {
 
 /// Like [`keep_making`], and reports to the health checks and metrics of the node behind `handle`.
 pub(crate) async fn run_schedule(handle: Option<Handle>, source: Source, target: Box<dyn Target>) {
-    let target: Arc<dyn Target> = target.into();
-    loop {
-        let (source, to, reporter) = (source.clone(), Arc::clone(&target), handle.clone());
-        let work = move || {
-            let newest = |backup: &Backup| {
-                if let Some(handle) = &reporter {
-                    handle.note_backup(backup.created);
-                }
-            };
-            source.run_due(&*to, &newest)
-        };
-        let wait = match crate::task::blocking(work).await {
-            Ok(wait) => {
-                if let Some(handle) = &handle {
-                    handle.services().works("backup");
-                }
-                wait
-            }
-            Err(error) => {
-                let error = bitcraps_host::exit::sentence(chain_of(&error));
-                match &handle {
-                    Some(handle) => handle.services().fails("backup", error, FAILURE_HINT),
-                    None => tracing::error!(error, next = FAILURE_HINT, "backup failed"),
-                }
-                RETRY_DELAY
-            }
-        };
-        tokio::time::sleep(wait).await;
-    }
+    let health = handle.as_ref().map(|handle| (handle, "backup"));
+    follow(Schedule::NODE, source, target.into(), health, handle.clone()).await
 }
 
-/// Verifies the last backup of `chain`, and those it depends on, by replaying them as a starting
-/// node would.
-///
-/// Checks every state root against its block's header. Does not re-verify the votes.
-pub fn verify(
-    (target, chain): (&dyn Target, &[Backup]),
-    keypair: &Keypair,
-) -> Result<Verified, Unusable> {
-    let name = chain.last().map(|last| last.name.clone()).unwrap_or_default();
-    let refused = |reason: String| Unusable::Refused { name: name.clone(), reason };
-    let mut records = Records::open(target, chain, keypair);
-    let genesis = Genesis::decode(&records.genesis()?);
-    let genesis = genesis.map_err(|malformed| refused(format!("its genesis {malformed}")))?;
-    genesis.check().map_err(|refusal| refused(refusal.to_string()))?;
-    if chain.iter().any(|backup| backup.origin.network != genesis.network()) {
-        return Err(refused("its genesis belongs to another network".into()));
+/// Makes a hosted game's local backups, and reports to the health checks of its node.
+#[doc(hidden)]
+pub async fn run_game_schedule(handle: &Handle, source: Source) -> ! {
+    let target = Arc::new(Directory::new(&DataDir::new(&source.data_dir).game_backups()));
+    follow(Schedule::GAME, source, target, Some((handle, "game-backup")), None).await
+}
+
+async fn follow(
+    mut schedule: Schedule,
+    source: Source,
+    target: Arc<dyn Target>,
+    health: Option<(&Handle, &'static str)>,
+    metrics: Option<Handle>,
+) -> ! {
+    loop {
+        let source = source.clone();
+        let target = Arc::clone(&target);
+        let metrics = metrics.clone();
+        let work = move || {
+            let latest =
+                |backup: &Backup| metrics.iter().for_each(|node| node.note_backup(backup.created));
+            (schedule.run(source.subject(), &*target, unix_seconds(), latest), schedule)
+        };
+        let result;
+        (result, schedule) = crate::task::blocking(work).await;
+        let (wait, failure) = match result {
+            Ok(Run { wait, problem: None, .. }) => (wait, None),
+            Ok(Run { wait, problem: Some(problem), .. }) => {
+                (wait.min(RETRY_DELAY), Some((problem, PROBLEM_HINT)))
+            }
+            Err(error) => {
+                (RETRY_DELAY, Some((bitcraps_host::exit::sentence(chain_of(&error)), FAILURE_HINT)))
+            }
+        };
+        match (health, failure) {
+            (Some((node, name)), None) => node.services().works(name),
+            (Some((node, name)), Some((error, next))) => node.services().fails(name, error, next),
+            (None, Some((error, next))) => tracing::error!(error, next, "backups need attention"),
+            (None, None) => {}
+        }
+        tokio::time::sleep(wait).await;
     }
-    // A non-validator identity, so that the replay signs and sends nothing.
-    let Hash(observer) = Hash::of_bytes("bitcraps 2026 observer", &*keypair.seed());
-    let observer = Keypair::from_seed(observer);
-    let setup = Setup::new(genesis.clone(), observer, ProofOfWork(0), [0; 32]);
-    let node = Node::new(setup, Time::ZERO, records.by_ref());
-    let newest = records.finish()?;
-    let node = node.map_err(|CannotStart(reason)| refused(reason))?;
-    let status = node.status();
-    if status.height < newest {
-        return Err(refused(format!("it only reaches height {}", status.height)));
-    }
-    Ok(Verified { genesis, height: status.height, state_root: node.state().root() })
 }
 
 /// Returns the current time in seconds since the Unix epoch.

@@ -27,6 +27,7 @@ use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{self, Config, Loaded};
 use bitcraps_tokio::data_dir::DataDir;
 
+use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
 use self::exit::Usage;
 use self::host::{game, invite, standings, table};
@@ -168,7 +169,14 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Play(command) => play::run(&session, command).await,
         Command::Rebuy(arguments) => game::rebuy(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
-        Command::Game(command) => game::run(&session, command).await,
+        Command::Game(GameCommand::Tool(command)) => game::run(&session, command).await,
+        Command::Game(GameCommand::Restore { target, dry_run }) => {
+            host::rescue::run(&config, target.as_deref(), dry_run, output)
+        }
+        Command::Game(GameCommand::Export { file }) => host::moving::export(&config, &file, output),
+        Command::Game(GameCommand::Import { file }) => {
+            host::moving::import(&data_dir, &file, output)
+        }
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),

@@ -23,7 +23,7 @@ const TARGET: &str = "s3://chips/backups/alice";
 /// The server, its files, and a validator without a network around it.
 struct World {
     directory: tempfile::TempDir,
-    server: Child,
+    server: Option<Child>,
     faults: Faults,
     node: Child,
 }
@@ -52,7 +52,7 @@ impl World {
         let data_dir = directory.path().join("node");
         let faults = Faults::before(at);
         let node = alone(&data_dir, faults.address());
-        Some(Self { directory, server, faults, node })
+        Some(Self { directory, server: Some(server), faults, node })
     }
 
     fn data_dir(&self) -> PathBuf {
@@ -103,7 +103,7 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
-        for child in [&mut self.node, &mut self.server] {
+        for child in [&mut self.node].into_iter().chain(&mut self.server) {
             let _ = child.kill();
             let _ = child.wait();
         }
@@ -268,4 +268,55 @@ fn a_store_that_is_not_there_or_refuses_the_key_is_told_in_words() {
     assert!(text(&away).contains("cannot list s3://chips/backups/alice"), "{}", text(&away));
     let other = world.run(&["backup", "list", "--target", "s3:///backups"]);
     assert!(text(&other).contains("the bucket name is missing"), "{}", text(&other));
+}
+
+/// Stores an empty object or creates a bucket, without credentials.
+fn put(server: SocketAddr, path: &str) -> Option<()> {
+    let mut stream = TcpStream::connect(server).ok()?;
+    let request = format!("PUT /{path} HTTP/1.1\r\nHost: {server}\r\nContent-Length: 0\r\n\r\n");
+    std::io::Write::write_all(&mut stream, request.as_bytes()).ok()?;
+    BufReader::new(stream).lines().next()?.ok()?.contains(" 200 ").then_some(())
+}
+
+#[test]
+#[ignore = "needs a server at BITCRAPS_S3_ADDRESS; `.ci/long seaweedfs` starts one"]
+fn long_listing_and_failed_read_lose_no_backup() {
+    let server = std::env::var("BITCRAPS_S3_ADDRESS").unwrap().parse().unwrap();
+    block_until("the bucket is created", || put(server, "chips"));
+    // They sort before the backups, and fill the first page of a listing.
+    for number in 0..1100 {
+        block_until("an object is stored", || {
+            put(server, &format!("chips/backups/alice/0{number}"))
+        });
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let faults = Faults::before(server);
+    let node = alone(&directory.path().join("node"), faults.address());
+    let mut world = World { directory, server: None, faults, node };
+    let mut newest = Value::Null;
+    for flags in [&[][..], &[], &["--full"], &[]] {
+        world.pay();
+        newest = world.json(&[&["backup", "create", "--target", TARGET], flags].concat());
+    }
+    world.node.kill().unwrap();
+    world.node.wait().unwrap();
+    fs::remove_dir_all(world.data_dir().join("journal")).unwrap();
+    sleep(Duration::from_secs(1));
+
+    let name = newest["name"].as_str().unwrap();
+    let prune = ["backup", "prune", "--target", TARGET, "--keep-days", "0"];
+    // First the newest backup's index, then the content of all.
+    for object in [&*name.to_owned().leak(), "/00000000"] {
+        world.faults.set(Fault::FailRead(object));
+        for command in [&["backup", "restore", "--target", TARGET][..], &prune] {
+            let failed = world.run(command);
+            assert_eq!(failed.status.code(), Some(2), "{}", text(&failed));
+            assert!(text(&failed).contains(object), "{}", text(&failed));
+        }
+    }
+    world.faults.set(Fault::None);
+    assert_eq!(world.backup("list").as_array().unwrap().len(), 4);
+    assert_eq!(world.json(&prune)["removed"].as_array().unwrap().len(), 2);
+    assert_eq!(world.backup("restore")["backup"], name);
+    assert_eq!(world.json(&["store", "check"])["newest_block"], newest["height"]);
 }

@@ -16,6 +16,8 @@ pub(crate) enum Fault {
     Cut,
     /// They are never answered.
     Stall,
+    /// They pass, but reading an object whose name has this suffix fails with 500.
+    FailRead(&'static str),
 }
 
 /// A relay in front of a server.
@@ -95,7 +97,12 @@ impl Faults {
                     self.shared.1.notify_all();
                     continue;
                 }
-                Fault::None | Fault::Refuse | Fault::Cut | Fault::Stall => {}
+                Fault::FailRead(suffix) if head.starts_with("GET ") && target.ends_with(suffix) => {
+                    let answer = b"HTTP/1.1 500 Internal Error\r\ncontent-length: 0\r\n\r\n";
+                    requests.get_mut().write_all(answer)?;
+                    continue;
+                }
+                Fault::None | Fault::Refuse | Fault::Cut | Fault::Stall | Fault::FailRead(_) => {}
             }
             upstream.write_all(head.as_bytes())?;
             upstream.write_all(&body)?;

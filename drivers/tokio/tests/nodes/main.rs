@@ -44,6 +44,7 @@ mod plugins;
 mod private;
 mod receipts;
 mod requests;
+mod rescue;
 mod restored;
 mod seat;
 mod smol;

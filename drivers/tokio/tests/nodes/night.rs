@@ -51,28 +51,28 @@ impl Terminal {
             .await
     }
 
-    async fn link(&self) -> String {
+    pub(crate) async fn link(&self) -> String {
         self.prints("#ticket3").await.trim().to_owned()
     }
 
-    async fn types(&mut self, line: &str) {
+    pub(crate) async fn types(&mut self, line: &str) {
         println!("{}> {line}", self.name);
         let stdin = self.process.stdin.as_mut().unwrap();
         stdin.write_all(format!("{line}\n").as_bytes()).await.unwrap();
     }
 
-    async fn runs(&self, arguments: &[&str]) -> String {
+    pub(crate) async fn runs(&self, arguments: &[&str]) -> String {
         let text = answer(&self.home, arguments).await;
         println!("{}$ bitcraps {}\n{text}", self.name, arguments.join(" "));
         text
     }
 
-    async fn key(&self) -> String {
+    pub(crate) async fn key(&self) -> String {
         self.client.status().await.unwrap().peer
     }
 
     /// Waits until this node has the blocks that `other` has now.
-    async fn catches_up_with(&self, other: &Self) {
+    pub(crate) async fn catches_up_with(&self, other: &Self) {
         // The status can be a block behind; the supply is read from the live state.
         let goal = other.client.supply().await.unwrap().height;
         let is_there = async || (self.client.status().await.unwrap().height >= goal).then_some(());
@@ -126,7 +126,7 @@ async fn record(name: &str, stream: impl AsyncRead + Unpin, printed: Arc<Mutex<S
 }
 
 /// Plays one roll, in which each of `players` bets. Returns `false` if the table has closed.
-async fn roll(table: u32, players: &[&Terminal]) -> bool {
+pub(crate) async fn roll(table: u32, players: &[&Terminal]) -> bool {
     let view = async |player: &Terminal| player.client.table(table).await.ok();
     let Some(TableView { round, point, .. }) = view(players[0]).await else { return false };
     for player in players {
@@ -155,7 +155,7 @@ async fn roll(table: u32, players: &[&Terminal]) -> bool {
     .await
 }
 
-fn chips(game: &GameView) -> Vec<(String, u64, u64, i128)> {
+pub(crate) fn chips(game: &GameView) -> Vec<(String, u64, u64, i128)> {
     let players = game.overall.players.iter().filter(|row| row.player.peer != game.host.peer);
     players.map(|row| (row.player.called.clone(), row.bought_in, row.chips, row.net)).collect()
 }

@@ -1,5 +1,7 @@
 //! Arguments of `game`, `rebuy` and `standings`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 
 use super::{Change, any_chips};
@@ -21,6 +23,32 @@ pub(super) const STANDINGS_HELP: &str = "\
 Net is the result of the bets decided at the game's table; with the bank's, it adds up to zero.
 Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
 tables and earlier nights.";
+
+/// The subcommands of `game`. Only the tools need a running node.
+#[derive(Debug, Subcommand)]
+pub(crate) enum GameCommand {
+    #[command(flatten)]
+    Tool(Game),
+    /// Restore a game whose journal is missing or damaged
+    Restore {
+        /// Also use the backups in this directory or bucket [default: the `backup` setting]
+        #[arg(long, value_name = "TARGET")]
+        target: Option<String>,
+        /// Only show what would be restored and lost
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Pack the stopped game into a file, to move it
+    Export {
+        /// The file to create; it includes your key
+        file: PathBuf,
+    },
+    /// Continue an exported game on this computer
+    Import {
+        /// The file from `game export`
+        file: PathBuf,
+    },
+}
 
 /// The host's tools.
 #[derive(Debug, Subcommand)]

@@ -75,12 +75,13 @@ conflicting messages and are penalized. A restored validator does not vote until
 reported how far it had voted.";
 
 pub(super) const RESTORE_HELP: &str = "\
-The data directory must contain the identity that created the backup, and no journal. A restored
-validator does not vote until its peers have reported how far it had voted.";
+The data directory must contain the identity that created the backup. The newest backup is the one
+with the highest block, whatever its date. A restored validator
+does not vote until its peers have reported how far it had voted.";
 
 pub(super) const REPAIR_HELP: &str = "\
-The damaged files are moved to a directory next to the journal. After a repair, a validator does not
-vote until its peers have reported how far it had voted.";
+The damaged files are moved to a directory next to the journal. If the damage is after the newest
+snapshot, a validator does not vote until its peers have reported how far it had voted.";
 
 pub(super) const SNAPSHOT_HELP: &str = "\
 The node must be running. It also takes a snapshot automatically every 1,024 blocks.";

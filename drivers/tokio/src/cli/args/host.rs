@@ -67,6 +67,10 @@ pub(crate) struct Host {
     /// Open your private link, with the host's tools, in your browser
     #[arg(long)]
     pub(crate) open: bool,
+    /// Vote even though the journal was repaired or restored, or is behind its backups. Try
+    /// `game restore` first
+    #[arg(long, hide_short_help = true)]
+    pub(crate) accept_lost_journal: bool,
     /// Do not print the QR code
     #[arg(long)]
     pub(crate) no_qr: bool,

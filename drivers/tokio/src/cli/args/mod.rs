@@ -185,7 +185,7 @@ pub(crate) enum Command {
     Standings(game::Standings),
     /// Manage your game or table: admit, remove and mute players, pay re-buys, pause and end play
     #[command(subcommand, after_help = game::EXAMPLES)]
-    Game(game::Game),
+    Game(game::GameCommand),
     /// Cancel your pending transactions, where still possible
     Cancel,
     /// Show your account history: bets, rolls, transfers and the net result of each session

@@ -306,11 +306,14 @@ pub(crate) enum Backup {
         target: BackupTarget,
         /// Name of the backup [default: the newest of this identity]
         name: Option<String>,
-        /// Only verify; write nothing
+        /// Move an existing journal aside, even if it has blocks that the backup lacks
+        #[arg(long)]
+        replace: bool,
+        /// Only run the checks; write nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Delete old backups that no newer one depends on, and incomplete backups
+    /// Delete this node's old backups that a verified one replaces, and incomplete backups
     Prune {
         #[command(flatten)]
         target: BackupTarget,
@@ -330,9 +333,12 @@ pub(crate) enum Backup {
 pub(crate) enum Store {
     /// Check the whole journal of a stopped node, without modifying it
     Check,
-    /// Repair the journal of a stopped node by keeping the blocks before the damage
+    /// Repair the journal of a stopped node from its intact blocks and snapshots
     #[command(after_help = REPAIR_HELP)]
     Repair {
+        /// Take the blocks from this earlier journal, such as journal.damaged-1
+        #[arg(long, value_name = "DIR")]
+        from: Option<PathBuf>,
         /// Only show what would be done
         #[arg(long)]
         dry_run: bool,

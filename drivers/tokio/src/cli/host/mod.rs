@@ -5,21 +5,27 @@ mod bots;
 mod console;
 pub(super) mod game;
 pub(super) mod invite;
+pub(super) mod moving;
 mod news;
 mod night;
 pub(super) mod reach;
+pub(super) mod rescue;
 pub(super) mod standings;
 pub(super) mod table;
+
+use std::cell::{Cell, OnceCell};
 
 use anyhow::bail;
 use bitcraps_host::api::{
     Code, GroupInvitationRequest, GroupInvitationView, HostLinkRequest, TrustView,
 };
+use bitcraps_host::rescue::{clear_acceptance, is_loss_accepted};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
+use bitcraps_tokio::backup;
 use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
 use bitcraps_tokio::data_dir::DataDir;
@@ -69,14 +75,31 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
     let rules = table::house_rules(&host.house)?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
+    let source = OnceCell::new();
+    let has_started = Cell::new(false);
     let prepare = |identity: &Identity| {
-        if data_dir.has_genesis() {
-            return Ok(());
+        if !data_dir.has_genesis() {
+            rescue::check_unused(&config, &identity.keypair)?;
+            create_network(&data_dir, identity, &name, host.private)?;
+        } else {
+            rescue::check(&config, &identity.keypair, host.accept_lost_journal)?;
         }
-        create_network(&data_dir, identity, &name, host.private)
+        let genesis = data_dir.genesis()?;
+        let data_dir = data_dir.directory().to_owned();
+        source.get_or_init(|| backup::Source {
+            data_dir,
+            genesis,
+            keypair: identity.keypair.clone(),
+        });
+        Ok(())
     };
     let work = async |running: &Running| {
+        if let Some(reason) = running.handle().status().abstains {
+            aside(&format!("this validator is not voting: {reason}"));
+        }
         let night = Night::start(&session.client, &host, &name, rules).await?;
+        has_started.set(true);
+        let source = source.get().expect("`prepare` has run").clone();
         let _bots = bots::start(running, &session.client, &night, host.bots).await?;
         let announce = async || announce(session, running, night.is_new, !host.no_qr).await;
         if let Some(link) = announce().await?.filter(|_| host.open) {
@@ -85,12 +108,21 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         let announce = async || announce().await.map(drop);
         let (own, trust) = (running.address().peer.to_string(), validators::trust(running));
         tokio::select! {
+            never = backup::run_game_schedule(running.handle(), source) => never,
             ended = news::report(session, &own) => ended,
             ended = console::run(session, &data_dir, announce) => ended,
             never = validators::report(running, trust, session.output) => match never {},
         }
     };
-    node::serve_with(config, false, session.output, prepare, work).await
+    let accepts_loss = host.accept_lost_journal || is_loss_accepted(&data_dir);
+    let served =
+        node::serve_with(config.clone(), accepts_loss, session.output, prepare, work).await;
+    if let Some(source) = source.get().filter(|_| has_started.get()) {
+        rescue::back_up(source);
+        // A node that has stopped cleanly has recorded the acceptance in its journal.
+        return served.and_then(|()| Ok(clear_acceptance(&data_dir)?));
+    }
+    served
 }
 
 /// Returns the name of the existing network, or of the one to create.

@@ -1,17 +1,22 @@
 //! `backup …`: creates, lists, verifies, restores and prunes backups.
 
-use bitcraps_host::backup::{self, Backup, BackupError, Listing, Target};
+use bitcraps_host::backup::{
+    self, Backup, BackupError, Catalog, Directory, Intact, Listing, Restore, Retention, Subject,
+    Target,
+};
+use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
 use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
-use bitcraps_tokio::backup::{Source, Verified, hours_ago, target, unix_seconds, verify};
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_tokio::backup::{hours_ago, target, unix_seconds};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
 use super::key;
 use crate::cli::args::{Backup as Command, BackupTarget};
-use crate::cli::exit::{No, Usage};
+use crate::cli::exit::{No, Usage, sentence};
 use crate::cli::output::{Output, aside, grouped};
 
 #[derive(Debug, Serialize)]
@@ -41,24 +46,17 @@ struct VerifiedView {
     height: u64,
     state_root: String,
     restored: bool,
+    /// The final blocks of a replaced journal that the backup lacks.
+    lost_blocks: u64,
+    /// The directory to which that journal is moved.
+    aside: Option<String>,
 }
 
 pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     match command {
         Command::Create { target, full, dry_run } => {
-            let target = target_of(config, &target)?;
-            let source = source(&data_dir)?;
-            if dry_run {
-                let since = source.newest(&*target)?.filter(|_| !full).map(|before| before.newest);
-                let what = since.map_or("everything".into(), |height| {
-                    format!("everything after height {height}")
-                });
-                let to = target.place();
-                return Ok(output.words(&format!("would back up {what} to {to}"))?);
-            }
-            let created = source.create(&*target, full)?;
-            output.answer(&View::of(&created), || View::of(&created).words())
+            create(&data_dir, &*target_of(config, &target)?, full, dry_run, output)
         }
         Command::List { target } => {
             let Listing { backups, unreadable } = backup::list(&*target_of(config, &target)?)?;
@@ -69,24 +67,26 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
         }
         Command::Verify { target, name } => {
             let target = target_of(config, &target)?;
-            let (chain, identity) = chain_of(&data_dir, &*target, name.as_deref())?;
-            let verified = verify((&*target, &chain), &identity.keypair)?;
+            let keypair = identity(&data_dir)?.keypair;
+            let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            print_verified(&chain, &verified, false, output)
+            print_verified(&intact, None, false, output)
         }
-        Command::Restore { target, name, dry_run } => {
+        Command::Restore { target, name, replace, dry_run } => {
             let target = target_of(config, &target)?;
-            let (chain, identity) = chain_of(&data_dir, &*target, name.as_deref())?;
+            let keypair = identity(&data_dir)?.keypair;
             let _lock = Lock::take(data_dir.directory())?;
-            let verified = verify((&*target, &chain), &identity.keypair)?;
-            data_dir.check_network(verified.genesis.network())?;
+            let intact = select(&data_dir, &*target, &keypair, name.as_deref())?;
+            data_dir.check_network(intact.verified.genesis.network())?;
+            let backups = (&*target, &intact.chain[..]);
+            let plan = Restore::plan(data_dir.directory(), backups, &keypair, replace)?;
             if !dry_run {
-                backup::restore(data_dir.directory(), (&*target, &chain), &identity.keypair)?;
-                data_dir.adopt(&verified.genesis)?;
+                data_dir.adopt(&intact.verified.genesis)?;
+                plan.run()?;
             }
-            print_verified(&chain, &verified, !dry_run, output)
+            print_verified(&intact, Some(&plan), !dry_run, output)
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
             let target = target_of(config, &target)?;
@@ -95,10 +95,10 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
                 // An unreadable backup may depend on any of the others.
                 return Err(anyhow::Error::msg(reasons(&unreadable)).context("nothing was deleted"));
             }
-            let obsolete = backup::obsolete(&backups, hours_ago(keep_days.saturating_mul(24)));
+            let obsolete = obsolete(&data_dir, &*target, &backups, keep_days)?;
             let unfinished = target.leftovers(hours_ago(unfinished_hours))?;
             if !dry_run {
-                obsolete.iter().try_for_each(|it| target.remove(&it.name))?;
+                obsolete.iter().rev().try_for_each(|it| target.remove(&it.name))?;
                 unfinished.iter().try_for_each(|it| target.remove_leftover(it))?;
             }
             let removed = obsolete.iter().map(View::of).collect();
@@ -114,6 +114,66 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
     }
 }
 
+fn create(
+    data_dir: &DataDir,
+    target: &dyn Target,
+    full: bool,
+    dry_run: bool,
+    output: Output,
+) -> anyhow::Result<()> {
+    let genesis = data_dir.genesis()?;
+    let keypair = identity(data_dir)?.keypair;
+    let subject = Subject::new(data_dir.directory(), &genesis, &keypair);
+    let damage = subject.damage()?;
+    // A full backup needs no permission to list the target.
+    let listing = backup::list(target).or_else(|error| full.then(Listing::default).ok_or(error))?;
+    let mut catalog = Catalog::of(target, listing, subject.origin(), unix_seconds());
+    let base = if full { None } else { subject.base(&mut catalog, None)? };
+    if dry_run {
+        let after = base.map(|base| format!(" after height {}", base.newest)).unwrap_or_default();
+        output.words(&format!("would back up everything{after} to {}", target.place()))?;
+        return damage.map_or(Ok(()), |damage| Err(damage.into()));
+    }
+    let created = subject.create(&mut catalog, base.as_ref())?;
+    if let Some(damage) = damage {
+        let stored = format!("backed up only the readable blocks, up to {}", created.newest);
+        return Err(anyhow::Error::new(damage).context(stored));
+    }
+    for warning in catalog.shortfall(&created).into_iter().chain(catalog.problem()) {
+        aside(&format!("warning: {warning}"));
+    }
+    output.answer(&View::of(&created), || View::of(&created).words())
+}
+
+/// Returns the backups of this identity that can be deleted. Without an identity, as on a backup
+/// server, each node's backups are judged separately.
+fn obsolete(
+    data_dir: &DataDir,
+    target: &dyn Target,
+    backups: &[Backup],
+    keep_days: u64,
+) -> anyhow::Result<Vec<Backup>> {
+    let own = Identity::outside(data_dir.directory())?;
+    let passphrase = key::unattended_passphrase(data_dir)?;
+    let identity = match own {
+        Some(own) if own.is_sealed && passphrase.is_none() => None,
+        Some(_) | None => Identity::load(data_dir.directory(), passphrase.as_ref())?,
+    };
+    let keypair = identity.as_ref().map(|identity| &identity.keypair);
+    let retention = Retention::Seconds(keep_days.saturating_mul(24 * 60 * 60));
+    let mut origins: Vec<Origin> = backups.iter().map(|backup| backup.origin).collect();
+    origins.retain(|origin| own.is_none_or(|own| own.address.peer == origin.peer));
+    origins.sort_by_key(|origin| (origin.network, origin.peer));
+    origins.dedup();
+    let mut obsolete = Vec::new();
+    for origin in origins {
+        let listing = Listing { backups: backups.to_vec(), unreadable: Vec::new() };
+        let mut catalog = Catalog::of(target, listing, origin, unix_seconds());
+        obsolete.extend(catalog.obsolete(retention, keypair)?);
+    }
+    Ok(obsolete)
+}
+
 /// Fails if any backup was unreadable. Called after the listing is printed.
 fn all_readable(unreadable: &[BackupError]) -> anyhow::Result<()> {
     if unreadable.is_empty() { Ok(()) } else { Err(No(reasons(unreadable)).into()) }
@@ -126,7 +186,12 @@ fn reasons(unreadable: &[BackupError]) -> String {
 
 fn target_of(config: &Config, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
     let configured = config.backup.value.as_ref();
-    let place = place.target.as_ref().or(configured).ok_or_else(|| {
+    let place = place.target.as_ref().or(configured);
+    let of_game = DataDir::new(&config.data_dir.value).game_backups();
+    if place.is_none() && of_game.exists() {
+        return Ok(Box::new(Directory::new(&of_game)));
+    }
+    let place = place.ok_or_else(|| {
         Usage(
             "no backup target is configured: use --target DIR, or set backup = \"DIR\" in \
              bitcraps.toml"
@@ -136,7 +201,7 @@ fn target_of(config: &Config, place: &BackupTarget) -> anyhow::Result<Box<dyn Ta
     Ok(target::open(place, &config.data_dir.value)?)
 }
 
-fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
+pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     let loaded = Identity::load(data_dir.directory(), key::passphrase(data_dir)?.as_ref())?;
     loaded.ok_or_else(|| {
         let directory = data_dir.directory().display();
@@ -148,33 +213,59 @@ fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     })
 }
 
-fn source(data_dir: &DataDir) -> anyhow::Result<Source> {
-    let (genesis, keypair) = (data_dir.genesis()?, identity(data_dir)?.keypair);
-    Ok(Source { data_dir: data_dir.directory().to_owned(), genesis, keypair })
-}
-
-/// Returns the backup `name`, or this identity's newest, with the backups it depends on.
-fn chain_of(
+/// Verifies the backup `name`, or else this node's highest, with the backups it depends on.
+fn select(
     data_dir: &DataDir,
     target: &dyn Target,
+    keypair: &Keypair,
     name: Option<&str>,
-) -> anyhow::Result<(Vec<Backup>, Identity)> {
-    let identity = identity(data_dir)?;
-    let Listing { backups, .. } = backup::list(target)?;
-    let is_wanted = |backup: &&Backup| match name {
+) -> anyhow::Result<Intact> {
+    let mut listing = backup::list(target)?;
+    let network = data_dir.genesis().ok().map(|genesis| genesis.network());
+    let wanted = listing.backups.iter().filter(|backup| match name {
         Some(name) => backup.name == name,
-        None => backup.origin.peer == identity.keypair.peer(),
-    };
-    let found = backups.iter().rfind(is_wanted).ok_or_else(|| {
+        None => backup.origin.peer == keypair.peer(),
+    });
+    // Without a genesis, the key's most recent backup determines the network.
+    let Some(found) = wanted.max_by_key(|backup| Some(backup.origin.network) == network).cloned()
+    else {
+        listing.unreadable.retain(|error| name.is_none_or(|name| error.to_string().contains(name)));
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
-        Usage(format!("there is no backup {name} in {}", target.place()))
-    })?;
-    Ok((backup::chain(&backups, found)?, identity))
+        let missing = Usage(format!("there is no backup {name} in {}", target.place()));
+        return Err(listing.unreadable.pop().map_or(missing.into(), Into::into));
+    };
+    let mut catalog = Catalog::of(target, listing, found.origin, unix_seconds());
+    let highest = catalog.height();
+    let intact =
+        if name.is_some() { catalog.verify(&found, keypair)? } else { best(catalog, keypair)? };
+    if highest > intact.verified.height {
+        let blocks = grouped(highest.0 - intact.verified.height.0);
+        aside(&format!("warning: another backup has more final blocks: {blocks} beyond this one"));
+    }
+    Ok(intact)
+}
+
+fn best(catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
+    let choice = catalog.choose(keypair)?;
+    for warning in choice.warnings {
+        aside(&format!("warning: {}", sentence(&warning.into())));
+    }
+    let Some(obstacle) = choice.obstacle else {
+        return choice.intact.ok_or_else(|| Usage("there is no usable backup".into()).into());
+    };
+    if let Some(last) = choice.intact.as_ref().and_then(|intact| intact.chain.last()) {
+        let height = grouped(last.newest.0);
+        aside(&format!(
+            "to use the highest intact backup, of height {height}, name it: {}",
+            last.name
+        ));
+    }
+    Err(obstacle.into())
 }
 
 fn print_verified(
-    chain: &[Backup],
-    verified: &Verified,
+    Intact { chain, verified }: &Intact,
+    plan: Option<&Restore<'_>>,
     restored: bool,
     output: Output,
 ) -> anyhow::Result<()> {
@@ -184,19 +275,28 @@ fn print_verified(
         height: verified.height.0,
         state_root: verified.state_root.to_string(),
         restored,
+        lost_blocks: plan.map_or(0, |plan| plan.lost_blocks),
+        aside: plan.and_then(|plan| plan.aside.as_ref()).map(|path| path.display().to_string()),
     };
     output.answer(&view, || {
         let VerifiedView { backup, files, height, state_root, .. } = &view;
         let height = grouped(*height);
-        let summary =
-            format!("{backup} is intact: height {height}, state {state_root}, files read: {files}");
-        match restored {
-            false => summary,
-            true => format!(
-                "{summary}\nrestored; a validator does not vote until its peers have reported how \
-                 far it had voted"
-            ),
+        let mut lines = vec![format!(
+            "{backup} is intact: height {height}, state {state_root}, files read: {files}"
+        )];
+        if let Some(aside) = &view.aside {
+            let verb = if restored { "moved" } else { "would move" };
+            let lost = grouped(view.lost_blocks);
+            lines.push(format!(
+                "{verb} the journal to {aside}; final blocks that the backup lacks: {lost}"
+            ));
         }
+        if restored {
+            let text =
+                "a validator does not vote until its peers have reported how far it had voted";
+            lines.push(format!("restored; {text}"));
+        }
+        lines.join("\n")
     })
 }
 

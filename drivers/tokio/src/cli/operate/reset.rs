@@ -19,8 +19,8 @@ use crate::cli::output::{Output, grouped};
 
 /// The files besides the journal that depend on the old branch. `idempotency-keys` stays, so that a
 /// retry cannot repeat a payment that survived the restore.
-const FILES: [&str; 6] =
-    ["history.redb", "light", "milestone", "received", "faults", old_branch::FILE];
+const FILES: [&str; 7] =
+    ["history.redb", "light", "milestone", "received", "faults", "game-backups", old_branch::FILE];
 
 /// The result of `store reset`.
 #[derive(Debug, Serialize)]

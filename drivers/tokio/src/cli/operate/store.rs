@@ -1,8 +1,9 @@
 //! `store …`: checks and repairs a stopped node's journal, and snapshots a running node.
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::journal::{self, Findings};
+use bitcraps_host::journal::{self, Findings, Repair};
 use bitcraps_host::lock::Lock;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
@@ -41,6 +42,9 @@ struct View {
     aside: Option<String>,
     /// Whether anything was changed.
     changed: bool,
+    /// The newest final blocks that a repair is known to lose.
+    lost_blocks: Option<u64>,
+    keeps_votes: Option<bool>,
 }
 
 #[derive(Debug, Default)]
@@ -58,7 +62,7 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     match command {
         Store::Check => check(data_dir, session.output),
-        Store::Repair { dry_run } => repair(data_dir, dry_run, session.output),
+        Store::Repair { from, dry_run } => repair(data_dir, from, dry_run, session.output),
         Store::Reset { dry_run } => super::reset::run(data_dir, dry_run, session.output),
         Store::Snapshot => snapshot(session).await,
     }
@@ -83,30 +87,59 @@ fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
     }
 }
 
-fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<()> {
+fn repair(
+    data_dir: &DataDir,
+    from: Option<PathBuf>,
+    dry_run: bool,
+    output: Output,
+) -> anyhow::Result<()> {
     let _lock = Lock::take(data_dir.directory())?;
-    let directory = journal::directory(data_dir.directory());
-    let Some(repaired) = journal::repair_start(data_dir, dry_run)? else {
-        let view = View::of(&journal::check(&directory, |_| {})?);
+    let from = from.map(|path| if path.exists() { path } else { data_dir.directory().join(path) });
+    let plan = Repair::plan(data_dir, data_dir.genesis().ok().as_ref(), from.as_deref())?;
+    plan.run(dry_run)?;
+    for (path, height) in &plan.branches {
+        let name = path.file_name().unwrap_or_default().display();
+        aside(&format!(
+            "note: {name} holds another branch of the chain, up to height {height}. See what \
+             switching to it would lose with: bitcraps store repair --dry-run --from {name}"
+        ));
+    }
+    let mut view = View::of(&plan.findings);
+    if !plan.is_needed() {
         return output.answer(&view, || "no damage found; nothing was changed".into());
-    };
-    let mut view = View::of(&repaired.findings);
-    view.aside = Some(repaired.aside.display().to_string());
+    }
+    view.aside = plan.aside.as_ref().map(|path| path.display().to_string());
     view.changed = !dry_run;
-    let (kept, aside) = (repaired.findings.blocks, repaired.aside.display());
+    view.lost_blocks = Some(plan.lost_blocks);
+    view.keeps_votes = Some(plan.keeps_votes);
     output.answer(&view, || {
-        let kept = match kept {
-            0 => "no blocks; the next start creates an empty journal".to_owned(),
-            kept => format!("{} blocks", grouped(kept)),
+        let [keep, lose, put] = match dry_run {
+            true => ["would keep", "would lose", "would move"],
+            false => ["kept", "lost", "moved"],
         };
-        if dry_run {
-            format!("would keep {kept}, and move the damaged files to {aside}")
-        } else {
-            format!(
-                "kept {kept}; the damaged files are in {aside}\nafter the next start, a validator \
-                 does not vote until its peers have reported how far it had voted"
-            )
+        let blocks = grouped(view.blocks);
+        let from = plan.from().map(|path| format!(" from {}", path.display())).unwrap_or_default();
+        let height = grouped(plan.height().0);
+        let mut lines =
+            vec![format!("{keep} {blocks} blocks{from}, and the state at height {height}")];
+        if plan.lost_blocks > 0 {
+            let lost = grouped(plan.lost_blocks);
+            lines.push(format!(
+                "{lose} the newest final blocks: at least {lost}. Peers or backups may have them"
+            ));
         }
+        lines.extend(view.aside.iter().map(|aside| format!("{put} the old journal to {aside}")));
+        lines.push(match plan.keeps_votes {
+            true => {
+                "the newest blocks and votes are intact, so the node continues as before".into()
+            }
+            false => {
+                "after the next start, a validator does not vote until its peers have reported \
+                      how far it had voted"
+                    .into()
+            }
+        });
+        lines.join("\n")
     })
 }
 
@@ -172,6 +205,8 @@ impl View {
             advice: findings.advice(),
             aside: None,
             changed: false,
+            lost_blocks: None,
+            keeps_votes: None,
         }
     }
 

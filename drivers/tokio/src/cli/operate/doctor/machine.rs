@@ -4,9 +4,12 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use bitcraps_host::api::CheckView;
-use bitcraps_host::backup::{self, Listing};
+use bitcraps_host::backup::{self, Catalog, Directory};
+use bitcraps_host::journal::Origin;
 use bitcraps_host::launch::preflight::Role;
-use bitcraps_host::{Identity, exit, journal};
+use bitcraps_host::lock::Lock;
+use bitcraps_host::rescue::Trouble;
+use bitcraps_host::{Identity, journal};
 use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
@@ -30,7 +33,31 @@ pub(super) fn checks(config: &Config, data_dir: &DataDir, role: Role) -> Vec<Che
     if config.backup.value.is_some() && role == Role::Full {
         checks.push(check("backups", backups(config, data_dir)));
     }
+    if let Some(origin) = origin(data_dir).filter(|_| data_dir.game_backups().exists()) {
+        checks.push(check("game backups", game_backups(data_dir, origin)));
+    }
     checks
+}
+
+fn origin(data_dir: &DataDir) -> Option<Origin> {
+    let peer = Identity::outside(data_dir.directory()).ok()??.address.peer;
+    Some(Origin { network: data_dir.genesis().ok()?.network(), peer })
+}
+
+fn game_backups(data_dir: &DataDir, origin: Origin) -> Finding {
+    // The journal of a running node is not read.
+    if Lock::check(data_dir.directory()).is_ok()
+        && let Ok(genesis) = data_dir.genesis()
+        && let Ok(Some(trouble)) = Trouble::find(data_dir, &genesis, origin)
+    {
+        return Err((trouble.to_string(), "see `bitcraps game restore --dry-run`"));
+    }
+    let next = "check the directory `game-backups`";
+    let target = Directory::new(&data_dir.game_backups());
+    let catalog = Catalog::open(&target, origin, unix_seconds());
+    let catalog = catalog.map_err(|error| (sentence(&error.into()), next))?;
+    let state = format!("{} files, up to block {}", catalog.backups.len(), catalog.height());
+    catalog.problem().map_or(Ok(state), |problem| Err((problem, next)))
 }
 
 fn disk(data_dir: &DataDir, role: Role) -> Finding {
@@ -68,14 +95,13 @@ fn backups(config: &Config, data_dir: &DataDir) -> Finding {
     let broken = "fix the `backup` setting, or the target's permissions";
     let failed = |error: anyhow::Error| (sentence(&error), broken);
     let target = target::open(place, data_dir.directory()).map_err(|it| failed(it.into()))?;
-    let Listing { backups, unreadable } = backup::list(&*target).map_err(|it| failed(it.into()))?;
-    if let Some(error) = unreadable.first() {
-        let next = "remove it; old backups are not pruned until then";
-        return Err((exit::sentence(anyhow::Chain::new(error)), next));
+    let listing = backup::list(&*target).map_err(|it| failed(it.into()))?;
+    let catalog = origin(data_dir).map(|own| Catalog::of(&*target, listing, own, unix_seconds()));
+    if let Some(problem) = catalog.as_ref().and_then(Catalog::problem) {
+        return Err((problem, "see `bitcraps backup list`"));
     }
-    let own = Identity::outside(data_dir.directory()).ok().flatten().map(|it| it.address.peer);
-    let newest = backups.iter().rfind(|backup| Some(backup.origin.peer) == own);
-    let Some(newest) = newest else {
+    let backups = catalog.map(|catalog| catalog.backups).unwrap_or_default();
+    let Some(newest) = backups.last() else {
         let state = format!("no backup of this node in {}", target.place());
         return Err((state, "start the node, or run `bitcraps backup create`"));
     };
@@ -84,7 +110,7 @@ fn backups(config: &Config, data_dir: &DataDir) -> Finding {
         let state = format!("the newest, {}, is {} hours old", newest.name, age / 3600);
         return Err((state, "start the node, or run `bitcraps backup create`"));
     }
-    let oldest = backups.iter().find(|backup| Some(backup.origin.peer) == own).unwrap_or(newest);
+    let oldest = backups.first().unwrap_or(newest);
     let days = |at| unix_seconds().saturating_sub(at) / DAY_SECS;
     verification(data_dir.verified_at().map(days), days(oldest.created))
 }

@@ -4,6 +4,7 @@ use clap::{Parser as _, Subcommand as _};
 
 use super::feed::{Feed, Update};
 use crate::cli::args::game::Game;
+use crate::cli::args::game::GameCommand;
 use crate::cli::args::{Cli, Command};
 use crate::cli::exit::Usage;
 use crate::cli::host::game::text::news;
@@ -49,7 +50,7 @@ pub(in crate::cli::screen) async fn act(
             arguments.game.host.get_or_insert(owner().await?);
             game::rebuy(session, arguments).await
         }
-        Command::Game(mut command) => {
+        Command::Game(GameCommand::Tool(mut command)) => {
             if let Some(chosen) = command.table_mut() {
                 chosen.get_or_insert(table);
             }
@@ -58,6 +59,7 @@ pub(in crate::cli::screen) async fn act(
             }
             game::run(session, command).await
         }
+        Command::Game(_) => Err(Usage("stop the node, and run that in a shell".into()).into()),
         _ => unreachable!("`parse` starts every line with one of these commands"),
     }
 }
@@ -99,7 +101,9 @@ mod tests {
         assert!(matches!(parse("rebuy"), Ok(Command::Rebuy(it)) if !it.cancel));
         assert!(matches!(parse("rebuy --cancel"), Ok(Command::Rebuy(it)) if it.cancel));
         for line in ["rebuy \"Anna Lee\" 1,000", "game rebuy \"Anna Lee\" 1000"] {
-            let Ok(Command::Game(Game::Rebuy { player, chips, .. })) = parse(line) else {
+            let Ok(Command::Game(GameCommand::Tool(Game::Rebuy { player, chips, .. }))) =
+                parse(line)
+            else {
                 panic!("{line}")
             };
             assert_eq!((player.as_str(), chips), ("Anna Lee", Some(1000)));

@@ -1,0 +1,131 @@
+//! The backup schedule of a running node. The caller supplies the time and does the waiting.
+
+use std::time::Duration;
+
+use bitcraps_protocol::block::Height;
+
+use super::{Backup, BackupError, Catalog, Retention, Subject, Target, Unusable, claimed_height};
+
+const HOUR: u64 = 60 * 60;
+/// The interval between incremental backups.
+pub const EVERY: Duration = Duration::from_secs(HOUR);
+/// The interval between full backups.
+pub const FULL_EVERY: Duration = Duration::from_secs(24 * HOUR);
+/// The retention period of backups, in days.
+pub const KEPT_DAYS: u64 = 30;
+/// The age in hours at which an incomplete backup counts as abandoned.
+pub const UNFINISHED_HOURS: u64 = 24;
+
+/// A schedule, with what it remembers between its runs.
+#[derive(Clone, Debug)]
+pub struct Schedule {
+    every: Duration,
+    full_every: Duration,
+    retention: Retention,
+    /// The last backup that it created. The next one extends it without downloading it again.
+    created: Option<Backup>,
+    /// Whether it has pruned since the last full backup.
+    has_pruned: bool,
+}
+
+/// The result of one run.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Run {
+    /// The time until the next backup is due.
+    pub wait: Duration,
+    /// A problem that did not prevent the backup.
+    pub problem: Option<String>,
+}
+
+impl Schedule {
+    /// The schedule for the `backup` setting.
+    pub const NODE: Self = Self {
+        every: EVERY,
+        full_every: FULL_EVERY,
+        retention: Retention::Seconds(KEPT_DAYS * 24 * HOUR),
+        created: None,
+        has_pruned: false,
+    };
+
+    /// The schedule for a hosted game's local backups. Weeks may pass between nights, so they are
+    /// limited by number and not by age.
+    pub const GAME: Self = Self {
+        every: Duration::from_secs(5 * 60),
+        full_every: Duration::from_secs(12 * HOUR),
+        retention: Retention::Full(4),
+        created: None,
+        has_pruned: false,
+    };
+
+    /// Makes a backup due at every run.
+    #[must_use]
+    pub fn immediate(self) -> Self {
+        Self { every: Duration::ZERO, ..self }
+    }
+
+    /// Creates the backup that is due at `now`, in Unix seconds, and prunes old ones. Calls `latest`
+    /// with the most recent backup, before and after.
+    pub fn run(
+        &mut self,
+        subject: Subject<'_>,
+        target: &dyn Target,
+        now: u64,
+        latest: impl Fn(&Backup),
+    ) -> Result<Run, Unusable> {
+        let mut catalog = Catalog::open(target, subject.origin(), now)?;
+        let age = |backup: Option<&Backup>| {
+            backup
+                .map_or(Duration::MAX, |last| Duration::from_secs(now.saturating_sub(last.created)))
+        };
+        let is_full = |backup: &&Backup| backup.after == Height(0) && !catalog.is_future(backup);
+        let mut wait =
+            self.every.saturating_sub(age(catalog.latest().inspect(|last| latest(last))));
+        let damage = subject.damage()?;
+        // Incremental backups continue past damage that an earlier one covers.
+        let full =
+            age(catalog.backups.iter().rfind(is_full)) >= self.full_every && damage.is_none();
+        let mut problem = damage.map(|damage| damage.to_string());
+        if full || wait.is_zero() {
+            let base =
+                if full { None } else { subject.base(&mut catalog, self.created.as_ref())? };
+            let created = subject.create(&mut catalog, base.as_ref())?;
+            latest(&created);
+            problem = problem.or_else(|| catalog.shortfall(&created));
+            self.has_pruned &= base.is_some();
+            self.created = Some(created);
+            wait = self.every;
+        }
+        if matches!(self.retention, Retention::Full(_)) {
+            // Nobody tends these backups, so a damaged file that is superseded must not stop pruning.
+            let height = Some(catalog.height());
+            catalog.unreadable.retain(|error| {
+                matches!(error, BackupError::Io { .. }) || claimed_height(error) >= height
+            });
+        }
+        if !self.has_pruned && catalog.unreadable.is_empty() {
+            for old in catalog.obsolete(self.retention, Some(subject.keypair))?.iter().rev() {
+                target.remove(&old.name)?;
+            }
+            for left in target.leftovers(now.saturating_sub(UNFINISHED_HOURS * HOUR))? {
+                target.remove_leftover(&left)?;
+            }
+            self.has_pruned = true;
+        }
+        Ok(Run { wait, problem: problem.or_else(|| catalog.problem()) })
+    }
+}
+
+impl Catalog<'_> {
+    /// Returns a warning if the backup that was just `created` is lower than an earlier one.
+    pub fn shortfall(&self, created: &Backup) -> Option<String> {
+        (created.newest < self.height()).then(|| {
+            format!(
+                "the journal ends at block {}, but an earlier backup reaches block {}. Unless the \
+                 node is catching up, stop it and see `bitcraps backup restore --replace --dry-run`",
+                created.newest,
+                self.height()
+            )
+        })
+    }
+}

@@ -1,0 +1,314 @@
+//! Finds the best state of a hosted game whose journal is missing, damaged or behind its backups.
+//!
+//! That is the repaired journal, or else the highest intact backup of the journal's branch, followed
+//! by the later blocks that are still readable in a damaged journal.
+
+#[cfg(test)]
+mod tests;
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::{Label, Record};
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::time::BlockTime;
+
+use crate::backup::{
+    self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable, claimed_height,
+};
+use crate::data_dir::DataDir;
+use crate::journal::{
+    self, Aside, JournalError, Loss, Origin, Repair, Replacement, Salvage, Scanner, Tip,
+    final_height, tips,
+};
+use crate::{files, history};
+
+/// The file in a journal that lets its sole validator vote although the votes before it are lost.
+const ACCEPTED: &str = "loss-accepted";
+
+/// A reason not to start a game from its journal.
+#[derive(Debug, thiserror::Error)]
+pub enum Trouble {
+    /// The key has been used, but there is no journal.
+    #[error("the game's journal is missing")]
+    Missing,
+    /// A node cannot start from it.
+    #[error("the game's journal is damaged")]
+    Damaged,
+    /// A backup or an earlier journal claims higher blocks, which may be unusable.
+    #[error("the game's journal lacks its newest blocks")]
+    Behind,
+}
+
+/// The plan to restore a game.
+#[derive(Debug)]
+pub struct Rescue<'a> {
+    /// The height of the last restored block.
+    pub height: Height,
+    /// The time of that block.
+    pub time: BlockTime,
+    /// The number of later final blocks that are known to have existed.
+    pub lost_blocks: u64,
+    /// The number of validators at that block, if the key is one of them and its votes are lost.
+    pub validators: Option<usize>,
+    /// The place to which the existing journal is moved, if there is one.
+    pub aside: Option<PathBuf>,
+    /// The name of the most recent backup, if it is of another branch.
+    pub other_branch: Option<String>,
+    directory: PathBuf,
+    source: Source<'a>,
+}
+
+#[derive(Debug)]
+enum Source<'a> {
+    Journal(Box<Repair>),
+    Backups(Box<Merge<'a>>),
+}
+
+/// A chain of backups, and the journals that may continue it.
+#[derive(Debug)]
+struct Merge<'a> {
+    target: &'a dyn Target,
+    chain: Vec<Backup>,
+    keypair: &'a Keypair,
+    origin: Origin,
+    journal: Option<PathBuf>,
+    height: Height,
+    lost_blocks: u64,
+}
+
+impl Trouble {
+    /// Checks the journal of a stopped game. It needs no secret key and changes nothing.
+    pub fn find(
+        data_dir: &DataDir,
+        genesis: &Genesis,
+        origin: Origin,
+    ) -> Result<Option<Self>, JournalError> {
+        let directory = journal::directory(data_dir.directory());
+        if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
+            return Ok(Some(Self::Damaged));
+        }
+        if journal::origin(&directory)?.is_none()
+            && !journal::is_prepared_for(&directory, origin.peer).unwrap_or_default()
+        {
+            return Ok(Some(Self::Missing));
+        }
+        // The schedule reports a directory that cannot be listed; that must not stop the game.
+        let target = Directory::new(&data_dir.game_backups());
+        let mut known = Catalog::open(&target, origin, 0).map_or(Height(0), |own| own.height());
+        for path in Aside::Damaged.list(&directory)? {
+            known = known.max(highest_block(&path, origin).unwrap_or_default());
+        }
+        Ok((highest_block(&directory, origin)? < known).then_some(Self::Behind))
+    }
+}
+
+impl<'a> Rescue<'a> {
+    /// Plans to restore the game from its journals and from `targets`. Returns `None` if that would
+    /// gain nothing. The caller must hold the data directory's lock.
+    pub fn plan(
+        data_dir: &DataDir,
+        genesis: &Genesis,
+        keypair: &'a Keypair,
+        targets: &[&'a dyn Target],
+        now: u64,
+    ) -> Result<Option<Self>, Unusable> {
+        let directory = journal::directory(data_dir.directory());
+        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        if let Some(origin) = journal::origin(&directory)?.filter(|found| *found != origin) {
+            return Err(JournalError::Foreign { path: directory, origin }.into());
+        }
+        let repair = Repair::plan(data_dir, Some(genesis), None)?;
+        let mut height = repair.height();
+        let mut known = history::indexed_height(data_dir.directory(), origin.network);
+        let is_useful = repair.is_needed() && height > Height(0);
+        let mut source = is_useful.then(|| Source::Journal(Box::new(repair)));
+        let mut latest = Vec::new();
+        for target in targets {
+            let mut catalog = Catalog::open(*target, origin, now)?;
+            known = known.max(catalog.height());
+            latest.extend(catalog.latest().cloned());
+            let merge = Merge::find(*target, &mut catalog, keypair, &directory)?;
+            if let Some(merge) = merge.filter(|merge| merge.height > height) {
+                height = merge.height;
+                source = Some(Source::Backups(Box::new(merge)));
+            }
+            for error in catalog.unreadable {
+                let claimed = claimed_height(&error).unwrap_or_default();
+                // The next attempt may be able to read it.
+                if claimed > height && matches!(error, BackupError::Io { .. }) {
+                    return Err(error.into());
+                }
+                known = known.max(claimed);
+            }
+        }
+        let Some(source) = source else { return Ok(None) };
+        let latest = latest.into_iter().max_by_key(|backup| backup.created);
+        let mut is_fork = false;
+        let start = |records: &mut dyn Iterator<Item = Record>| {
+            let compare = |record: &Record| {
+                let pair = latest.as_ref().zip(Tip::of_record(record));
+                is_fork |= pair.is_some_and(|(latest, tip)| latest.contradicts(tip));
+            };
+            journal::start(genesis, records.inspect(compare))
+        };
+        let (node, lost_blocks) = match &source {
+            Source::Journal(repair) => (repair.visit(start)?, repair.lost_blocks),
+            Source::Backups(merge) => (merge.visit(start)?, merge.lost_blocks),
+        };
+        let node = node.map_err(|reason| journal::refusal(&directory, reason))?;
+        let validators = node.validator_endpoints();
+        let keeps_votes = matches!(&source, Source::Journal(repair) if repair.keeps_votes);
+        let is_waiting = !keeps_votes || is_loss_accepted(data_dir);
+        Ok(Some(Self {
+            height,
+            time: node.header().time,
+            lost_blocks: lost_blocks.max(known.0.saturating_sub(height.0)),
+            validators: (is_waiting && validators.contains_key(&origin.peer))
+                .then_some(validators.len()),
+            aside: Aside::Damaged.path(&directory)?,
+            other_branch: latest.filter(|_| is_fork).map(|backup| backup.name),
+            directory,
+            source,
+        }))
+    }
+
+    /// Writes the new journal, or with `dry_run` only checks that it can. A sole validator has
+    /// nobody to ask for its lost votes, so this [accepts](is_loss_accepted) their loss.
+    pub fn run(&self, dry_run: bool) -> Result<(), BackupError> {
+        let directory = &self.directory;
+        match &self.source {
+            Source::Journal(repair) => repair.run(dry_run)?,
+            Source::Backups(merge) => {
+                Replacement::check(directory, merge.chain.iter().map(|file| file.bytes).sum())?;
+                if !dry_run {
+                    let mut new = Replacement::begin(directory, merge.origin, true)?;
+                    merge.visit(|records| new.extend(records))??;
+                    new.commit(self.aside.as_deref())?;
+                }
+            }
+        }
+        if !dry_run && self.validators == Some(1) {
+            let path = directory.join(ACCEPTED);
+            files::create_whole(&path, &[]).map_err(BackupError::at(&path, "create"))?;
+        }
+        Ok(())
+    }
+}
+
+impl<'a> Merge<'a> {
+    /// Finds the highest intact backup that does not contradict the journal at `directory`.
+    fn find(
+        target: &'a dyn Target,
+        catalog: &mut Catalog<'_>,
+        keypair: &'a Keypair,
+        directory: &Path,
+    ) -> Result<Option<Self>, Unusable> {
+        let mut journals = vec![None, Some(directory.to_owned())];
+        journals.extend(Aside::Damaged.list(directory)?.into_iter().map(Some));
+        for last in catalog.ranked() {
+            let chain = match catalog.verify(&last, keypair) {
+                Ok(intact) => intact.chain,
+                Err(error) if error.is_permanent() => continue,
+                Err(error) => return Err(error),
+            };
+            let mut best: Option<Self> = None;
+            for journal in &journals {
+                let merge = Self {
+                    target,
+                    chain: chain.clone(),
+                    keypair,
+                    origin: last.origin,
+                    journal: journal.clone(),
+                    height: Height(0),
+                    lost_blocks: 0,
+                };
+                if let Some(merge) = merge.compared_with(directory)?
+                    && best.as_ref().is_none_or(|best| merge.height > best.height)
+                {
+                    best = Some(merge);
+                }
+            }
+            if best.is_some() {
+                return Ok(best);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Fills in the height and the loss. Returns `None` if the journal has another branch.
+    fn compared_with(self, directory: &Path) -> Result<Option<Self>, BackupError> {
+        let mut height = Height(0);
+        let loss = self.visit(|records| {
+            let mut blocks = tips(records).inspect(|tip| height = tip.height);
+            let loss = Loss::of(directory, self.origin, blocks.by_ref());
+            blocks.for_each(drop);
+            loss
+        })??;
+        Ok((!loss.is_fork).then_some(Self { height, lost_blocks: loss.blocks, ..self }))
+    }
+
+    /// Passes the records to `read`.
+    fn visit<T>(
+        &self,
+        read: impl FnOnce(&mut dyn Iterator<Item = Record>) -> T,
+    ) -> Result<T, BackupError> {
+        let mut backups = Records::open(self.target, &self.chain, self.keypair);
+        let scanner = self.journal.as_ref().map(|path| Scanner::open(path, self.origin));
+        let mut scanner = scanner.transpose()?;
+        let mut rest = None;
+        let next = || {
+            backups.next().or_else(|| {
+                if let Some(scanner) = scanner.take() {
+                    let tip = backups.tip().unwrap_or(Tip::genesis(self.origin.network));
+                    rest = Some(Salvage::after(tip, scanner));
+                }
+                // Only parent hashes show that the journal continues this branch.
+                let is_gap = |label| matches!(label, Label::Base { follows: false, .. });
+                rest.as_mut()?.next().filter(|record| !is_gap(record.label))
+            })
+        };
+        let result = read(&mut std::iter::from_fn(next).fuse());
+        backups.finish()?;
+        rest.map(Salvage::finish).transpose()?;
+        Ok(result)
+    }
+}
+
+/// Returns whether a rescue has allowed the validator to vote at its next start.
+pub fn is_loss_accepted(data_dir: &DataDir) -> bool {
+    journal::directory(data_dir.directory()).join(ACCEPTED).exists()
+}
+
+/// Removes that permission, once the node has recorded it in the journal.
+pub fn clear_acceptance(data_dir: &DataDir) -> io::Result<()> {
+    files::ignore_missing(fs::remove_file(journal::directory(data_dir.directory()).join(ACCEPTED)))
+}
+
+/// Returns the genesis in the key's most recent readable backup. If there is a journal, only its
+/// network is considered.
+pub fn find_genesis(
+    data_dir: &DataDir,
+    keypair: &Keypair,
+    target: &dyn Target,
+) -> Result<Option<Genesis>, BackupError> {
+    let origin = journal::origin(&journal::directory(data_dir.directory()))?;
+    let backups = backup::list(target)?.backups;
+    let own = backups.into_iter().filter(|last| origin.is_none_or(|origin| origin == last.origin));
+    Ok(own.rev().find_map(|backup| {
+        Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
+    }))
+}
+
+/// Returns the height of the newest readable block in the journal at `directory`.
+pub fn highest_block(directory: &Path, origin: Origin) -> Result<Height, JournalError> {
+    let mut scanner = Scanner::open(directory, origin)?.near(Height(u64::MAX));
+    let height = |record: Record| match record.label {
+        Label::Base { height, .. } => Some(height),
+        Label::Plain | Label::Block(_) | Label::Whole(_) => final_height(&record),
+    };
+    let highest = scanner.by_ref().filter_map(height).max();
+    scanner.finish().map(|()| highest.unwrap_or_default())
+}

@@ -1,0 +1,278 @@
+//! Backup, repair and restore with the journals of a real validator.
+
+mod machine;
+mod model;
+
+use std::ffi::OsString;
+
+use bitcraps_protocol::journal::Entry;
+use tempfile::TempDir;
+
+use self::machine::{INTERVAL, Machine, START_SECONDS};
+use super::*;
+use crate::backup::{Restore, Retention, Schedule};
+
+const DAY: u64 = 24 * 60 * 60;
+
+/// Returns a directory in memory if there is one, because these tests sync thousands of times.
+fn scratch() -> TempDir {
+    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
+}
+
+fn files_in(directory: &Path) -> Vec<PathBuf> {
+    let mut paths = files::entries(directory).unwrap();
+    paths.sort();
+    paths
+}
+
+fn contents(directory: &Path) -> Vec<(OsString, Vec<u8>)> {
+    let read = |path: PathBuf| (path.file_name().unwrap().to_owned(), fs::read(&path).unwrap());
+    files_in(directory).into_iter().map(read).collect()
+}
+
+fn flip(path: &Path, offset: usize) {
+    let mut bytes = fs::read(path).unwrap();
+    bytes[offset] ^= 1;
+    fs::write(path, bytes).unwrap();
+}
+
+/// A stopped validator with its local backups.
+struct Game {
+    machine: Machine,
+    target: Directory,
+    now: u64,
+    _home: TempDir,
+}
+
+impl Game {
+    fn at_height(height: u64) -> Self {
+        let home = scratch();
+        let machine = Machine::new(home.path(), "game", 1);
+        let target = Directory::new(&machine.data_dir.game_backups());
+        let mut game = Self { machine, target, now: START_SECONDS, _home: home };
+        game.play_to(height);
+        game
+    }
+
+    fn play_to(&mut self, height: u64) {
+        while self.height() < height {
+            assert!(self.machine.play(1, true));
+        }
+        self.machine.running = None;
+        assert_eq!(self.height(), height);
+    }
+
+    fn height(&self) -> u64 {
+        self.machine.stored_tip().unwrap().height.0
+    }
+
+    /// Damages the last record that `is_wanted`, by the bytes at its end.
+    fn damage(&self, is_wanted: impl Fn(&Record) -> bool) {
+        let journal = self.machine.journal();
+        let records = Scanner::open(&journal, self.machine.origin()).unwrap();
+        let bytes = records.filter(is_wanted).last().unwrap().bytes;
+        let find = |path: PathBuf| {
+            Some((memchr::memmem::find(&fs::read(&path).ok()?, &bytes[bytes.len() - 32..])?, path))
+        };
+        let (offset, path) = files_in(&journal).into_iter().filter_map(find).next().unwrap();
+        flip(&path, offset);
+    }
+
+    /// Damages the entry of a final block, which has the height before its checksum.
+    fn damage_block(&self, height: u64) {
+        let journal = self.machine.journal();
+        let mut follower = journal::Follower::new(&journal, Default::default());
+        let mut records = std::iter::from_fn(|| follower.next().unwrap());
+        let found = records.find(|(_, record)| record.label == Label::Block(Height(height)));
+        let fields = [found.unwrap().0.0.to_le_bytes(), height.to_le_bytes()].concat();
+        for path in files_in(&journal) {
+            if let Some(offset) = memchr::memmem::find(&fs::read(&path).unwrap(), &fields) {
+                flip(&path, offset + fields.len());
+            }
+        }
+    }
+
+    fn repair(&self, from: Option<&Path>) -> Repair {
+        let plan = Repair::plan(&self.machine.data_dir, Some(&self.machine.genesis), from).unwrap();
+        plan.run(false).unwrap();
+        plan
+    }
+
+    fn catalog(&self) -> Catalog<'_> {
+        Catalog::open(&self.target, self.machine.origin(), self.now).unwrap()
+    }
+
+    fn back_up(&mut self) -> Backup {
+        self.now += 1;
+        let subject = self.machine.subject();
+        let base = subject.base(&mut self.catalog(), None).unwrap();
+        subject.create(&mut self.catalog(), base.as_ref()).unwrap()
+    }
+
+    fn path(&self, backup: &Backup) -> PathBuf {
+        self.machine.data_dir.game_backups().join(&backup.name)
+    }
+
+    fn trouble(&self) -> Option<Trouble> {
+        Trouble::find(&self.machine.data_dir, &self.machine.genesis, self.machine.origin()).unwrap()
+    }
+}
+
+#[test]
+fn repair_loses_only_blocks_between_the_damage_and_the_next_snapshot() {
+    let last = 2 * INTERVAL + 3;
+    for damaged in 1..last {
+        let mut game = Game::at_height(last);
+        game.damage_block(damaged);
+        let repair = game.repair(None);
+        let is_covered = damaged <= 2 * INTERVAL;
+        let height = if is_covered { last } else { damaged - 1 };
+        assert_eq!((game.height(), repair.lost_blocks), (height, last - height), "{damaged}");
+        let gap = if is_covered { damaged.next_multiple_of(INTERVAL) - damaged + 1 } else { 0 };
+        assert_eq!(repair.findings.blocks, height - gap, "{damaged}");
+        assert_eq!(game.machine.play(1, false), is_covered, "it votes only with all its votes");
+    }
+}
+
+#[test]
+fn damaged_vote_loses_no_block_but_stops_voting() {
+    let mut game = Game::at_height(INTERVAL + 3);
+    game.damage(|record| matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Vote(_))));
+    assert!(game.machine.stored_tip().is_none());
+    game.repair(None);
+    assert_eq!(game.height(), INTERVAL + 3);
+    assert!(!game.machine.play(1, false));
+}
+
+#[test]
+fn journal_of_an_earlier_repair_is_used_unless_the_chain_has_forked() {
+    for new_blocks in [0, 5] {
+        let mut game = Game::at_height(INTERVAL + 3);
+        game.damage_block(1);
+        // This is all that 0.3.0 did.
+        let old = game.machine.journal().with_extension("damaged-1");
+        fs::rename(game.machine.journal(), &old).unwrap();
+        game.play_to(new_blocks);
+        let repair = game.repair(None);
+        if new_blocks > 0 {
+            assert_eq!(repair.branches, [(old.clone(), Height(INTERVAL + 3))]);
+            assert_eq!(game.height(), new_blocks);
+            assert_eq!(game.repair(Some(&old)).lost_blocks, new_blocks);
+        }
+        assert_eq!(game.height(), INTERVAL + 3);
+        assert!(!game.machine.play(1, false), "its key may have voted since");
+    }
+}
+
+#[test]
+fn rescue_joins_a_backup_with_the_blocks_after_the_damage() {
+    for was_repaired in [false, true] {
+        let mut game = Game::at_height(INTERVAL + 2);
+        game.back_up();
+        game.play_to(INTERVAL + 5);
+        game.damage_block(INTERVAL + 1);
+        assert!(matches!(game.trouble(), Some(Trouble::Damaged)));
+        if was_repaired {
+            assert_eq!(game.repair(None).lost_blocks, 5);
+            assert!(matches!(game.trouble(), Some(Trouble::Behind)));
+        }
+        let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+        let plan = Rescue::plan(data_dir, genesis, keypair, &[&game.target], game.now);
+        let plan = plan.unwrap().unwrap();
+        plan.run(false).unwrap();
+        assert_eq!((game.height(), plan.lost_blocks), (INTERVAL + 5, 0));
+        assert!(game.trouble().is_none() && is_loss_accepted(data_dir));
+    }
+}
+
+#[test]
+fn rescue_names_a_more_recent_branch() {
+    let mut game = Game::at_height(0);
+    let [_, recent] = [7, 5].map(|height| {
+        game.play_to(height);
+        let backup = game.back_up();
+        fs::remove_dir_all(game.machine.journal()).unwrap();
+        backup.name
+    });
+    let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+    let plan =
+        Rescue::plan(data_dir, genesis, keypair, &[&game.target], game.now).unwrap().unwrap();
+    assert_eq!((plan.height, plan.other_branch), (Height(7), Some(recent)));
+}
+
+#[test]
+fn prune_keeps_the_last_backup_of_an_abandoned_branch() {
+    for has_tags in [true, false] {
+        let mut game = Game::at_height(5);
+        let abandoned = game.back_up();
+        if !has_tags {
+            let path = game.path(&abandoned);
+            fs::rename(&path, path.with_file_name("1-00000000-0-5.backup")).unwrap();
+        }
+        fs::remove_dir_all(game.machine.journal()).unwrap();
+        game.play_to(7);
+        let superseded = game.back_up();
+        game.play_to(8);
+        game.now += 1;
+        game.machine.subject().create(&mut game.catalog(), None).unwrap();
+        game.now += DAY;
+        let obsolete = game.catalog().obsolete(Retention::Seconds(0), Some(&game.machine.keypair));
+        assert_eq!(obsolete.unwrap(), [superseded]);
+    }
+}
+
+#[test]
+fn damage_to_the_highest_backup_is_an_obstacle_until_the_node_moves_on() {
+    // In the magic, in the node's key, and in the content.
+    for offset in [0, 50, 300] {
+        let mut game = Game::at_height(5);
+        let older = game.back_up();
+        game.play_to(7);
+        let newest = game.back_up();
+        flip(&game.path(&newest), offset);
+        let keypair = game.machine.keypair.clone();
+        let choice = game.catalog().choose(&keypair).unwrap();
+        assert!(choice.obstacle.unwrap().to_string().contains(&newest.name));
+        let chain = choice.intact.unwrap().chain;
+        assert_eq!(chain, [older]);
+        let home = game.machine.data_dir.directory();
+        let plan = Restore::plan(home, (&game.target, &chain), &keypair, true).unwrap();
+        assert_eq!((plan.lost_blocks, plan.run().unwrap()), (2, Height(5)));
+        game.play_to(8);
+        game.back_up();
+        let choice = game.catalog().choose(&keypair).unwrap();
+        assert!(choice.obstacle.is_none());
+        assert_eq!(choice.intact.unwrap().verified.height, Height(8));
+    }
+}
+
+#[test]
+fn future_backup_is_reported_and_does_not_delay_the_schedule() {
+    let mut game = Game::at_height(5);
+    game.now += 365 * DAY;
+    let future = game.back_up();
+    game.now = START_SECONDS;
+    let mut schedule = Schedule::NODE;
+    let latest = |backup: &Backup| assert_eq!(backup.created, START_SECONDS);
+    let run = schedule.run(game.machine.subject(), &game.target, game.now, latest).unwrap();
+    assert!(run.problem.unwrap().starts_with(&format!("{} is dated in the future", future.name)));
+    assert_eq!(game.catalog().latest().unwrap().after, Height(0));
+}
+
+#[test]
+fn game_keeps_the_backups_of_its_last_four_nights() {
+    let mut game = Game::at_height(9);
+    for night in 0..7 {
+        let mut schedule = Schedule::GAME;
+        game.now += 60 * DAY;
+        for round in 0..2 {
+            game.play_to(10 + 2 * night + round);
+            let run = schedule.run(game.machine.subject(), &game.target, game.now, |_| {}).unwrap();
+            assert_eq!(run.problem, None);
+            game.now += run.wait.as_secs();
+        }
+    }
+    let backups = game.catalog().backups;
+    let spans: Vec<_> = backups.iter().map(|backup| (backup.after.0, backup.newest.0)).collect();
+    assert_eq!(spans, [16, 18, 20, 22].map(|full| [(0, full), (full, full + 1)]).concat());
+}
