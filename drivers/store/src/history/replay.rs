@@ -198,6 +198,8 @@ fn find_state(directory: &Path, position: Position) -> Result<Found, HistoryErro
                     None => Found::Never,
                 });
             }
+            // A backup or a crash cut this snapshot short, and a later one is complete.
+            Ok(Entry::Snapshot(_)) if later > 0 => return Ok(Found::Never),
             Ok(_) | Err(_) => {}
         }
     }

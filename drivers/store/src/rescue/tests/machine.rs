@@ -2,13 +2,14 @@
 //! that it has signed and finalized.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, View};
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::consensus::Past;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::{Action, Command, Event};
+use bitcraps_protocol::event::{Action, Command, Event, Label};
 use bitcraps_protocol::identity::{Address, Epoch, Keypair, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::{Node, Setup};
@@ -18,7 +19,7 @@ use bitcraps_protocol::wire::Text;
 use crate::backup::Subject;
 use crate::data_dir::DataDir;
 use crate::history::{EntryKind, Indexer, Owner, Scope};
-use crate::journal::{self, Journal, JournalError, Origin, Recovery};
+use crate::journal::{self, Journal, Origin, Recovery};
 
 pub(super) const START_SECONDS: u64 = 1_800_000_000;
 /// The number of blocks between snapshots.
@@ -30,6 +31,8 @@ pub(super) struct Machine {
     pub(super) keypair: Keypair,
     /// The number of blocks that the journal retains, or `None` for all.
     pub(super) keep: Option<u64>,
+    /// The node crashes instead of storing the block at this height.
+    pub(super) crashes_at: Option<Height>,
     pub(super) running: Option<(Node, Journal)>,
     /// The final blocks of all branches.
     pub(super) blocks: BTreeMap<BlockHash, Header>,
@@ -58,6 +61,7 @@ impl Machine {
             genesis,
             keypair,
             keep: None,
+            crashes_at: None,
             running: None,
             blocks: BTreeMap::new(),
             signed: BTreeMap::new(),
@@ -158,7 +162,7 @@ impl Machine {
     }
 
     /// Pays an amount that no other payment has.
-    fn pay(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), JournalError> {
+    fn pay(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), Box<dyn Error>> {
         self.payments += 1;
         let transfer = Operation::Transfer { to: self.friend, amount: Chips(self.payments) };
         let mut is_submitted = false;
@@ -179,7 +183,7 @@ impl Machine {
         panic!("the payment does not become final: {:?}", node.status());
     }
 
-    fn persist(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), JournalError> {
+    fn persist(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), Box<dyn Error>> {
         loop {
             let mut proposals = Vec::new();
             while let Some(action) = node.poll() {
@@ -190,6 +194,10 @@ impl Machine {
                             self.blocks.insert(last.block.hash(), last.block.header);
                         }
                         _ => {}
+                    }
+                    if Some(record.label) == self.crashes_at.map(Label::Block) {
+                        journal.sync()?;
+                        return Err("it crashes".into());
                     }
                     journal.append(position, &record)?;
                 }

@@ -55,10 +55,9 @@ impl Game {
     }
 
     fn play_to(&mut self, height: u64) {
-        while self.height() < height {
-            assert!(self.machine.play(1, true));
-        }
-        self.machine.running = None;
+        self.machine.crashes_at = Some(Height(height + 1));
+        assert!(!self.machine.play(u8::MAX, true));
+        self.machine.crashes_at = None;
         assert_eq!(self.height(), height);
     }
 

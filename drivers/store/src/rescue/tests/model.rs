@@ -4,6 +4,7 @@
 //! was. Each command is also compared with the blocks that the nodes really finalized.
 //! `PROPTEST_CASES` and `PROPTEST_RNG_SEED` draw more and other sequences.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -16,7 +17,7 @@ use crate::backup::{
     Backup, Catalog, Directory, Intact, Restore, Retention, Schedule, Target as _,
 };
 use crate::files::quota::FREE;
-use crate::journal::{self, Aside, Repair};
+use crate::journal::{self, Aside, Repair, Scanner, final_height};
 use crate::rescue::{Rescue, is_loss_accepted};
 
 const DAY: u64 = 24 * 60 * 60;
@@ -319,7 +320,8 @@ impl Model {
         if self.unless_full(plan.run(false)).is_none() || !plan.is_needed() {
             return assert!(contents(&machine.journal()) == files, "the journal has changed");
         }
-        let after = self.check_replacement(node, before, plan.lost_blocks);
+        let after =
+            self.check_replacement(node, before.zip(plan.aside.as_deref()), plan.lost_blocks);
         assert_eq!(after.height, plan.height());
         assert!(plan.aside.is_none_or(|aside| contents(&aside) == files), "the old files are kept");
         let is_lower = before.is_some_and(|before| after.height < before.height);
@@ -342,7 +344,10 @@ impl Model {
         if let Ok(plan) = plan
             && self.unless_full(plan.run()).is_some()
         {
-            self.check_state(&self.check_replacement(node, before, plan.lost_blocks), &intact);
+            self.check_state(
+                &self.check_replacement(node, before.zip(plan.aside.as_deref()), plan.lost_blocks),
+                &intact,
+            );
         }
     }
 
@@ -359,21 +364,36 @@ impl Model {
         let Some(plan) = plan.filter(|plan| self.unless_full(plan.run(false)).is_some()) else {
             return;
         };
-        let after = self.check_replacement(node, before, 0);
+        let after = self.check_replacement(node, before.zip(plan.aside.as_deref()), 0);
         assert_eq!((after.height, after.time), (plan.height, plan.time));
     }
 
     /// Checks a new journal, and the number of blocks that were reported as lost. Returns its tip.
-    fn check_replacement(&self, node: usize, before: Option<Header>, reported: u64) -> Header {
+    fn check_replacement(
+        &self,
+        node: usize,
+        before: Option<(Header, &Path)>,
+        reported: u64,
+    ) -> Header {
         let machine = &self.machines[node];
         assert!(journal::check(&machine.journal(), |_| {}).unwrap().damage.is_none());
         let after = machine.stored_tip().expect("it starts");
         let kept = machine.ancestry(&after);
         assert_eq!(kept.len() as u64, after.height.0, "its last block was final");
-        if let Some(before) = before {
+        if let Some((before, aside)) = before {
             let old = machine.ancestry(&before);
             let lost = old.iter().filter(|(height, hash)| kept.get(height) != Some(hash)).count();
-            assert!(reported >= lost as u64, "it loses {lost} blocks, but reports {reported}");
+            // Pruned journals with no height in common cannot show that they have forked.
+            let stored = |path: &Path| -> BTreeSet<Height> {
+                let records = Scanner::open(path, machine.origin()).unwrap();
+                records.filter_map(|record| final_height(&record)).collect()
+            };
+            let common = &stored(aside) & &stored(&machine.journal());
+            let visible = match common.iter().any(|height| old.get(height) != kept.get(height)) {
+                true => lost as u64,
+                false => before.height.0.saturating_sub(after.height.0),
+            };
+            assert!(reported >= visible, "it loses {lost} blocks, but reports {reported}");
             assert!(lost > 0 || reported == 0, "it reports {reported} blocks, but loses none");
         }
         after
