@@ -24,7 +24,7 @@ pub(super) struct BatchWriter<'t> {
     rows: RowBuffer<'t>,
     rolls: Table<'t, (u32, u64), u64>,
     checkpoints: Table<'t, u64, u64>,
-    blocks: Table<'t, u64, u64>,
+    blocks: Table<'t, u64, (u64, u64)>,
     activity: Table<'t, u64, &'static [u8]>,
     facts: Option<Coverage>,
 }
@@ -85,9 +85,9 @@ impl<'t> BatchWriter<'t> {
         self.facts = Some(facts);
     }
 
-    /// Records which block is indexed at `height`.
-    pub(super) fn identify(&mut self, height: u64, hash: BlockHash) -> Result<(), HistoryError> {
-        self.blocks.insert(height, fingerprint(hash))?;
+    /// Records which block is indexed in `slot`.
+    pub(super) fn identify(&mut self, slot: Slot, hash: BlockHash) -> Result<(), HistoryError> {
+        self.blocks.insert(slot.height.0, (fingerprint(hash), slot.time.as_millis()))?;
         Ok(())
     }
 

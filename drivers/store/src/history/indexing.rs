@@ -140,8 +140,8 @@ impl<'a> Indexing<'a> {
         if let Some(facts) = facts {
             writer.set_coverage(*facts);
         }
-        let (height, hash) = replay.tip();
-        writer.identify(height, hash)
+        let (slot, hash) = replay.tip();
+        writer.identify(slot, hash)
     }
 
     /// Returns the next item in the journal that is not indexed yet.
@@ -151,10 +151,13 @@ impl<'a> Indexing<'a> {
         facts: Option<Coverage>,
     ) -> Result<Option<Next>, HistoryError> {
         while let Some(next) = replay.next_unchecked()? {
-            let (height, _) = replay.tip();
+            let height = replay.tip().0.height.0;
             match facts {
                 Some(facts) if height <= facts.height && !matches!(next, Next::Checkpoint(..)) => {
                     self.check_branch(replay, facts)?;
+                }
+                Some(facts) if matches!(next, Next::State { .. }) => {
+                    return self.check_branch(replay, facts).map(|()| Some(next));
                 }
                 Some(_) | None => return Ok(Some(next)),
             }
@@ -168,9 +171,12 @@ impl<'a> Indexing<'a> {
     /// Fails if the replayed block is not the one that was indexed at its height, as after a sole
     /// validator was restored from a backup. A journal that is merely behind keeps its index.
     fn check_branch(&self, replay: &Replay, facts: Coverage) -> Result<(), HistoryError> {
-        let (height, hash) = replay.tip();
-        let is_same = match self.history.store.block(height)? {
-            Some(indexed) => indexed == fingerprint(hash),
+        let (slot, hash) = replay.tip();
+        let height = slot.height.0;
+        let is_same = match self.history.store.block(height.min(facts.height))? {
+            // The journal has a gap here, but block times never decrease along a chain.
+            Some((_, time)) if height > facts.height => time <= slot.time.as_millis(),
+            Some((indexed, _)) => indexed == fingerprint(hash),
             // An index without fingerprints can only be compared by its result.
             None if height == facts.height => self.history.has_balances_of(replay.state())?,
             None => true,

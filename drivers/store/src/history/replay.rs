@@ -81,9 +81,9 @@ impl Replay {
         self.replica.state()
     }
 
-    /// Returns the height and hash of the last block.
-    pub(super) const fn tip(&self) -> (u64, BlockHash) {
-        (self.replica.slot().height.0, self.hash)
+    /// Returns the slot and hash of the last block.
+    pub(super) const fn tip(&self) -> (Slot, BlockHash) {
+        (self.replica.slot(), self.hash)
     }
 
     /// Returns the next item, or `None` if the node has not written it yet.

@@ -56,8 +56,8 @@ pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::n
 /// A block's time and its [`Activity`](super::Activity), by height. Files of 0.2.0 and earlier lack
 /// this table, and their blocks have no such events.
 pub(super) const ACTIVITY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("activity");
-/// The [`fingerprint`]s of the indexed blocks, by height. Files of 0.3.0 and earlier lack them.
-pub(super) const BLOCKS: TableDefinition<'_, u64, u64> = TableDefinition::new("blocks");
+/// The [`fingerprint`] and time of each indexed block, by height. Files up to 0.3.0 lack them.
+pub(super) const BLOCKS: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("blocks");
 
 /// The range of blocks that the history covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,8 +181,8 @@ impl Store {
         })
     }
 
-    /// Returns the fingerprint of the indexed block at `height`, if it is known.
-    pub(super) fn block(&self, height: u64) -> Result<Option<u64>, HistoryError> {
+    /// Returns the fingerprint and time of the indexed block at `height`, if known.
+    pub(super) fn block(&self, height: u64) -> Result<Option<(u64, u64)>, HistoryError> {
         self.read(|reading| match reading.open_table(BLOCKS) {
             Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
             table => Ok(table?.get(height)?.map(|row| row.value())),

@@ -149,6 +149,27 @@ proptest! {
     }
 }
 
+#[test]
+fn history_notices_a_fork_inside_a_gap() {
+    let options = Options {
+        share_key: false,
+        prune_journal: false,
+        index_history: true,
+        game_schedule: false,
+    };
+    let play = |payments| Step::Play { payments, accept_loss: true };
+    let steps = [
+        play(5),
+        Step::DamageJournal(Damage { file: 5, offset: 0, kind: DamageKind::Flip }),
+        Step::Create { full: true },
+        Step::DeleteJournal,
+        play(1),
+        Step::Restore { backup: None, replace: true },
+        play(1),
+    ];
+    run(options, &steps.map(|step| (0, step)));
+}
+
 fn run(options: Options, steps: &[(usize, Step)]) {
     FREE.set(usize::MAX);
     let home = scratch();
