@@ -253,7 +253,10 @@ fn of_those_who_say_they_are_further_one_after_the_other_is_asked_why() {
     };
     let says = |link, view| Input::Received { link, message: status(view) };
     assert_eq!(at(&mut node, 0, says(LINK, 1)), vec![]);
-    assert_eq!(at(&mut node, 0, says(LINK, u64::MAX)), vec![asked(LINK)]);
+    // Such a jump may be a restored validator's new branch, whose blocks would prove it.
+    let blocks = Message::Request(Request::Decided { from: Height(0) });
+    let proof = Output::Send { link: LINK, message: blocks };
+    assert_eq!(at(&mut node, 0, says(LINK, u64::MAX)), vec![proof, asked(LINK)]);
     assert_eq!(at(&mut node, 0, says(OTHER, 3)), vec![]);
     let timeout = Config::default().answer_timeout.as_millis() as u64 / 4;
     assert_eq!(at(&mut node, timeout, Input::Tick), vec![asked(OTHER)]);
