@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_protocol::event::{Position, Record};
+use bitcraps_protocol::event::{Label, Position, Record};
 
 use super::format::{Entry, Found, HEADER_BYTES, Reader};
 use super::{JournalError, checkpoints, segment_path, segments};
@@ -29,9 +29,20 @@ impl Follower {
         segment_path(directory, position).exists()
     }
 
-    /// Returns whether the checkpoint of `height` is at `position`.
+    /// Returns whether the checkpoint of `height` is at `position`, and has a complete snapshot.
     pub(crate) fn has_checkpoint(directory: &Path, position: Position, height: u64) -> bool {
-        checkpoints::at(directory, position).is_some_and(|(found, _)| found.0 == height)
+        if checkpoints::at(directory, position).is_none_or(|(found, _)| found.0 != height) {
+            return false;
+        }
+        let mut follower = Self::new(directory, position);
+        while let Ok(Some((_, record))) = follower.next() {
+            if let Label::Whole(found) = record.label
+                && found.0 >= height
+            {
+                return found.0 == height;
+            }
+        }
+        false
     }
 
     /// Returns the next record, or `None` if the node has not written one yet.

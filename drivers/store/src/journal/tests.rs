@@ -745,6 +745,17 @@ fn follower_tails_the_journal_and_skips_removed_segments() {
 }
 
 #[test]
+fn checkpoint_counts_only_with_its_own_snapshot() {
+    for (whole, expected) in [(6, true), (12, false)] {
+        let labels =
+            [Label::Base { height: Height(6), follows: true }, Label::Whole(Height(whole))];
+        let records = labels.map(|label| Record { label, ..plain(&[0]) });
+        let (directory, _) = journal_with(&[records.to_vec()]);
+        assert_eq!(Follower::has_checkpoint(directory.path(), Position(0), 6), expected);
+    }
+}
+
+#[test]
 fn follower_reopens_an_empty_segment_that_was_replaced() {
     let (directory, mut journal) = journal_with(&[]);
     let mut follower = Follower::new(directory.path(), Position(0));
