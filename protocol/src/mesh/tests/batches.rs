@@ -6,6 +6,7 @@ use super::*;
 use crate::mesh::batch::{DELAY, UNHELD};
 use crate::mesh::packet::BATCHED;
 use crate::mesh::world::Wired;
+use crate::wire::List;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// An author that is not a node, like the account of a light node.

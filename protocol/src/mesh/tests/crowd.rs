@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use crate::identity::{Address, Keypair, PeerId, ProofOfWork};
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
-use crate::mesh::broadcast::{Hops, Tree};
+use crate::mesh::broadcast::{Hops, MessageId, Tree};
 use crate::mesh::datagrams;
 use crate::mesh::packet::Packet;
 use crate::mesh::world::{End, NETWORK, endpoint};
@@ -283,8 +283,8 @@ impl Crowd {
                 let body = Bytes::from(forged);
                 let (hops, tree) = (Hops(0), Tree::of(Some(author)));
                 self.push_to_all(node, Packet::Gossip { attempt, hops, tree, body });
-                let invented = crate::mesh::MessageId::of(attempt, &self.rng.bytes32());
-                let genuine = crate::mesh::MessageId::of(attempt, &message);
+                let invented = MessageId::of(attempt, &self.rng.bytes32());
+                let genuine = MessageId::of(attempt, &message);
                 let ids = crate::wire::List::new(vec![invented, genuine]).unwrap();
                 self.push_to_all(node, Packet::Announce(ids));
             }
