@@ -15,12 +15,13 @@ mod ledger;
 mod pace;
 mod records;
 mod shares;
+mod tally;
 mod terms;
 mod timeouts;
+mod violation;
 mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
@@ -30,7 +31,6 @@ use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::simulation::{AccountLimits, LimitGroup, Signatures};
 use bitcraps_protocol::time::Time;
-use serde::{Deserialize, Serialize};
 
 use crate::oracle::{Oracle, Verifier};
 use crate::plan::Roles;
@@ -47,121 +47,10 @@ use forgeries::Forgeries;
 use keys::AllKeys;
 use ledger::Ledger;
 use pace::Pace;
+pub use tally::{Tally, add_faces, is_fair};
 use terms::Terms;
 use timeouts::Timeouts;
-
-/// The kinds of checks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Check {
-    /// There is one final block for each height.
-    Agreement,
-    /// Final blocks form a chain with rising views, and none is in a nullified range of views.
-    /// Each epoch is followed by the next one.
-    Linkage,
-    /// Every stored certificate is valid.
-    Certificate,
-    /// No sound validator casts conflicting votes, or nullifies a view without a reason.
-    VoteDiscipline,
-    /// No vote is sent before it is durable.
-    Durability,
-    /// The number of chips never changes, standings add up to zero, and an escrow covers exactly its
-    /// free places.
-    Conservation,
-    /// No nonce is used twice.
-    DoubleSpend,
-    /// All nodes have the same state at the same height.
-    StateRoot,
-    /// The dice of a roll depend on its view alone, are the same everywhere, and are never drawn
-    /// again.
-    Dice,
-    /// The dice are fair over many runs.
-    FairDice,
-    /// No honest validator is accused, and a node that receives conflicting votes has evidence of
-    /// them.
-    Accountability,
-    /// No honest node is blamed for its messages.
-    Blame,
-    /// One event causes a limited number of actions. Transactions that cannot be executed do not
-    /// stay in the mempool, and accounts with one chip cannot fill the chain.
-    Bounds,
-    /// Deadlines are in the future.
-    Deadline,
-    /// Every frame is accounted for, and none is accepted twice.
-    Accounting,
-    /// A node can restart from its journal, and loses no block, view or vote.
-    Recovery,
-    /// No honest node halts.
-    Halted,
-    /// After the faults, blocks and transfers become final in time. No sound leader builds an
-    /// invalid block. A closing table is deleted.
-    Liveness,
-    /// Nothing panics.
-    Panic,
-    /// The same seed gives the same digest.
-    Determinism,
-    /// Every enabled fault happened, and a large swarm reached every rare state.
-    Vacuous,
-    /// Every transaction in a final block is signed by its sender.
-    Signature,
-    /// Everything in a final block is legal.
-    Execution,
-    /// Accounts, tables and names are what the oracle predicts.
-    Prediction,
-    /// Proposals, marks and the validators of each epoch are what the oracle predicts.
-    Validators,
-    /// A block's time is the median of its parent's votes, and lies between honest clocks.
-    BlockTime,
-    /// Sound validators vote only for blocks that the leader of the view proposed.
-    Proposer,
-    /// A node's notices to its client match the chain.
-    Client,
-    /// The core and the oracle agree on drawn actions that continue from a final state. Single
-    /// components follow their documented rules.
-    Differential,
-    /// After the grace period, an excluded member is ignored and learns nothing.
-    Exclusion,
-    /// A [check from another crate](crate::extension::CustomCheck).
-    Custom,
-}
-
-/// A violated check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Violation {
-    /// Simulated time, in microseconds.
-    pub at: u64,
-    /// The check.
-    pub check: Check,
-    /// The node, if it concerns one.
-    pub place: Option<u16>,
-    /// A description of the violation.
-    pub message: String,
-}
-
-/// Counts of the blocks, rolls, bets and votes of sound nodes in a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tally {
-    /// Highest final height.
-    pub height: u64,
-    /// Highest view.
-    pub view: u64,
-    /// Number of nullified views.
-    pub nullified: u64,
-    /// Transactions in final blocks, added up over all nodes.
-    pub transactions: u64,
-    /// Rolls by the sum of their dice, 2 to 12.
-    pub rolls: [u64; 11],
-    /// Rolls by outcome, at index (first − 1) · 6 + second − 1.
-    pub faces: Vec<u64>,
-    /// The same for rolls in blocks of hostile leaders only.
-    #[serde(default)]
-    pub faces_of_hostile: Vec<u64>,
-    /// Number of bets in final blocks, by name.
-    #[serde(default)]
-    pub bets: BTreeMap<String, u64>,
-    /// Number of distinct votes.
-    pub votes: u64,
-}
+pub use violation::{Check, Violation};
 
 /// All checks of one run.
 #[derive(Debug)]
@@ -540,113 +429,6 @@ impl Checks {
     }
 }
 
-/// Lowest expected count per outcome for which the chi-square test is valid.
-const LEAST_EXPECTED: u64 = 5;
-
-/// Critical value of chi-square for 35 degrees of freedom at α = 10⁻⁶, in thousandths.
-const CRITICAL_THOUSANDTHS: u64 = 89_947;
-
-/// Whether the counts of the 36 outcomes are consistent with fair dice. True if there are too few
-/// to tell.
-pub fn is_fair(faces: &[u64]) -> bool {
-    let total: u64 = faces.iter().sum();
-    if faces.len() != 36 || total < 36 * LEAST_EXPECTED {
-        return true;
-    }
-    // Σ (observed − total/36)² / (total/36) = (36 Σ observed² − total²) / total.
-    let squares: u128 = faces.iter().map(|count| u128::from(*count) * u128::from(*count)).sum();
-    let total = u128::from(total);
-    let thousandths = (36 * squares - total * total) * 1_000 / total;
-    thousandths <= u128::from(CRITICAL_THOUSANDTHS)
-}
-
-impl Check {
-    /// Returns the exit code of the program if this check fails.
-    pub const fn exit_code(self) -> u8 {
-        match self {
-            Self::Liveness => 11,
-            Self::Panic => 12,
-            Self::Determinism => 13,
-            Self::Vacuous => 14,
-            Self::Agreement
-            | Self::Linkage
-            | Self::Certificate
-            | Self::VoteDiscipline
-            | Self::Durability
-            | Self::Conservation
-            | Self::DoubleSpend
-            | Self::StateRoot
-            | Self::Dice
-            | Self::FairDice
-            | Self::Accountability
-            | Self::Blame
-            | Self::Bounds
-            | Self::Deadline
-            | Self::Accounting
-            | Self::Recovery
-            | Self::Signature
-            | Self::Execution
-            | Self::Prediction
-            | Self::Validators
-            | Self::BlockTime
-            | Self::Proposer
-            | Self::Client
-            | Self::Differential
-            | Self::Exclusion
-            | Self::Custom
-            | Self::Halted => 10,
-        }
-    }
-}
-
-impl fmt::Display for Check {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = serde_json::to_string(self).map_err(|_| fmt::Error)?;
-        formatter.pad(name.trim_matches('"'))
-    }
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            formatter,
-            "{} at {}.{:06} s",
-            self.check,
-            self.at / 1_000_000,
-            self.at % 1_000_000
-        )?;
-        if let Some(place) = self.place {
-            write!(formatter, " at node {place}")?;
-        }
-        write!(formatter, ": {}", self.message)
-    }
-}
-
-impl Tally {
-    /// Adds the counts of another run.
-    pub fn add(&mut self, other: &Self) {
-        self.height += other.height;
-        self.view += other.view;
-        self.nullified += other.nullified;
-        self.transactions += other.transactions;
-        self.votes += other.votes;
-        for (sum, more) in self.rolls.iter_mut().zip(other.rolls) {
-            *sum += more;
-        }
-        add_faces(&mut self.faces, &other.faces);
-        add_faces(&mut self.faces_of_hostile, &other.faces_of_hostile);
-        for (bet, more) in &other.bets {
-            *self.bets.entry(bet.clone()).or_default() += more;
-        }
-    }
-}
-
-/// Adds counts of the 36 outcomes.
-pub fn add_faces(sum: &mut Vec<u64>, more: &[u64]) {
-    sum.resize(36, 0);
-    sum.iter_mut().zip(more).for_each(|(sum, more)| *sum += more);
-}
-
 /// A map of the facts that the checks have observed.
 type Known<K, V> = BTreeMap<K, V>;
 
@@ -655,17 +437,6 @@ mod tests {
     use super::*;
     use crate::config::Config;
     use crate::world::World;
-
-    #[test]
-    fn chi_square_lets_chance_pass_and_catches_a_loaded_die() {
-        assert!(is_fair(&[100; 36]));
-        assert!(is_fair(&[1; 36]), "too few to tell");
-        let uneven: Vec<u64> = (0..36).map(|face| 100 + face % 9).collect();
-        assert!(is_fair(&uneven));
-        let mut loaded = [100; 36];
-        loaded[7] = 300;
-        assert!(!is_fair(&loaded));
-    }
 
     /// Four validators of whom the first is hostile, and nothing has happened yet.
     pub(super) fn world() -> World {
@@ -689,12 +460,5 @@ mod tests {
         assert_eq!(caught(checks), Some(Check::Accountability));
         checks.blamed(Time::ZERO, 2, 1, Fault::Malformed);
         assert_eq!(caught(checks), Some(Check::Blame));
-    }
-
-    #[test]
-    fn checks_are_named_and_belong_to_a_class() {
-        assert_eq!(Check::VoteDiscipline.to_string(), "vote-discipline");
-        assert_eq!(Check::VoteDiscipline.exit_code(), 10);
-        assert_eq!(Check::Liveness.exit_code(), 11);
     }
 }
