@@ -33,6 +33,9 @@ const IDLE_TIMEOUT: Limit<Duration> = Limit {
     group: LimitGroup::Timers,
     counter: "idle circuit closed",
 };
+/// The key sync messages that one peer may send through one relay. They cost a few percent of the
+/// budget of the relay's link, which all of its peers share.
+const KEY_SYNC_RATE: Rate = Rate { burst: 64, per_second: 4 };
 
 #[derive(Debug)]
 pub(crate) struct Circuits {
@@ -47,6 +50,8 @@ pub(crate) struct Circuits {
     work: Buckets<PeerId>,
     /// The requests for the newest key, without which there are no circuits.
     key_sync: KeySync,
+    /// Per relay too, because a hostile relay can name any peer as the sender.
+    key_sync_limits: Buckets<(LinkId, PeerId)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +71,7 @@ impl Circuits {
             last_target: own,
             work: Buckets::new(work, MAX_CIRCUITS.real),
             key_sync: KeySync::default(),
+            key_sync_limits: Buckets::new(KEY_SYNC_RATE, MAX_CIRCUITS.real),
         }
     }
 
@@ -75,6 +81,11 @@ impl Circuits {
 
     pub(super) const fn key_sync_mut(&mut self) -> &mut KeySync {
         &mut self.key_sync
+    }
+
+    /// Counts a key sync message. Returns `false` if it exceeds [`KEY_SYNC_RATE`].
+    pub(super) fn admit_key_sync(&mut self, now: Time, relay: LinkId, peer: PeerId) -> bool {
+        self.key_sync_limits.take(now, &(relay, peer), 1)
     }
 
     /// Returns a circuit's remote peer and the link to its relay.

@@ -104,6 +104,9 @@ impl Node {
         if !(is_entitled || is_awaited) || self.mesh.is_throttled(self.now, relay, Work::Requests) {
             return;
         }
+        if !self.circuits.admit_key_sync(self.now, relay, peer) {
+            return;
+        }
         self.charge(relay, MESSAGE_COST);
         let scope = Scope::Between { from: peer, to: self.signer.peer() };
         let message = self.privacy.keyring().open_pairwise(peer, &scope.bytes(lane), envelope);

@@ -86,3 +86,18 @@ fn replayed_requests_are_throttled() {
     let served = (0..20).filter(|_| responds(&mut net, 1, 1, &Packet::AskRotation)).count();
     assert!((1..=11).contains(&served), "{served}");
 }
+
+#[test]
+fn a_flood_does_not_block_other_members_of_the_relay() {
+    let mut net = after_absence(1);
+    net.config.mesh.allowance.work = Rate { burst: 1000, per_second: 1 };
+    net.crash(0);
+    net.linked = star;
+    net.start(0);
+    net.run_for(SECOND);
+    // Requests without a response leave the link's send window open.
+    for _ in 0..300 {
+        assert!(!responds(&mut net, 1, 1, &Packet::AskGenesis));
+    }
+    assert!(responds(&mut net, 2, 2, &Packet::AskRotation));
+}
