@@ -4,6 +4,9 @@
 //! one peer after another until one proves an answer, and a peer that does not moves to the back of
 //! that order. New peers start at the back of both orders, so reconnecting gains nothing. A peer
 //! that sends an invalid proof is disconnected.
+//!
+//! Proofs of a later epoch cannot be verified until this epoch's end is known. While that is being
+//! requested, a query that every peer has failed waits, and starts again in the new epoch.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -127,10 +130,11 @@ impl LightNode {
         self.unicast(link, &Packet::AskLight(Question { above, subject: Subject::Headers }));
     }
 
-    /// Sends queries to peers, and fails those that no peer can answer. Returns whether it sent
-    /// any.
+    /// Sends queries to peers, and fails those that no peer can answer. Returns whether it must
+    /// be called again.
     pub(super) fn drive_queries(&mut self) -> bool {
         let now = self.now;
+        let pending_end = self.pending_end();
         let mut has_sent = false;
         for id in self.queries.keys().copied().collect::<Vec<_>>() {
             let Some(query) = self.queries.get_mut(&id) else { continue };
@@ -150,6 +154,7 @@ impl LightNode {
             let untried = self.peers.iter().filter(|(link, _)| !query.tried.contains(link));
             let next = untried.min_by_key(|(_, it)| it.query_turn).map(|(link, _)| *link);
             let is_over = now >= query.deadline;
+            let awaits_end = pending_end.is_some_and(|end| end != id);
             match next.filter(|_| !is_over) {
                 Some(link) => {
                     let above = self.follower.height();
@@ -160,7 +165,7 @@ impl LightNode {
                     has_sent = true;
                 }
                 // The query has timed out, or all peers have been tried.
-                None if is_over || query.last_error != NoProof::NoNeighbour => {
+                None if is_over || (query.last_error != NoProof::NoNeighbour && !awaits_end) => {
                     let last_error = query.last_error;
                     self.queries.remove(&id);
                     self.answer(id, Err(last_error));
@@ -168,7 +173,12 @@ impl LightNode {
                 None => {}
             }
         }
-        has_sent
+        has_sent || self.pending_end() != pending_end
+    }
+
+    /// Returns the pending query for the end of the current epoch.
+    fn pending_end(&self) -> Option<QuestionId> {
+        self.internal.iter().find(|(_, subject)| is_end(subject)).map(|(id, _)| *id)
     }
 
     pub(super) fn on_answer(&mut self, link: LinkId, answer: LightAnswer) {
@@ -203,6 +213,7 @@ impl LightNode {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);
             self.cancel_epoch_end();
+            self.queries.values_mut().for_each(|query| query.tried.clear());
         }
         if self.follower.lacks_end() {
             self.request_epoch_end();

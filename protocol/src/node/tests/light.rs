@@ -504,6 +504,24 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
 }
 
 #[test]
+fn query_waits_for_an_unknown_epoch() {
+    let mut net = Network::with_light(100);
+    net.crash(LIGHT);
+    epochs::upgrade(&mut net);
+    // With one peer, the query has tried all of them before the epoch's end arrives.
+    net.linked = |one, other| one.max(other) < LIGHT || one.min(other) == 0;
+    net.start_light(LIGHT, [8; 32]);
+    let light = net.hosts[LIGHT].light.as_mut().unwrap();
+    assert_eq!(light.follower().epoch(), Epoch(0));
+    let question = light.ask(net.now, Subject::Entry(crate::chain::StateKey::Meta)).unwrap();
+    net.perform_actions(LIGHT);
+    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&question));
+    let answer = &net.hosts[LIGHT].answers[&question];
+    let Ok(Proven::Entry(header, Some(_))) = answer else { panic!("{answer:?}") };
+    assert_eq!(header.epoch, Epoch(1));
+}
+
+#[test]
 fn stale_peer_does_not_stall_a_light_node() {
     let mut net = Network::with_light(100);
     net.crash(LIGHT);
