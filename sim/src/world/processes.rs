@@ -1,8 +1,9 @@
 //! Starts and stops the processes of full nodes, light nodes and relays.
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::Position;
+use bitcraps_protocol::event::{Position, Record};
 use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::{
     CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
 };
@@ -71,6 +72,7 @@ impl World {
             (Position(0), Vec::new())
         });
         let (life, local) = (it.life, it.clock.local(self.now));
+        let journal_epoch = last_epoch(&records);
         let setup = || self.setup(place, seed, begins);
         let process = if self.roles.byzantine.contains(&place) {
             let nth = self.roles.byzantine.range(..place).count();
@@ -98,7 +100,8 @@ impl World {
             self.count("restarted several epochs behind");
         }
         self.checks.restarted(place, height, begins > Position(0));
-        self.checks.began_in(place, epoch);
+        // A sole validator can end an epoch while it starts, and has yet to write those records.
+        self.checks.began_in(place, epoch.min(journal_epoch));
         Ok(process)
     }
 
@@ -162,4 +165,16 @@ impl World {
             self.disconnect(pair, Some(place));
         }
     }
+}
+
+/// Returns the epoch in which a journal ends.
+fn last_epoch(records: &[Record]) -> Epoch {
+    for record in records.iter().rev() {
+        if let Ok(Entry::Ended(ended) | Entry::BaseInEpoch { ended, .. }) =
+            Entry::from_bytes(&record.bytes)
+        {
+            return Epoch(ended.end.block.header.epoch.0 + 1);
+        }
+    }
+    Epoch(0)
 }
