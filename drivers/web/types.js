@@ -9,11 +9,12 @@
  */
 
 /**
- * The node's status: a subset of `GET /v1/status`, plus the first three fields.
+ * The node's status: a subset of `GET /v1/status`, plus the first four fields.
  *
  * @typedef {object} Condition
  * @property {boolean} online Whether it is connected to a full node.
  * @property {boolean} deceived Whether the server sent an invalid proof, which was discarded.
+ * @property {boolean} [restored] Whether it has halted because the game was restored from a backup.
  * @property {boolean} lacks_network_key Whether the network is private, and the page has no current key.
  * @property {string} address The page's account address.
  * @property {string} peer Its public key, as used in `seats`, `bets` and `shooter`.

@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 
 use bitcraps_api::{StatusView, TrustView};
-use bitcraps_protocol::node::Status;
+use bitcraps_protocol::node::{RESTORED_GAME, Status};
 use serde::{Serialize, Serializer};
 
 use crate::setup::Start;
@@ -26,7 +26,7 @@ pub struct Condition {
 #[expect(clippy::large_enum_variant, reason = "only one value exists")]
 pub enum Known {
     /// The light node's status.
-    Node(#[serde(serialize_with = "with_trust")] StatusView),
+    Node(#[serde(serialize_with = "with_derived_keys")] StatusView),
     /// The status before the genesis has arrived.
     Newcomer(Newcomer),
 }
@@ -72,13 +72,16 @@ impl Condition {
     }
 }
 
-/// Serializes the status with the key `trust`, as in `GET /v1/status`.
-fn with_trust<S: Serializer>(status: &StatusView, serializer: S) -> Result<S::Ok, S::Error> {
+/// Serializes the status with the key `trust`, as in `GET /v1/status`, and with `restored`: whether
+/// the node has halted because the game was restored from a backup.
+fn with_derived_keys<S: Serializer>(status: &StatusView, serializer: S) -> Result<S::Ok, S::Error> {
     #[derive(Serialize)]
-    struct WithTrust<'a> {
+    struct Extended<'a> {
         #[serde(flatten)]
         status: &'a StatusView,
         trust: Option<TrustView>,
+        restored: bool,
     }
-    WithTrust { status, trust: status.trust() }.serialize(serializer)
+    let restored = status.halted.as_deref() == Some(RESTORED_GAME);
+    Extended { status, trust: status.trust(), restored }.serialize(serializer)
 }

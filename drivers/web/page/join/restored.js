@@ -18,7 +18,7 @@ import { reloadWithKey } from './keys.js';
 const words = doorText.restored;
 
 /** Whether the node has halted because the host no longer has its latest block. @param {PageNode} node */
-export const isGameRestored = (node) => /restored from a backup/.test(node.condition.halted ?? '');
+export const isGameRestored = (node) => node.condition.restored === true;
 
 /** Asks the player whether to continue, as soon as the node has proof of a restore. @param {PageNode} node */
 export function watchRestore(node) {
