@@ -3,7 +3,6 @@
 //! without `faketime` the part about wrong clocks and old backups.
 
 use std::collections::BTreeSet;
-use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -12,14 +11,17 @@ use std::process::{Command, Stdio};
 use bitcraps_host::api::OperationRequest;
 use serde_json::Value;
 
-use crate::cluster::{BITCRAPS, Cluster, answer, block_until, free_place};
+use crate::cli::{BITCRAPS, answer};
+use crate::cluster::{Cluster, block_until, free_place};
+use crate::http::blocking_get;
+use crate::process::Process;
 use crate::support::has;
 
 const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/prometheus");
 
 /// A Prometheus that scrapes every second.
 struct Prometheus {
-    process: std::process::Child,
+    _process: Process,
     at: String,
 }
 
@@ -34,27 +36,21 @@ impl Prometheus {
         );
         std::fs::create_dir_all(directory).unwrap();
         std::fs::write(directory.join("prometheus.yml"), config).unwrap();
-        let process = Command::new("prometheus")
+        let mut command = Command::new("prometheus");
+        command
             .arg(format!("--config.file={}", directory.join("prometheus.yml").display()))
             .arg(format!("--storage.tsdb.path={}", directory.join("data").display()))
             .arg(format!("--web.listen-address={at}"))
             .stdout(Stdio::null())
-            .stderr(std::fs::File::create(directory.join("log")).unwrap())
-            .spawn()
-            .unwrap();
-        Self { process, at }
+            .stderr(std::fs::File::create(directory.join("log")).unwrap());
+        Self { _process: Process::spawn(&mut command), at }
     }
 
     /// The samples that a query gives; none if Prometheus does not answer yet.
     fn ask(&self, query: &str) -> Vec<Value> {
         let encoded: String = query.bytes().map(|byte| format!("%{byte:02x}")).collect();
-        let Ok(mut stream) = TcpStream::connect(&self.at) else { return Vec::new() };
-        let head = format!("GET /api/v1/query?query={encoded} HTTP/1.0\r\n\r\n");
-        stream.write_all(head.as_bytes()).unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let Some((_, body)) = answer.split_once("\r\n\r\n") else { return Vec::new() };
-        let Ok(body) = serde_json::from_str::<Value>(body) else { return Vec::new() };
+        let Ok(stream) = TcpStream::connect(&self.at) else { return Vec::new() };
+        let body = blocking_get(stream, &format!("/api/v1/query?query={encoded}")).unwrap().json();
         assert!(body["error"].is_null(), "{query}: {body}");
         body["data"]["result"].as_array().cloned().unwrap_or_default()
     }
@@ -64,13 +60,6 @@ impl Prometheus {
         for query in queries {
             block_until(query, || self.ask(query).pop());
         }
-    }
-}
-
-impl Drop for Prometheus {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -89,11 +78,8 @@ fn dashboard() -> Vec<String> {
 
 /// The name and expression of each alert, as Prometheus has read them.
 fn alerts(prometheus: &Prometheus) -> Vec<(String, String)> {
-    let mut stream = TcpStream::connect(&prometheus.at).unwrap();
-    stream.write_all(b"GET /api/v1/rules HTTP/1.0\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    let body: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+    let stream = TcpStream::connect(&prometheus.at).unwrap();
+    let body = blocking_get(stream, "/api/v1/rules").unwrap().json();
     let rules = body["data"]["groups"][0]["rules"].as_array().unwrap().iter();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     rules.map(|rule| (text(&rule["name"]), text(&rule["query"]))).collect()

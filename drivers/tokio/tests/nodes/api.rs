@@ -20,7 +20,7 @@ use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
 use crate::cluster::{TIMEOUT, until};
-use crate::requests::exchange;
+use crate::http::exchange;
 
 pub(crate) struct Node {
     running: Running,

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use crate::cluster::{self, Cluster, Member, answer, until};
+use crate::cli::{answer, command, fails};
+use crate::cluster::{self, Cluster, Member, until};
 use bitcraps_host::api::{EventView, LineView, OperationRequest};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::ChildStdout;
@@ -83,7 +84,7 @@ async fn who_follows_a_room_reads_what_was_said_and_every_line_as_it_comes() {
     let [one, _, other] = &cluster.members[..] else { panic!("three") };
     let (first, last) = (one.address().await, other.address().await);
     answer(&one.data_dir, &["chat", &last, "before"]).await;
-    let mut command = cluster::command(cluster::BITCRAPS.as_ref(), &other.data_dir, &["chat"]);
+    let mut command = command(&other.data_dir, &["chat"]);
     command.args([&first, "hello", "--follow"]).stdout(Stdio::piped()).kill_on_drop(true);
     let mut following = command.spawn().unwrap();
     let mut lines = BufReader::new(following.stdout.take().unwrap()).lines();
@@ -123,6 +124,6 @@ async fn a_table_is_heard_along_the_line_and_whoever_is_gone_is_reported() {
     }
     let gone = cluster.members[2].address().await;
     cluster.kill(2).await;
-    let failed = cluster::fails(&cluster.members[0].data_dir, &["chat", &gone, "hello?"]).await;
+    let failed = fails(&cluster.members[0].data_dir, &["chat", &gone, "hello?"]).await;
     assert!(failed.contains("not delivered"), "{failed}");
 }

@@ -5,7 +5,8 @@ use bitcraps_protocol::craps::Rules;
 use serde_json::Value;
 
 use crate::api::Node;
-use crate::cluster::{answer, fails, until};
+use crate::cli::{answer, fails};
+use crate::cluster::until;
 
 const CHIPS: u64 = 1_000_000;
 

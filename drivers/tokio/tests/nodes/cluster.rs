@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -13,11 +12,12 @@ use bitcraps_host::api::{
 };
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::client::{Client, ClientError};
-use tokio::io::{AsyncBufReadExt as _, BufReader};
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 use tokio::time::{sleep, timeout};
 
-pub(crate) const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
+use crate::cli::{BITCRAPS, answer, command_for};
+use crate::process::try_spawn_ready;
+
 /// Names another program that runs the nodes, so that it is put to the same tests.
 const NODE: &str = "BITCRAPS_TEST_NODE";
 /// The limit of every wait. Only a failing test reaches it, even on a busy machine.
@@ -236,7 +236,7 @@ impl Member {
         let mut appending = std::fs::OpenOptions::new();
         appending.append(true).create(true);
         let log = appending.open(self.data_dir.join("log")).unwrap();
-        let mut command = command(&self.program, &self.data_dir, &["node"]);
+        let mut command = command_for(&self.program, &self.data_dir, &["node"]);
         if !self.flags.iter().any(|flag| flag == "--log") {
             command.args(["--log", "warn"]);
         }
@@ -248,21 +248,12 @@ impl Member {
         if !self.peers.is_empty() {
             command.args(["--peers", &self.peers]);
         }
-        command.args(&self.flags);
-        let mut child = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let ready = async {
-            while let Some(line) = lines.next_line().await.unwrap() {
-                if line.starts_with("ready: ") {
-                    return Ok(());
-                }
-            }
-            let log = std::fs::read(self.data_dir.join("log")).unwrap();
-            Err(String::from_utf8_lossy(&log[before as usize..]).into_owned())
-        };
-        timeout(TIMEOUT, ready).await.unwrap()?;
-        tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
-        Ok(child)
+        command.args(&self.flags).stderr(log);
+        if let Ok((child, _)) = try_spawn_ready(command).await {
+            return Ok(child);
+        }
+        let log = std::fs::read(self.data_dir.join("log")).unwrap();
+        Err(String::from_utf8_lossy(&log[before as usize..]).into_owned())
     }
 
     /// Carries out what must succeed. A restarted node may use a nonce that a transaction from
@@ -391,27 +382,6 @@ pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T
         assert!(Instant::now() < end, "in vain: {what}");
         std::thread::sleep(5 * LOOK);
     }
-}
-
-pub(crate) fn command(program: &Path, data_dir: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(program);
-    command.env_clear().arg("--data-dir").arg(data_dir).args(arguments).kill_on_drop(true);
-    command
-}
-
-/// What a command that fails says.
-pub(crate) async fn fails(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = command(Path::new(BITCRAPS), data_dir, arguments).output().await.unwrap();
-    assert!(!output.status.success(), "{arguments:?}");
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
-
-/// What a command answers.
-pub(crate) async fn answer(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = command(Path::new(BITCRAPS), data_dir, arguments).output().await.unwrap();
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {error}");
-    String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
 }
 
 /// A free port below those that the system gives to connections: nobody takes it while the node

@@ -3,20 +3,22 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{Seek as _, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use rustix::process::{Pid, Signal, geteuid, kill_process};
+use rustix::process::{Signal, geteuid};
 use serde_json::Value;
 use tokio::net::TcpSocket;
 
+use crate::cli::BITCRAPS;
+use crate::cli::blocking::{command, json, run};
 use crate::cluster::block_until;
 use crate::doctor::copy;
+use crate::process::Process;
 use crate::sampling::sample;
-use crate::support::{command, json, run};
 
 /// The user who runs the commands if the test runs as root, whom permissions do not restrict.
 const NOBODY: u32 = 65_534;
@@ -52,37 +54,18 @@ const DAMAGES: [Damage; 9] = [
     Damage::ReadOnly,
 ];
 
-/// A node's process, which is killed on drop.
-struct Node(Child);
-
-impl Node {
-    /// Starts a node. Returns its `ready` line, or its standard error if it exits first.
-    fn start(mut command: Command) -> Result<(Self, Value), String> {
-        let mut log = tempfile::tempfile().unwrap();
-        command.arg("--json").stdout(Stdio::piped()).stderr(log.try_clone().unwrap());
-        let mut node = Self(command.spawn().unwrap());
-        let lines = BufReader::new(node.0.stdout.as_mut().unwrap()).lines();
-        let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
-        if let Some(ready) = lines.find(|line| line["ready"] == true) {
-            return Ok((node, ready));
-        }
-        let mut text = String::new();
-        std::io::Seek::rewind(&mut log).unwrap();
-        log.read_to_string(&mut text).unwrap();
-        Err(text)
+/// Starts a node. Returns its `ready` line, or its standard error if it exits first.
+fn try_start(mut command: Command) -> Result<(Process, Value), String> {
+    let mut log = tempfile::tempfile().unwrap();
+    command.arg("--json").stdout(Stdio::piped()).stderr(log.try_clone().unwrap());
+    let mut node = Process::spawn(&mut command);
+    let parse = |line: &str| serde_json::from_str::<Value>(line).unwrap();
+    if node.read_until(|line| parse(line)["ready"] == true) {
+        let ready = parse(node.lines.last().unwrap());
+        return Ok((node, ready));
     }
-
-    fn stop(mut self) {
-        kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
-        assert!(self.0.wait().unwrap().success());
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+    log.rewind().unwrap();
+    Err(std::io::read_to_string(log).unwrap())
 }
 
 /// The stopped nodes of a private network, one for each of [`ROLES`].
@@ -105,7 +88,7 @@ impl Network {
         }
         let card = json(validator, &["key", "card"]);
         json(validator, &["network", "new", "--private", "--validator", text(&card["card"])]);
-        let start = |home, arguments: &[&str]| Node::start(command(home, arguments)).unwrap();
+        let start = |home, arguments: &[&str]| try_start(command(home, arguments)).unwrap();
         let mut nodes = vec![start(validator, &["node"])];
         // Tickets of later epochs leave a milestone.
         block_until("epoch 1", || (json(validator, &["status"])["epoch"] != 0).then_some(()));
@@ -124,7 +107,7 @@ impl Network {
         let mut network = Self { directory, relay_ticket, ports: Vec::new() };
         while_running(&network);
         for (node, ready) in nodes.into_iter().rev() {
-            node.stop();
+            assert!(node.stop(Signal::TERM).success());
             let socket = TcpSocket::new_v4().unwrap();
             socket.set_reuseaddr(true).unwrap();
             // Best effort: another process may have taken it already.
@@ -286,7 +269,7 @@ struct User {
 
 impl User {
     fn new(directory: &Path) -> Self {
-        let program = PathBuf::from(env!("CARGO_BIN_EXE_bitcraps"));
+        let program = PathBuf::from(BITCRAPS);
         if !geteuid().is_root() {
             return Self { program, id: None };
         }
@@ -339,7 +322,7 @@ fn compare(network: &Network, user: &User, home: &Path, role: &str) -> Result<bo
     let alarms = alarms(&checks);
     let mut start = user.command(home);
     start.args(network.restart(role));
-    match Node::start(start) {
+    match try_start(start) {
         Ok(_) if can_start => Ok(true),
         Ok(_) => Err(format!("it starts, but doctor says {alarms:?}")),
         Err(log) if can_start => Err(format!("doctor finds no obstacle, but: {log}")),
@@ -358,9 +341,9 @@ fn doctor_and_a_start_agree_on_healthy_and_damaged_data_directories() {
     });
     let verdict = expect_no_alarm(&network.home("validator")).pop().unwrap();
     assert_eq!(verdict["state"], "not running; can start as a validator");
-    let (light, _) = Node::start(command(&network.home("light"), &["node"])).unwrap();
+    let (light, _) = try_start(command(&network.home("light"), &["node"])).unwrap();
     assert_eq!(json(&network.home("light"), &["status"])["light"], true, "without --light");
-    light.stop();
+    assert!(light.stop(Signal::TERM).success());
 
     let (user, home) = (User::new(directory), directory.join("damaged"));
     let (mut counts, mut disagreements) = (BTreeMap::<_, [u32; 2]>::new(), Vec::new());

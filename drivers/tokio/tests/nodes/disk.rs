@@ -1,32 +1,21 @@
 //! What happens to real nodes when the disk is full or rots, and when the identity is sealed.
 
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::support::{command, json, run};
+use crate::cli::blocking::{command, json, run};
+use crate::cli::{BITCRAPS, text};
+use crate::process::Process;
+use crate::support::dealt_validator;
 
-const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 /// Payments that must fill the little room that the node is given.
 const PAYMENTS: usize = 2_000;
 
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-/// A network of one validator.
-fn alone(parent: &Path) -> PathBuf {
-    let data_dir = parent.join("node");
-    let card = json(&data_dir, &["key", "card"])["card"].as_str().unwrap().to_owned();
-    let new = ["network", "new", "--validator", &card, "--insecure-dealer"];
-    assert!(run(&data_dir, &new).status.success());
-    data_dir
-}
-
 /// Runs the node until it is ready. No file of its may grow beyond so many kilobytes.
-fn start(data_dir: &Path, kilobytes: Option<u64>, passphrase: Option<&str>) -> Child {
+fn start(data_dir: &Path, kilobytes: Option<u64>, passphrase: Option<&str>) -> Process {
     let limit = kilobytes.map_or("unlimited".to_owned(), |limit| (2 * limit).to_string());
     let mut command = Command::new("sh");
     let script = format!("trap '' XFSZ; ulimit -f {limit}; exec \"$0\" \"$@\"");
@@ -35,23 +24,14 @@ fn start(data_dir: &Path, kilobytes: Option<u64>, passphrase: Option<&str>) -> C
     if let Some(passphrase) = passphrase {
         command.env("BITCRAPS_PASSPHRASE", passphrase);
     }
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    let ready = lines.find(|line| line.as_ref().is_ok_and(|line| line.starts_with("ready:")));
-    assert!(ready.is_some(), "{}", text(&child.wait_with_output().unwrap().stderr));
-    child
-}
-
-fn stop(mut child: Child) {
-    child.kill().unwrap();
-    child.wait().unwrap();
+    Process::spawn_ready(command.stderr(Stdio::piped()))
 }
 
 #[test]
 fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
     let directory = tempfile::tempdir().unwrap();
-    let data_dir = alone(directory.path());
-    let node = start(&data_dir, Some(150), None);
+    let data_dir = dealt_validator(directory.path());
+    let mut node = start(&data_dir, Some(150), None);
     let to = json(&data_dir, &["status"])["address"].as_str().unwrap().to_owned();
     let mut height = 0;
     for _ in 0..PAYMENTS {
@@ -62,9 +42,8 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
         let paid: Value = serde_json::from_slice(&paid.stdout).unwrap();
         height = paid["height"].as_u64().unwrap();
     }
-    let ended = node.wait_with_output().unwrap();
-    let said = text(&ended.stderr);
-    assert_eq!(ended.status.code(), Some(5), "{said}");
+    let said = node.read_stderr();
+    assert_eq!(node.child.wait().unwrap().code(), Some(5), "{said}");
     assert!(said.contains("free some disk space and restart"), "{said}");
 
     let checked = json(&data_dir, &["store", "check"]);
@@ -73,13 +52,13 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
     let status = json(&data_dir, &["status"]);
     assert!(status["height"].as_u64().unwrap() >= height && height > 0, "{status}");
     assert!(run(&data_dir, &["transfer", &to, "1"]).status.success());
-    stop(node);
+    drop(node);
 }
 
 #[test]
 fn a_rotten_journal_is_refused_checked_and_repaired() {
     let directory = tempfile::tempdir().unwrap();
-    let data_dir = alone(directory.path());
+    let data_dir = dealt_validator(directory.path());
     let node = start(&data_dir, None, None);
     let to = json(&data_dir, &["status"])["address"].as_str().unwrap().to_owned();
     for _ in 0..5 {
@@ -87,7 +66,7 @@ fn a_rotten_journal_is_refused_checked_and_repaired() {
     }
     let in_use = run(&data_dir, &["store", "check"]);
     assert_eq!(in_use.status.code(), Some(4), "{}", text(&in_use.stderr));
-    stop(node);
+    drop(node);
 
     // The first file ends with epoch 0, which has no blocks.
     let files = std::fs::read_dir(data_dir.join("journal")).unwrap();
@@ -114,13 +93,13 @@ fn a_rotten_journal_is_refused_checked_and_repaired() {
     let status = json(&data_dir, &["status"]);
     assert!(status["abstains"].is_string(), "{status}");
     assert_eq!(status["height"], did["newest_block"]);
-    stop(node);
+    drop(node);
 }
 
 #[test]
 fn a_sealed_identity_needs_its_passphrase_and_a_phrase_brings_it_back() {
     let directory = tempfile::tempdir().unwrap();
-    let data_dir = alone(directory.path());
+    let data_dir = dealt_validator(directory.path());
     let with = |data_dir: &Path, passphrase: &str, arguments: &[&str]| {
         command(data_dir, arguments).env("BITCRAPS_PASSPHRASE", passphrase).output().unwrap()
     };
@@ -134,7 +113,7 @@ fn a_sealed_identity_needs_its_passphrase_and_a_phrase_brings_it_back() {
     assert!(text(&wrong.stderr).contains("another passphrase"));
     let right = with(&data_dir, "right", &["key", "export", "--json"]);
     assert_eq!(serde_json::from_slice::<Value>(&right.stdout).unwrap(), open);
-    stop(start(&data_dir, None, Some("right")));
+    drop(start(&data_dir, None, Some("right")));
 
     let new = directory.path().join("new");
     let mut import = command(&new, &["key", "import", "--json"]);
@@ -149,7 +128,7 @@ fn a_sealed_identity_needs_its_passphrase_and_a_phrase_brings_it_back() {
 #[test]
 fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     let directory = tempfile::tempdir().unwrap();
-    let data_dir = alone(directory.path());
+    let data_dir = dealt_validator(directory.path());
     let target = directory.path().join("backups");
     let target = target.to_str().unwrap();
     let node = start(&data_dir, None, None);
@@ -162,7 +141,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
         assert!(made["height"].as_u64().unwrap() > 0, "{made}");
     }
     let phrase = json(&data_dir, &["key", "export"])["phrase"].as_str().unwrap().to_owned();
-    stop(node);
+    drop(node);
     let listed = json(&data_dir, &["backup", "list", "--target", target]);
     assert_eq!(listed.as_array().unwrap().len(), 2);
     assert_eq!((&listed[0]["full"], &listed[1]["full"]), (&true.into(), &false.into()));
@@ -182,7 +161,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
     assert_eq!(status["state_root"], restored["state_root"]);
     assert_eq!(status["height"], restored["height"]);
     assert!(status["abstains"].is_string(), "{status}");
-    stop(node);
+    drop(node);
     assert_eq!(json(&new, &["audit", "verify"])["first"], 0);
     let again = run(&new, &["backup", "restore", "--target", target]);
     assert_eq!(again.status.code(), Some(2), "{}", text(&again.stderr));
@@ -203,7 +182,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
 #[test]
 fn a_snapshot_is_made_on_demand_and_what_the_api_refuses_is_written_down() {
     let directory = tempfile::tempdir().unwrap();
-    let data_dir = alone(directory.path());
+    let data_dir = dealt_validator(directory.path());
     let node = start(&data_dir, None, None);
     let status = json(&data_dir, &["status"]);
     assert_eq!(status["snapshot"], Value::Null);
@@ -214,11 +193,11 @@ fn a_snapshot_is_made_on_demand_and_what_the_api_refuses_is_written_down() {
     let refused = run(&data_dir, &["transfer", to, "99999999999"]);
     assert_eq!(refused.status.code(), Some(1), "{}", text(&refused.stderr));
     assert_eq!(run(&data_dir, &["table", "show", "77"]).status.code(), Some(1));
-    stop(node);
+    drop(node);
 
     let node = start(&data_dir, None, None);
     assert_eq!(json(&data_dir, &["status"])["snapshot"], made);
-    stop(node);
+    drop(node);
     let exported = text(&run(&data_dir, &["audit", "export"]).stdout);
     let entries = exported.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let refusals: Vec<Value> = entries.filter(|entry| entry["event"] == "refused").collect();

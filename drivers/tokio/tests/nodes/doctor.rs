@@ -5,14 +5,14 @@ use std::io::Read as _;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
+use crate::cli::blocking::{command, json, run};
 use crate::cluster::{block_until, free_place};
-use crate::operate::{alone, starts};
-use crate::support::{command, json, run};
+use crate::process::Process;
+use crate::support::{dealt_validator, wait_for_startup};
 
 /// A way to break the set-up of a validator, and what the doctor says about it.
 struct Case {
@@ -28,32 +28,18 @@ struct Case {
 #[derive(Default)]
 struct Broken {
     listener: Option<TcpListener>,
-    node: Option<Child>,
-}
-
-impl Drop for Broken {
-    fn drop(&mut self) {
-        if let Some(node) = &mut self.node {
-            let _ = node.kill();
-            let _ = node.wait();
-        }
-    }
+    node: Option<Process>,
 }
 
 /// The data directory of the only validator of a network, which has run.
 fn validator(directory: &Path) -> PathBuf {
-    let home = alone(directory);
-    let mut node = quiet(command(&home, &["node", "--listen", "127.0.0.1:0"]));
-    starts(&home);
+    let home = dealt_validator(directory);
+    let node = Process::spawn_quiet(&mut command(&home, &["node", "--listen", "127.0.0.1:0"]));
+    wait_for_startup(&home);
     let to = json(&home, &["status"])["address"].as_str().unwrap().to_owned();
     json(&home, &["transfer", &to, "1"]);
-    node.kill().unwrap();
-    node.wait().unwrap();
+    drop(node);
     home
-}
-
-fn quiet(mut command: Command) -> Child {
-    command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
 }
 
 fn examine(home: &Path, variables: &[(&str, String)]) -> (Value, Option<i32>) {
@@ -209,8 +195,9 @@ const CASES: [Case; 15] = [
             json(&beside("one"), &["network", "new", "--validator", &one, "--validator", &two]);
             fs::remove_dir_all(home).unwrap();
             fs::rename(beside("one"), home).unwrap();
-            broken.node = Some(quiet(command(home, &["node", "--listen", "127.0.0.1:0"])));
-            starts(home);
+            let mut node = command(home, &["node", "--listen", "127.0.0.1:0"]);
+            broken.node = Some(Process::spawn_quiet(&mut node));
+            wait_for_startup(home);
             vec![]
         },
         check: "quorum",
@@ -264,8 +251,8 @@ fn health_prints_one_document_and_names_failing_parts() {
     json(&home, &["network", "new", "--validator", one, "--validator", two]);
     let mut node = command(&home, &["node", "--listen", "off", "--lan", "off", "--backup"]);
     node.arg(home.join("genesis").join("backups"));
-    let _node = Broken { node: Some(quiet(node)), listener: None };
-    starts(&home);
+    let _node = Process::spawn_quiet(&mut node);
+    wait_for_startup(&home);
     let (view, code) = block_until("the backup fails", || {
         let output = run(&home, &["health", "ready", "--json"]);
         let view: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -279,9 +266,9 @@ fn health_prints_one_document_and_names_failing_parts() {
 fn a_report_holds_what_it_lists_and_no_secret() {
     let directory = tempfile::tempdir().unwrap();
     let home = validator(directory.path());
-    let run = command(&home, &["node", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"]);
-    let _node = Broken { node: Some(quiet(run)), listener: None };
-    starts(&home);
+    let mut run = command(&home, &["node", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"]);
+    let _node = Process::spawn_quiet(&mut run);
+    wait_for_startup(&home);
     let ticket = json(&home, &["invite", "--chips", "7"])["ticket"].as_str().unwrap().to_owned();
     let phrase = json(&home, &["key", "export"]);
     let file = directory.path().join("report.tar.gz");

@@ -19,7 +19,7 @@ use crate::cluster::until;
 const BITS: u8 = 4;
 
 /// The configuration of a data directory whose node is a network by itself.
-fn alone(data_dir: &Path) -> Config {
+fn single_validator(data_dir: &Path) -> Config {
     let (identity, _) = Identity::load_or_create(data_dir, BITS, None).unwrap();
     let cards = vec![ValidatorCard::new(&identity.keypair, identity.proof)];
     let accounts = vec![(identity.address(), Chips(10_000))];
@@ -44,7 +44,7 @@ async fn start(config: &Config) -> Running {
 #[tokio::test]
 async fn the_types_of_requests_and_answers_come_with_the_client() {
     let directory = tempfile::tempdir().unwrap();
-    let node = start(&alone(directory.path())).await;
+    let node = start(&single_validator(directory.path())).await;
     let open = OperationRequest::OpenTable { name: "den".into(), rules: None, bank: 5_000 };
     let client = Client::new(node.data_dir());
     let opened: TransactionView = client.carry_out(open, |_| {}).await.unwrap();
@@ -55,7 +55,7 @@ async fn the_types_of_requests_and_answers_come_with_the_client() {
 #[tokio::test]
 async fn dropping_a_node_stops_it_and_frees_its_data_directory() {
     let directory = tempfile::tempdir().unwrap();
-    let config = alone(directory.path());
+    let config = single_validator(directory.path());
     let node = start(&config).await;
     let handle = node.handle().clone();
     let client = Client::new(node.data_dir());
@@ -70,7 +70,7 @@ async fn dropping_a_node_stops_it_and_frees_its_data_directory() {
 #[test]
 fn a_start_that_nobody_waits_for_frees_the_data_directory_too() {
     let directory = tempfile::tempdir().unwrap();
-    let config = alone(directory.path());
+    let config = single_validator(directory.path());
     let runtime = Builder::new_current_thread().enable_all().max_blocking_threads(1).build();
     runtime.unwrap().block_on(async {
         // While the only blocking thread is occupied, the start cannot finish.

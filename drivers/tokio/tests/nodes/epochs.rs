@@ -9,7 +9,8 @@ use bitcraps_host::api::{ChangesView, OperationRequest};
 use bitcraps_tokio::client::Client;
 use tokio::time::sleep;
 
-use crate::cluster::{BITCRAPS, Cluster, LOOK, answer, command, until};
+use crate::cli::{BITCRAPS, answer, command};
+use crate::cluster::{Cluster, LOOK, until};
 use crate::kill::seeded;
 
 /// Names a program of the first release, 0.1.0.
@@ -109,7 +110,7 @@ impl Cluster {
                 return;
             }
             let home = &self.members[*index].data_dir;
-            let mut approve = command(BITCRAPS.as_ref(), home, &["network", "approve"]);
+            let mut approve = command(home, &["network", "approve"]);
             let output = approve.output().await.unwrap();
             assert!(output.status.success() || is_decided().await, "{output:?}");
         }

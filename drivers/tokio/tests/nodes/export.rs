@@ -10,8 +10,8 @@ use bitcraps_protocol::craps::{Rules, VigWhen};
 use bitcraps_tokio::client::ClientError;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
-use tokio::process::Command;
 
+use crate::cli::command;
 use crate::cluster::{CHIPS, Cluster, Member, until};
 
 const BANK: u64 = 3000;
@@ -19,9 +19,8 @@ const ROLLS: u64 = 14;
 
 /// What `bitcraps` prints, given this input.
 async fn bitcraps(data_dir: &Path, arguments: &[&str], input: &str) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps"));
-    command.env_clear().arg("--data-dir").arg(data_dir).args(arguments);
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
+    let mut command = command(data_dir, arguments);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let mut stdin = child.stdin.take().unwrap();
     let text = input.to_owned();

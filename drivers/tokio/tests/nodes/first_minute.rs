@@ -3,9 +3,11 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Output, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
+use crate::cli::BITCRAPS;
 use crate::cluster::block_until;
+use crate::process::Process;
 
 fn paste(line: &str) -> Output {
     Command::new("sh").args(["-c", line]).output().unwrap()
@@ -13,9 +15,8 @@ fn paste(line: &str) -> Output {
 
 #[test]
 fn the_commands_that_dev_prints_lead_to_a_first_roll() {
-    let mut dev = Command::new(env!("CARGO_BIN_EXE_bitcraps"));
-    let mut dev = dev.arg("dev").stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(dev.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut dev = Process::spawn(Command::new(BITCRAPS).arg("dev").stdout(Stdio::piped()));
+    let mut lines = BufReader::new(dev.child.stdout.take().unwrap()).lines().map(Result::unwrap);
     lines.by_ref().find(|line| line.starts_with("Play from another terminal")).unwrap();
     let [sit, bet, roll] = [(); 3].map(|()| lines.next().unwrap());
 
@@ -31,9 +32,8 @@ fn the_commands_that_dev_prints_lead_to_a_first_roll() {
     });
     assert!(String::from_utf8(rolled.stdout).unwrap().contains(" = "));
 
-    let pid = Pid::from_raw(dev.id().cast_signed()).unwrap();
-    kill_process(pid, Signal::INT).unwrap();
+    dev.signal(Signal::INT);
     let report = lines.collect::<Vec<_>>().join("\n");
-    assert!(dev.wait().unwrap().success(), "{report}");
+    assert!(dev.child.wait().unwrap().success(), "{report}");
     assert!(report.contains("chips conserved  yes"), "{report}");
 }

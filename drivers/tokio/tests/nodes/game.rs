@@ -5,15 +5,12 @@ use std::process::Stdio;
 
 use bitcraps_host::api::OperationRequest;
 use bitcraps_tokio::client::Client;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, Cluster, TIMEOUT, answer, command, fails, until};
-
-async fn json(data_dir: &Path, arguments: &[&str]) -> Value {
-    serde_json::from_str(&answer(data_dir, &[arguments, &["--json"]].concat()).await).unwrap()
-}
+use crate::cli::{BITCRAPS, answer, command, fails, json};
+use crate::cluster::{Cluster, TIMEOUT, until};
 
 async fn assert_refused(data_dir: &Path, arguments: &[&str], reason: &str) {
     let error = fails(data_dir, arguments).await;
@@ -63,7 +60,7 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     assert!(run(home, &["status"]).await.contains("\nre-buys   =1+1"));
     run(home, &["game", "decline", &key]).await;
     assert!(!run(home, &["status"]).await.contains("re-buys"));
-    let mut play = command(Path::new(BITCRAPS), home, &["play"]);
+    let mut play = command(home, &["play"]);
     let mut play = play.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(play.stdout.take().unwrap()).lines();
     let mut hear = async |text: &str| {
@@ -107,7 +104,7 @@ async fn host_manages_a_night_and_the_standings_add_up() {
 
     // A light node finds the game and proves the same standings.
     let light = cluster.home("light");
-    let mut node = command(Path::new(BITCRAPS), &light, &["node", "--light", "--log", "error"]);
+    let mut node = command(&light, &["node", "--light", "--log", "error"]);
     node.args(["--peers", &host.place, "--genesis"]).arg(home.join("genesis"));
     let _node = node.stdout(Stdio::null()).spawn().unwrap();
     let (client, owner) = (Client::new(&light), standings["host"].as_str().unwrap());

@@ -1,6 +1,6 @@
 //! One group link in a private network of real processes.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use bitcraps_host::api::OperationRequest;
@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout};
 
-use crate::cluster::{BITCRAPS, Cluster, answer, command, fails, until};
+use crate::cli::{BITCRAPS, answer, command, fails};
+use crate::cluster::{Cluster, until};
 
 struct Player {
     home: PathBuf,
@@ -20,7 +21,7 @@ struct Player {
 impl Player {
     fn start(home: PathBuf, arguments: &[&str]) -> Self {
         let arguments = [arguments, &["--json", "--listen", "127.0.0.1:0"]].concat();
-        let mut command = command(Path::new(BITCRAPS), &home, &arguments);
+        let mut command = command(&home, &arguments);
         let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(process.stdout.take().unwrap()).lines();
         Self { home, process, lines }

@@ -1,23 +1,20 @@
 //! What `history` and `receipt` say of yesterday's play, as people and programs ask for it.
 
 use std::path::Path;
-use std::process::Command;
 
 use bitcraps_tokio::api::{HistoryQuery, OperationRequest};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::runtime::{Exit, Running};
 use serde_json::Value;
 
+use crate::cli::blocking::command;
 use crate::cluster::until;
 
-const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 const ROLLS: u64 = 12;
 
 /// What a command prints on standard output, or else on standard error, and its exit code.
 fn ask(data_dir: &Path, arguments: &[&str]) -> (String, i32) {
-    let mut command = Command::new(BITCRAPS);
-    command.env_clear().env("TZ", "UTC").arg("--data-dir").arg(data_dir).args(arguments);
-    let output = command.output().unwrap();
+    let output = command(data_dir, arguments).env("TZ", "UTC").output().unwrap();
     let said = if output.stdout.is_empty() { output.stderr } else { output.stdout };
     (String::from_utf8(said).unwrap(), output.status.code().unwrap())
 }

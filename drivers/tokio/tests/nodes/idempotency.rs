@@ -6,8 +6,9 @@ use bitcraps_host::api::{Code, OperationRequest, TransactionState, TransactionVi
 use bitcraps_tokio::client::{Client, ClientError};
 use futures_util::future::join_all;
 
-use crate::cluster::{BITCRAPS, CHIPS, Cluster, answer, until};
-use crate::requests::{JSON, request, unix};
+use crate::cli::{BITCRAPS, answer};
+use crate::cluster::{CHIPS, Cluster, until};
+use crate::http::{JSON, request, unix};
 
 fn keyed(client: &Client, key: &str) -> Client {
     client.with_idempotency_key(Some(key.parse().unwrap())).with_retries(60)

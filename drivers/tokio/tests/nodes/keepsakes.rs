@@ -2,16 +2,16 @@
 //! epoch 5. That is epoch 0 where a program of the first release is at hand, and epoch 1 elsewhere.
 
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 
 use bitcraps_host::api::{OperationRequest, TransactionState};
 use bitcraps_tokio::client::Client;
-use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, Cluster, TIMEOUT, answer, command, fails, until};
+use crate::cli::{BITCRAPS, answer, command, fails};
+use crate::cluster::{Cluster, TIMEOUT, until};
 use crate::epochs::RELEASED;
+use crate::process::spawn_ready;
 
 impl Cluster {
     /// A member bets and throws the dice; the roll's number.
@@ -54,22 +54,7 @@ impl Cluster {
 /// Joins with a ticket; what it says until it is ready.
 async fn join(home: &Path, ticket: &str, flags: &[&str]) -> (Child, Vec<String>) {
     let arguments = [&["join", ticket, "--listen", "127.0.0.1:0"], flags].concat();
-    let mut command = command(Path::new(BITCRAPS), home, &arguments);
-    let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    let ready = async {
-        let mut said = Vec::new();
-        while let Some(line) = lines.next_line().await.unwrap() {
-            said.push(line);
-            if said.last().is_some_and(|line| line.starts_with("ready: ")) {
-                return said;
-            }
-        }
-        panic!("{ticket}: ended after {said:?}");
-    };
-    let said = timeout(TIMEOUT, ready).await.unwrap();
-    tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
-    (child, said)
+    spawn_ready(command(home, &arguments)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

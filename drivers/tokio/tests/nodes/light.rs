@@ -2,75 +2,27 @@
 //! sign, shows what they prove, and refuses the rest in a sentence.
 
 use std::path::Path;
-use std::process::{Output, Stdio};
 
+use crate::cli::{BITCRAPS, answer, command, command_for, fails, json, run};
 use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
+use crate::process::spawn_ready;
 use bitcraps_host::api::{OperationRequest, StatusView};
 use bitcraps_tokio::client::Client;
-use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
-
-fn command(data_dir: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps"));
-    command.env_clear().arg("--data-dir").arg(data_dir).args(arguments).kill_on_drop(true);
-    command
-}
-
-async fn output(data_dir: &Path, arguments: &[&str]) -> Output {
-    command(data_dir, arguments).output().await.unwrap()
-}
-
-/// What a command prints.
-async fn answer(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = output(data_dir, arguments).await;
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {error}");
-    String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
-}
-
-/// Why a command is refused.
-async fn refusal(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = output(data_dir, arguments).await;
-    assert!(!output.status.success(), "{arguments:?}");
-    String::from_utf8(output.stderr).unwrap().trim_end().to_owned()
-}
 
 /// A light node that is ready, and what it said last.
 async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {
     let mut command = command(data_dir, &["node", "--light", "--log", "warn", "--peers", peers]);
     command.arg("--genesis").arg(genesis);
-    let (child, mut said) = ready(command).await;
+    let (child, mut said) = spawn_ready(command).await;
     (child, said.pop().unwrap())
-}
-
-/// A node that is ready, and what it said until then.
-async fn ready(mut command: Command) -> (Child, Vec<String>) {
-    let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    let ready = async {
-        let mut said = Vec::new();
-        loop {
-            said.push(lines.next_line().await.unwrap().expect("it becomes ready"));
-            if said.last().is_some_and(|line| line.starts_with("ready: ")) {
-                return said;
-            }
-        }
-    };
-    let said = timeout(TIMEOUT, ready).await.unwrap();
-    tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
-    (child, said)
 }
 
 async fn terminate(mut process: Child) {
     let pid = process.id().unwrap().to_string();
     Command::new("kill").args(["-TERM", &pid]).status().await.unwrap();
     timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
-}
-
-async fn json(data_dir: &Path, arguments: &[&str]) -> serde_json::Value {
-    let said = answer(data_dir, &[&["--json"], arguments].concat()).await;
-    serde_json::from_str(&said).unwrap()
 }
 
 /// Somebody redeems a ticket with a light node of this program, which `join` has prepared, plays,
@@ -84,18 +36,18 @@ pub(crate) async fn plays(program: &Path) {
     let data_dir = directory.path().join("light");
     let peers = format!("{},{}", first.place, cluster.members[1].place);
     let flags = ["--light", "--log", "warn", "--peers", &peers];
-    let (process, said) = if program == Path::new(env!("CARGO_BIN_EXE_bitcraps")) {
-        ready(command(&data_dir, &[&["join", &ticket][..], &flags].concat())).await
+    let (process, said) = if program == Path::new(BITCRAPS) {
+        spawn_ready(command(&data_dir, &[&["join", &ticket][..], &flags].concat())).await
     } else {
         // The small program has no `join`: it starts where that was.
-        let (process, said) = ready(command(&data_dir, &["join", &ticket, "--light"])).await;
+        let (process, said) = spawn_ready(command(&data_dir, &["join", &ticket, "--light"])).await;
         terminate(process).await;
-        let mut command = crate::cluster::command(program, &data_dir, &["node"]);
+        let mut command = command_for(program, &data_dir, &["node"]);
         command.args(flags);
-        (ready(command).await.0, said)
+        (spawn_ready(command).await.0, said)
     };
     assert!(said.contains(&"received 500 chips".to_owned()), "{said:?}");
-    let listed = output(&data_dir, &["table", "list"]).await;
+    let listed = run(&data_dir, &["table", "list"]).await;
     assert!(String::from_utf8_lossy(&listed.stdout).contains("kitchen"));
     assert_eq!(listed.status.code(), Some(1), "there may be others");
 
@@ -105,7 +57,7 @@ pub(crate) async fn plays(program: &Path) {
     cluster.spread().await;
     assert!(told.starts_with("10 more on pass, final in block "), "{told}");
     assert_eq!(json(&data_dir, &["balance"]).await["balance"], 490);
-    let refused = output(&data_dir, &["bet", &table, "pass", "1000000"]).await;
+    let refused = run(&data_dir, &["bet", &table, "pass", "1000000"]).await;
     let full = first.client.table(table.parse().unwrap()).await.unwrap();
     let words = String::from_utf8_lossy(&refused.stderr);
     assert_eq!(refused.status.code(), Some(1));
@@ -120,16 +72,16 @@ pub(crate) async fn plays(program: &Path) {
 
     // Its next life plays on.
     terminate(process).await;
-    let mut command = crate::cluster::command(program, &data_dir, &["node"]);
+    let mut command = command_for(program, &data_dir, &["node"]);
     command.args(flags);
-    let (process, _) = ready(command).await;
+    let (process, _) = spawn_ready(command).await;
     for _ in 0..80 {
         cluster.spread().await;
         let shown = json(&data_dir, &["table", "show", &table]).await;
         if shown["bets"].as_array().unwrap().is_empty() {
             break;
         }
-        let rolled = output(&data_dir, &["roll", &table]).await;
+        let rolled = run(&data_dir, &["roll", &table]).await;
         // The table that a neighbour has proved may be a roll behind.
         let why = String::from_utf8_lossy(&rolled.stderr);
         let excuses = ["needs a line bet", "the next roll is round", "the dice are in the air"];
@@ -151,7 +103,7 @@ pub(crate) async fn plays(program: &Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_light_node_redeems_a_ticket_plays_is_paid_and_starts_again() {
-    plays(Path::new(env!("CARGO_BIN_EXE_bitcraps"))).await;
+    plays(Path::new(BITCRAPS)).await;
 }
 
 async fn status(client: &Client) -> Option<StatusView> {
@@ -227,7 +179,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     let out = file.to_str().unwrap();
     until("the receipt is there", async || {
         let arguments = ["receipt", &roll, "--anybody", "--out", out];
-        output(&data_dir, &arguments).await.status.success().then_some(())
+        run(&data_dir, &arguments).await.status.success().then_some(())
     })
     .await;
     answer(&data_dir, &["verify", out]).await;
@@ -242,7 +194,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     for (arguments, what) in
         [(&["invite"][..], "invite"), (&["store", "snapshot"], "make snapshots")]
     {
-        let said = refusal(&data_dir, arguments).await;
+        let said = fails(&data_dir, arguments).await;
         let sentence = format!(
             "this is a light node: it follows headers and proofs, and cannot {what}; ask a full node"
         );
@@ -264,14 +216,14 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
         kept.waiting_for,
         "no full node is linked, so headers and proofs cannot be requested"
     );
-    let said = timeout(TIMEOUT, refusal(&data_dir, &["balance"])).await.unwrap();
+    let said = timeout(TIMEOUT, fails(&data_dir, &["balance"])).await.unwrap();
     assert!(said.contains("no full node is linked to query"), "{said}");
 
     // A validator's key votes.
     let validator = cluster.members[2].data_dir.clone();
     let mut cluster = cluster;
     cluster.kill(2).await;
-    let said = refusal(&validator, &["node", "--light"]).await;
+    let said = fails(&validator, &["node", "--light"]).await;
     assert!(said.contains("a light node does not vote"), "{said}");
     cluster.agreement.holds();
 }

@@ -9,8 +9,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, CHIPS, Cluster, TIMEOUT, fails, until};
-use crate::requests::{JSON, request};
+use crate::cli::{BITCRAPS, fails};
+use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
+use crate::http::{JSON, request};
 
 async fn send(socket: &Path, bytes: &[u8]) -> UnixStream {
     let mut stream =

@@ -1,6 +1,5 @@
 //! What people are told while others are missing, and what a restart remembers.
 
-use std::path::Path;
 use std::process::Stdio;
 
 use bitcraps_host::api::{AccountView, ConditionView};
@@ -8,7 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
-use super::cluster::{BITCRAPS, Cluster, TIMEOUT, answer, command, free_place, until};
+use crate::cli::{BITCRAPS, answer, command};
+use crate::cluster::{Cluster, TIMEOUT, free_place, until};
 
 /// Whoever stops waiting learns that the payment may still count, and can take it back.
 #[tokio::test]
@@ -29,7 +29,7 @@ async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
     };
     let before = balance().await;
 
-    let mut paying = command(Path::new(BITCRAPS), &home, &["transfer", &to, "7"]);
+    let mut paying = command(&home, &["transfer", &to, "7"]);
     let mut paying = paying.stderr(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut said = String::new();
     let mut stderr = paying.stderr.take().unwrap();
@@ -72,7 +72,7 @@ async fn peers_that_cannot_be_reached_are_named_and_remembered() {
     let log = |name: &str| directory.path().join(name);
     for (run, flags) in [("first", &["--peers", &nobody][..]), ("second", &[])] {
         let arguments = [&["node", "--listen", "127.0.0.1:0", "--lan", "off"][..], flags].concat();
-        let mut node = command(Path::new(BITCRAPS), &home, &arguments);
+        let mut node = command(&home, &arguments);
         let file = std::fs::File::create(log(run)).unwrap();
         let mut node = node.stdout(Stdio::null()).stderr(file).spawn().unwrap();
         until("the log names the peer", async || {

@@ -4,7 +4,8 @@ use bitcraps_host::api::EventLine;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
 
-use crate::cluster::{CHIPS, Cluster, answer, fails, until};
+use crate::cli::{answer, fails};
+use crate::cluster::{CHIPS, Cluster, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn names_are_accepted_and_printed_and_a_shared_one_is_never_paid() {

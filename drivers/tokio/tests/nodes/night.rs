@@ -10,7 +10,8 @@ use bitcraps_tokio::client::Client;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
 use tokio::process::Child;
 
-use crate::cluster::{BITCRAPS, answer, command, fails, free_place, until};
+use crate::cli::{answer, command, fails};
+use crate::cluster::{free_place, until};
 
 const BUY_IN: u64 = 500;
 const ROLLS: u64 = 30;
@@ -28,7 +29,7 @@ impl Terminal {
     pub(crate) fn start(directory: &Path, name: &'static str, arguments: &[&str]) -> Self {
         println!("{name}$ bitcraps {}", arguments.join(" "));
         let home = directory.join(name);
-        let mut command = command(Path::new(BITCRAPS), &home, arguments);
+        let mut command = command(&home, arguments);
         command.args(["--lan", "off", "--log", "error"]);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut process = command.spawn().unwrap();
@@ -111,7 +112,7 @@ async fn a_link_through_a_gateway_admits_a_validator_whose_ticket_names_both() {
         (link.parse::<RoutedTicket>().unwrap().routes.nodes.len() == 2).then_some(())
     })
     .await;
-    let invited = command(Path::new(BITCRAPS), &host.home, &["invite", "--relay"]).output().await;
+    let invited = command(&host.home, &["invite", "--relay"]).output().await;
     let invited = invited.unwrap();
     let warning = String::from_utf8_lossy(&invited.stderr);
     assert!(invited.status.success() && warning.contains("only the traffic of a private"));

@@ -4,55 +4,28 @@
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 use std::os::unix::net::{UnixDatagram, UnixStream};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::Value;
 
+use crate::cli::blocking::{command, json, run};
 use crate::cluster::{TIMEOUT, block_until, free_place};
-use crate::support::{command, json, run};
+use crate::http::blocking_get;
+use crate::process::Process;
+use crate::support::{dealt_validator, wait_for_startup};
 
 /// How long supervisors wait before they kill.
 const DRAIN: Duration = Duration::from_secs(8);
 
-/// The data directory of the only validator of a network.
-pub(crate) fn alone(directory: &Path) -> PathBuf {
-    let home = directory.join("node");
-    let card = json(&home, &["key", "card"])["card"].as_str().unwrap().to_owned();
-    json(&home, &["network", "new", "--validator", &card, "--insecure-dealer"]);
-    home
-}
-
-pub(crate) fn starts(home: &Path) {
-    block_until("the node starts", || {
-        run(home, &["health", "startup"]).status.success().then_some(())
-    });
-}
-
-/// A process that is killed if a test fails before it has ended.
-struct Process(Child);
-
-impl Process {
-    fn start(mut command: Command) -> Self {
-        Self(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
-    }
-
-    /// Sends SIGTERM. Returns the exit code, and how long it took.
-    fn terminate(&mut self) -> (Option<i32>, Duration) {
-        let begun = Instant::now();
-        let process = Pid::from_raw(self.0.id().try_into().unwrap()).unwrap();
-        kill_process(process, Signal::TERM).unwrap();
-        (self.0.wait().unwrap().code(), begun.elapsed())
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// Sends SIGTERM, and checks that the node exits cleanly within [`DRAIN`].
+fn assert_stops_in_time(node: Process) {
+    let begun = Instant::now();
+    assert_eq!(node.stop(Signal::TERM).code(), Some(0));
+    let took = begun.elapsed();
+    assert!(took < DRAIN, "it took {took:?}");
 }
 
 /// The API's socket with this request written to it.
@@ -65,9 +38,9 @@ fn request(home: &Path, text: &str) -> UnixStream {
 #[test]
 fn a_node_stops_in_time_whoever_still_talks_to_it() {
     let directory = tempfile::tempdir().unwrap();
-    let home = alone(directory.path());
-    let mut node = Process::start(command(&home, &["node", "--listen", "127.0.0.1:0"]));
-    starts(&home);
+    let home = dealt_validator(directory.path());
+    let node = Process::spawn_quiet(&mut command(&home, &["node", "--listen", "127.0.0.1:0"]));
+    wait_for_startup(&home);
     let life = request(&home, "GET /v1/life HTTP/1.1\r\nhost: localhost\r\n\r\n");
     let events = request(&home, "GET /v1/events HTTP/1.1\r\nhost: localhost\r\n\r\n");
     let half = request(&home, "POST /v1/chat HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n");
@@ -77,9 +50,7 @@ fn a_node_stops_in_time_whoever_still_talks_to_it() {
     let told: Value = serde_json::from_str(&told.unwrap().unwrap()).unwrap();
     assert!(["running", "degraded"].contains(&told["state"].as_str().unwrap()), "{told}");
 
-    let (code, took) = node.terminate();
-    assert_eq!(code, Some(0));
-    assert!(took < DRAIN, "it took {took:?}");
+    assert_stops_in_time(node);
     drop((events, half, idle));
 
     // One that still waits for others to found a network with it.
@@ -87,29 +58,24 @@ fn a_node_stops_in_time_whoever_still_talks_to_it() {
     let [own, other, listen] = [free_place(), free_place(), free_place()];
     let found = format!("{own},{other}");
     let arguments = ["node", "--listen", &listen, "--monitor", &own, "--found", &found];
-    let mut node = Process::start(command(&home, &arguments));
+    let node = Process::spawn_quiet(&mut command(&home, &arguments));
     block_until("it initializes", || {
-        let mut stream = TcpStream::connect(&own).ok()?;
-        stream.write_all(b"GET /health/startup HTTP/1.0\r\n\r\n").ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).ok()?;
-        answer.contains("initializing").then_some(())
+        let response = blocking_get(TcpStream::connect(&own).ok()?, "/health/startup").ok()?;
+        response.body?.contains("initializing").then_some(())
     });
-    let (code, took) = node.terminate();
-    assert_eq!(code, Some(0));
-    assert!(took < DRAIN, "it took {took:?}");
+    assert_stops_in_time(node);
 }
 
 #[test]
 fn systemd_learns_that_a_node_is_ready_alive_and_stopping() {
     let directory = tempfile::tempdir().unwrap();
-    let home = alone(directory.path());
+    let home = dealt_validator(directory.path());
     let place = directory.path().join("notify");
     let socket = UnixDatagram::bind(&place).unwrap();
     socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut run = command(&home, &["node", "--listen", "127.0.0.1:0"]);
     run.env("NOTIFY_SOCKET", &place).env("WATCHDOG_USEC", "400000");
-    let mut node = Process::start(run);
+    let node = Process::spawn_quiet(&mut run);
     let until_told = |wanted: &str| {
         let mut told = Vec::new();
         while !told.last().is_some_and(|it: &String| it.starts_with(wanted)) {
@@ -121,18 +87,18 @@ fn systemd_learns_that_a_node_is_ready_alive_and_stopping() {
     for wanted in ["READY=1", "STATUS=", "WATCHDOG=1", "WATCHDOG=1"] {
         until_told(wanted);
     }
-    assert_eq!(node.terminate().0, Some(0));
+    assert_eq!(node.stop(Signal::TERM).code(), Some(0));
     until_told("STOPPING=1");
 }
 
 #[test]
 fn a_part_that_fails_is_named_in_the_status_until_it_works() {
     let directory = tempfile::tempdir().unwrap();
-    let home = alone(directory.path());
+    let home = dealt_validator(directory.path());
     let nowhere = home.join("genesis").join("backups").display().to_string();
     let node = ["node", "--listen", "127.0.0.1:0", "--backup", &nowhere];
-    let _node = Process::start(command(&home, &node));
-    starts(&home);
+    let _node = Process::spawn_quiet(&mut command(&home, &node));
+    wait_for_startup(&home);
     let life = block_until("backups fail", || {
         let life = json(&home, &["status"])["life"].clone();
         let reasons = life["reasons"].as_array().unwrap().iter();
@@ -146,7 +112,7 @@ fn a_part_that_fails_is_named_in_the_status_until_it_works() {
 #[test]
 fn limits_and_levels_of_security_are_kept() {
     let directory = tempfile::tempdir().unwrap();
-    let home = alone(directory.path());
+    let home = dealt_validator(directory.path());
     let refused = |security: &str| {
         let output = run(&home, &["node", "--listen", "127.0.0.1:0", "--security", security]);
         (output.status.code(), String::from_utf8(output.stderr).unwrap())
@@ -168,8 +134,8 @@ fn limits_and_levels_of_security_are_kept() {
     node.envs([("BITCRAPS_LAN", "off"), ("BITCRAPS_MAX_BANDWIDTH_MBPS", "10")]);
     let log = directory.path().join("log");
     node.stdout(Stdio::null()).stderr(std::fs::File::create(&log).unwrap());
-    let _node = Process(node.spawn().unwrap());
-    starts(&home);
+    let _node = Process::spawn(&mut node);
+    wait_for_startup(&home);
     json(&home, &["table", "open", "one", "1000"]);
     let output = run(&home, &["table", "open", "two", "1000"]);
     let said = String::from_utf8(output.stderr).unwrap();
@@ -184,13 +150,13 @@ fn limits_and_levels_of_security_are_kept() {
 #[test]
 fn a_connection_lasts_no_longer_than_a_session_may() {
     let directory = tempfile::tempdir().unwrap();
-    let home = alone(directory.path());
+    let home = dealt_validator(directory.path());
     // The waits are shorter than the handshake timeout, which also ends the connection.
     for (limit, ends, wait_ms) in [("off", false, 2500), ("1s", true, 9000)] {
         let at = free_place();
         let node = ["node", "--listen", &at, "--session-timeout", limit];
-        let _node = Process::start(command(&home, &node));
-        starts(&home);
+        let _node = Process::spawn_quiet(&mut command(&home, &node));
+        wait_for_startup(&home);
         let mut stream = TcpStream::connect(&at).unwrap();
         stream.set_read_timeout(Some(Duration::from_millis(wait_ms))).unwrap();
         // Nothing arrives before this side begins: either the node hangs up, or time passes.
@@ -239,7 +205,7 @@ fn four_nodes_found_a_network_and_take_back_one_that_lost_everything() {
         let (listen, monitor) = (&places[index], &monitors[index]);
         let arguments = ["node", "--listen", listen, "--monitor", monitor];
         let others = ["--found", &found, "--peers", &peers, "--lan", "off"];
-        Process::start(command(&home(index), &[&arguments[..], &others].concat()))
+        Process::spawn_quiet(&mut command(&home(index), &[&arguments[..], &others].concat()))
     };
     let mut nodes: Vec<Process> = (0..4).map(start).collect();
     let ready = |index: usize| {

@@ -13,7 +13,8 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, Cluster, Member, TIMEOUT, answer, command, fails, until};
+use crate::cli::{answer, fails, run};
+use crate::cluster::{Cluster, Member, TIMEOUT, until};
 
 const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/plugins");
 
@@ -399,13 +400,13 @@ async fn settings_and_status_tell_of_plugins() {
     let shown = answer(&home, &["config", "show"]).await;
     assert!(shown.contains("a: cat (read)") && shown.contains("(read, off)"), "{shown}");
     std::fs::write(home.join("bitcraps.toml"), plugins.replace("enabled = false", "")).unwrap();
-    let output = command(Path::new(BITCRAPS), &home, &["config", "check"]).output().await.unwrap();
+    let output = run(&home, &["config", "check"]).await;
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{said}");
     assert!(said.contains("plugin b: run: cannot find"), "{said}");
     std::fs::create_dir(home.join("plugins/b")).unwrap();
     std::fs::write(home.join("plugins/b/missing"), "#!/bin/sh\n").unwrap();
-    let output = command(Path::new(BITCRAPS), &home, &["config", "check"]).output().await.unwrap();
+    let output = run(&home, &["config", "check"]).await;
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(said.contains("is not executable; run: chmod +x"), "{said}");
 }

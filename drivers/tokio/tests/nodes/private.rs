@@ -2,29 +2,20 @@
 //! not invited.
 
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 
-use crate::cluster::{BITCRAPS, Cluster, answer, command, fails, free_place, until};
+use crate::cli::{BITCRAPS, answer, command, fails};
+use crate::cluster::{Cluster, free_place, until};
+use crate::process::spawn_ready;
 use bitcraps_host::api::{NewKeyRequest, NewKeyView, RelayView, StatusView};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::List;
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::ticket::Ticket;
-use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 
 /// Starts a process of the real program, and waits until it says that it is ready.
 async fn start(data_dir: &Path, arguments: &[&str]) -> Child {
-    let mut command = command(Path::new(BITCRAPS), data_dir, arguments);
-    let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    until("it is ready", async || {
-        let line = lines.next_line().await.unwrap().unwrap();
-        line.starts_with("ready: ").then_some(())
-    })
-    .await;
-    tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
-    child
+    spawn_ready(command(data_dir, arguments)).await.0
 }
 
 async fn versions(cluster: &Cluster) -> Vec<u32> {

@@ -4,17 +4,19 @@
 //! The Python that has `blake3` and `pynacl` is named by `BITCRAPS_PYTHON`, as CI does; without that
 //! it is `python3`, and where that lacks them its part is left out, loudly.
 
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::receipt::{Asked, Receipt, Step, Trust};
 use serde_json::Value;
 
+use crate::cli::BITCRAPS;
+use crate::cli::blocking::command;
+use crate::process::Process;
 use crate::sampling::{sample, step};
 
-const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 const VERIFIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/receipt/verify.py");
 const ROLLS: &str = "6";
 
@@ -23,7 +25,7 @@ fn bitcraps(arguments: &[&str]) -> Output {
 }
 
 /// What a command prints, and its exit code.
-fn answer(arguments: &[&str]) -> (String, Option<i32>) {
+fn stdout_and_code(arguments: &[&str]) -> (String, Option<i32>) {
     let output = bitcraps(arguments);
     (String::from_utf8(output.stdout).unwrap(), output.status.code())
 }
@@ -70,7 +72,8 @@ fn kept_receipts_of_each_version_convince_both_verifiers() {
         let file = Path::new(KEPT).join(name);
         let genesis = format!("{KEPT}/{}.genesis", &name[..1]);
         let arguments = ["--genesis", &genesis, "--roll", roll];
-        let (text, code) = answer(&[&["verify", file.to_str().unwrap()], &arguments[..]].concat());
+        let (text, code) =
+            stdout_and_code(&[&["verify", file.to_str().unwrap()], &arguments[..]].concat());
         assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
         if let Some(python) = &python {
             let (text, code) = verify_in_python(python, &file, &arguments);
@@ -100,7 +103,8 @@ fn receipts_of_four_processes_convince_both_verifiers_and_nothing_else_does() {
         let file = receipts.join(format!("table-1-roll-{roll}.receipt"));
         let path = file.to_str().unwrap();
         let this = format!("1:{roll}");
-        let (text, code) = answer(&["verify", path, "--genesis", &genesis, "--roll", &this]);
+        let (text, code) =
+            stdout_and_code(&["verify", path, "--genesis", &genesis, "--roll", &this]);
         assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
         let refused = [
             (["--genesis", &other, "--roll", &this], "NO   network"),
@@ -109,7 +113,7 @@ fn receipts_of_four_processes_convince_both_verifiers_and_nothing_else_does() {
             (["--genesis", &genesis, "--player", &"ab".repeat(32)], "NO   subject"),
         ];
         for (arguments, step) in refused {
-            let (text, code) = answer(&[&["verify", path], &arguments[..]].concat());
+            let (text, code) = stdout_and_code(&[&["verify", path], &arguments[..]].concat());
             assert!(text.contains(step) && code == Some(1), "{arguments:?}: {text}");
             if let Some(python) = &python {
                 let (text, code) = verify_in_python(python, &file, &arguments);
@@ -151,19 +155,15 @@ fn every_changed_bit_is_refused(bytes: &[u8], genesis: &str) {
 /// From the journal alone: nobody else of its network runs.
 fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path) {
     let at = home.to_str().unwrap();
-    let mut command = Command::new(BITCRAPS);
-    command.env_clear().args(["--data-dir", at, "node", "--log", "warn"]);
-    let mut node = command.stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(node.stdout.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().starts_with("ready: ")));
-    let ask = |arguments: &[&str]| answer(&[&["--data-dir", at], arguments].concat());
+    let _node = Process::spawn_ready(&mut command(home, &["node", "--log", "warn"]));
+    let ask = |arguments: &[&str]| stdout_and_code(&[&["--data-dir", at], arguments].concat());
 
     let file = directory.join("anybody");
     let out = file.to_str().unwrap();
     assert_eq!(ask(&["receipt", "1:2", "--anybody", "--out", out]).1, Some(0));
-    assert_eq!(answer(&["verify", out, "--genesis", genesis]).1, Some(0));
+    assert_eq!(stdout_and_code(&["verify", out, "--genesis", genesis]).1, Some(0));
     let (header, _) = ask(&["network", "header"]);
-    assert_eq!(answer(&["verify", out, "--header", header.trim()]).1, Some(0));
+    assert_eq!(stdout_and_code(&["verify", out, "--header", header.trim()]).1, Some(0));
     assert_eq!(ask(&["receipt", "1:99"]).1, Some(1));
 
     // Whoever bet on some roll has a receipt of it, and only they.
@@ -179,8 +179,9 @@ fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path)
         let file = directory.join("mine.json");
         std::fs::write(&file, &text).unwrap();
         let path = file.to_str().unwrap();
-        let check =
-            |path, player| answer(&["verify", path, "--genesis", genesis, "--player", player]);
+        let check = |path, player| {
+            stdout_and_code(&["verify", path, "--genesis", genesis, "--player", player])
+        };
         assert_eq!(check(path, own).1, Some(0));
         let stranger = "ab".repeat(32);
         let (refused, code) = check(path, &stranger);
@@ -195,6 +196,4 @@ fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path)
     let (stats, code) = ask(&["table", "stats", "1", "--json"]);
     let stats: Value = serde_json::from_str(&stats).unwrap();
     assert_eq!((stats["rolls"].as_u64(), code), (Some(6), Some(0)));
-    node.kill().unwrap();
-    node.wait().unwrap();
 }

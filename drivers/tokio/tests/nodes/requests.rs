@@ -2,42 +2,9 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::net::UnixStream;
-use tokio::time::timeout;
+use serde_json::json;
 
-use crate::cluster::TIMEOUT;
-
-/// Sends `request` as it is; the status and body of the answer.
-pub(crate) async fn exchange(
-    mut stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: &[u8],
-) -> (u16, Value) {
-    // A server may answer and close before it has read everything.
-    let _ = stream.write_all(request).await;
-    let mut answer = Vec::new();
-    let _ = timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap();
-    let answer = String::from_utf8_lossy(&answer);
-    let status = answer.split(' ').nth(1).and_then(|code| code.parse().ok());
-    let body = answer.split("\r\n\r\n").nth(1).unwrap_or_default();
-    (status.unwrap_or(0), serde_json::from_str(body).unwrap_or_default())
-}
-
-pub(crate) async fn unix(socket: &Path, request: &[u8]) -> (u16, Value) {
-    exchange(UnixStream::connect(socket).await.unwrap(), request).await
-}
-
-pub(crate) fn request(line: &str, headers: &str, body: &str) -> Vec<u8> {
-    let length = body.len();
-    format!(
-        "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\
-         {headers}\r\n{body}"
-    )
-    .into_bytes()
-}
-
-pub(crate) const JSON: &str = "Content-Type: application/json\r\n";
+use crate::http::{JSON, request, unix};
 
 /// That the node behind `socket`, the only validator of a network without tables, gives each bad
 /// request its typed answer.

@@ -4,9 +4,10 @@
 use std::fs;
 use std::path::Path;
 
-use crate::cluster::{answer, fails, free_place};
+use crate::cli::blocking::{json, run};
+use crate::cli::{answer, fails};
+use crate::cluster::free_place;
 use crate::night::{Terminal, chips, roll};
-use crate::support::{json, run};
 
 async fn quit(mut host: Terminal) {
     host.types("quit").await;

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use bitcraps_tokio::client::Client;
 
-use crate::cluster::{answer, fails, free_place, until};
+use crate::cli::blocking::{json, run};
+use crate::cli::{answer, fails};
+use crate::cluster::{free_place, until};
 use crate::night::Terminal;
-use crate::support::{json, run};
 
 const MESSAGE: &str = "probably restored from a backup";
 

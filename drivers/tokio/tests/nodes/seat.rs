@@ -2,25 +2,13 @@
 
 use bitcraps_host::api::{OperationRequest, PlayerView};
 use serde_json::{Value, json};
-use tokio::process::Command;
 
 use crate::api::Node;
-use crate::cluster::BITCRAPS;
-use crate::requests::{JSON, request, unix};
+use crate::cli::{answer, command};
+use crate::http::{JSON, request, unix};
 
 /// Rolls in a row, each followed by a bet at once.
 const ROLLS: usize = 60;
-
-/// What a command prints; it must succeed.
-async fn answer(node: &Node, arguments: &[&str]) -> String {
-    let mut command = Command::new(BITCRAPS);
-    command.env_clear().arg("--data-dir").arg(&node.data_dir).args(arguments);
-    let output = command.output().await.unwrap();
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
-    let (out, err) = (text(&output.stdout), text(&output.stderr));
-    assert!(output.status.success(), "{arguments:?}: {out}{err}");
-    out
-}
 
 /// The shooter needs a line bet on the come-out; with a point, any bet will do.
 fn next_bet(point: &Value) -> &'static str {
@@ -31,12 +19,12 @@ fn next_bet(point: &Value) -> &'static str {
 async fn every_bet_right_after_a_roll_is_taken_by_command() {
     let node = Node::start().await;
     node.open_table().await;
-    answer(&node, &["sit", "1"]).await;
+    answer(&node.data_dir, &["sit", "1"]).await;
     let mut bet = "pass";
     for _ in 0..ROLLS {
-        answer(&node, &["bet", "1", bet, "5"]).await;
+        answer(&node.data_dir, &["bet", "1", bet, "5"]).await;
         let rolled: Value =
-            serde_json::from_str(&answer(&node, &["roll", "1", "--json"]).await).unwrap();
+            serde_json::from_str(&answer(&node.data_dir, &["roll", "1", "--json"]).await).unwrap();
         bet = next_bet(&rolled["roll"]["point"]);
     }
     let account = node.client.seat(1, None).await.unwrap();
@@ -72,20 +60,21 @@ async fn every_bet_right_after_a_roll_is_taken_over_http() {
 async fn a_roll_says_what_was_won_and_the_seat_shows_the_same() {
     let node = Node::start().await;
     let table = node.open_table().await;
-    answer(&node, &["sit", "1"]).await;
+    answer(&node.data_dir, &["sit", "1"]).await;
     let before = node.client.seat(table, None).await.unwrap();
     assert_eq!((before.seated, before.on_table, before.last_roll), (true, 0, None));
     assert!(before.choices.iter().any(|choice| choice.bet.to_string() == "pass"));
     assert!(before.closed.iter().any(|closed| closed.bets.contains(&"come".to_owned())));
 
-    let told = answer(&node, &["bet", "1", "pass", "10"]).await;
+    let told = answer(&node.data_dir, &["bet", "1", "pass", "10"]).await;
     assert!(told.starts_with("10 more on pass, final in block "), "{told}");
     assert!(told.contains(". You have 10 on the table and 989,990 off it. "), "{told}");
     let told: Value =
-        serde_json::from_str(&answer(&node, &["bet", "1", "any7", "1", "--json"]).await).unwrap();
+        serde_json::from_str(&answer(&node.data_dir, &["bet", "1", "any7", "1", "--json"]).await)
+            .unwrap();
     assert_eq!((&told["state"], &told["balance"]), (&"final".into(), &989_989.into()), "{told}");
 
-    let told = answer(&node, &["roll", "1"]).await;
+    let told = answer(&node.data_dir, &["roll", "1"]).await;
     let seat: PlayerView = node.client.seat(table, None).await.unwrap();
     let last = seat.last_roll.unwrap();
     assert_eq!(i64::try_from(seat.balance + seat.on_table).unwrap(), 990_000 + last.net);
@@ -93,12 +82,12 @@ async fn a_roll_says_what_was_won_and_the_seat_shows_the_same() {
     assert!(told.contains(&format!("{verb} {}", last.net.abs())), "{told}");
     assert!(told.contains(&format!("Balance {},{:03}", seat.balance / 1000, seat.balance % 1000)));
 
-    let shown = answer(&node, &["table", "show", "1"]).await;
+    let shown = answer(&node.data_dir, &["table", "show", "1"]).await;
     assert!(shown.lines().count() < 24, "{shown}");
     // A command to be copied is not broken, and here it names a data directory.
     let own = shown.lines().filter(|line| !line.contains("--data-dir"));
     assert!(own.into_iter().all(|line| line.chars().count() <= 80), "{shown}");
-    assert!(answer(&node, &["table", "odds", "1"]).await.contains("1.414 %  7/495"));
+    assert!(answer(&node.data_dir, &["table", "odds", "1"]).await.contains("1.414 %  7/495"));
 }
 
 #[tokio::test]
@@ -106,11 +95,9 @@ async fn whoever_watches_reads_rolls_and_chat_line_by_line() {
     use tokio::io::{AsyncBufReadExt as _, BufReader};
     let node = Node::start().await;
     node.open_table().await;
-    answer(&node, &["sit", "1"]).await;
-    let mut command = Command::new(BITCRAPS);
-    command.env_clear().arg("--data-dir").arg(&node.data_dir).args(["table", "watch", "1"]);
-    let mut watching =
-        command.stdout(std::process::Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+    answer(&node.data_dir, &["sit", "1"]).await;
+    let mut command = command(&node.data_dir, &["table", "watch", "1"]);
+    let mut watching = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(watching.stdout.take().unwrap()).lines();
     let mut until = async |part: &str| loop {
         let line = lines.next_line().await.unwrap().unwrap();
@@ -120,11 +107,11 @@ async fn whoever_watches_reads_rolls_and_chat_line_by_line() {
     };
     until("table").await;
     until("and").await;
-    answer(&node, &["bet", "1", "pass", "10"]).await;
+    answer(&node.data_dir, &["bet", "1", "pass", "10"]).await;
     assert_eq!(until("you:").await, "you: pass 10");
-    answer(&node, &["chat", "1", "come on, seven"]).await;
+    answer(&node.data_dir, &["chat", "1", "come on, seven"]).await;
     assert_eq!(until("seven").await, "you: come on, seven");
-    let told = answer(&node, &["roll", "1"]).await;
+    let told = answer(&node.data_dir, &["roll", "1"]).await;
     let line = until("roll 1: ").await;
     assert!(told.starts_with(line.trim_start_matches("roll 1: ")), "{told}");
 }

@@ -11,9 +11,8 @@ use tokio::process::Command;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
+use crate::cli::BITCRAPS;
 use crate::cluster::{Cluster, Member, TIMEOUT, until};
-
-const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 
 /// The light program, of the same profile as the usual one. `cargo test --workspace` has built it;
 /// where it is missing or older than its sources, it is built here.
@@ -147,7 +146,7 @@ async fn limits_work_on_smol() {
     crate::limits::overload_has_a_retry_hint(light().await).await;
 }
 
-async fn alone(program: PathBuf) -> Cluster {
+async fn single_validator(program: PathBuf) -> Cluster {
     Cluster::made_of(&[program], |_| Vec::new(), &[]).await
 }
 
@@ -165,7 +164,7 @@ async fn terminate(cluster: &mut Cluster) -> ExitStatus {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bad_requests_get_typed_answers_from_the_light_node() {
-    let mut cluster = alone(light().await).await;
+    let mut cluster = single_validator(light().await).await;
     crate::requests::bad_ones_get_typed_answers(&socket(&cluster.members[0])).await;
     cluster.level().await;
     assert_eq!(terminate(&mut cluster).await.code(), Some(0));
@@ -174,7 +173,7 @@ async fn bad_requests_get_typed_answers_from_the_light_node() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_for_long() {
     for program in [usual(), light().await] {
-        let mut cluster = alone(program.clone()).await;
+        let mut cluster = single_validator(program.clone()).await;
         let member = &cluster.members[0];
         let mut stalled = Vec::new();
         for index in 0..70 {
@@ -202,7 +201,7 @@ async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_light_node_s_end_ends_streams_and_stalled_requests() {
-    let mut cluster = alone(light().await).await;
+    let mut cluster = single_validator(light().await).await;
     let member = &cluster.members[0];
     let mut events = member.client.events().await.unwrap();
     let mut stalled = UnixStream::connect(socket(member)).await.unwrap();

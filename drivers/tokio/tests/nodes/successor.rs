@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 use std::process::Stdio;
 
 use bitcraps_host::Identity;
@@ -18,9 +17,9 @@ use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::ticket::Ticket;
-use serde_json::Value;
 
-use crate::cluster::{Agreement, BITCRAPS, CHIPS, Cluster, answer, command, fails, until};
+use crate::cli::{answer, command, fails, json};
+use crate::cluster::{Agreement, CHIPS, Cluster, until};
 use crate::receipts::{python, verify_in_python};
 use crate::support::one_validator;
 
@@ -31,10 +30,6 @@ fn read(path: &str) -> Succession {
 fn heirs(succession: &mut Succession) -> &mut Vec<Heir> {
     let DiceSetup::Successor(inheritance) = &mut succession.genesis.dice else { panic!() };
     &mut inheritance.heirs
-}
-
-async fn json(data_dir: &Path, arguments: &[&str]) -> Value {
-    serde_json::from_str(&answer(data_dir, &[arguments, &["--json"]].concat()).await).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -239,14 +234,13 @@ async fn full_genesis_is_inherited_from_a_snapshot_and_overflows_by_its_smallest
     expected.push(Heir { peer: card.address.peer, balance: Chips(CHIPS), name: None });
     expected.sort_by_key(|heir| heir.peer);
 
-    let mut node =
-        command(BITCRAPS.as_ref(), &home, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
+    let mut node = command(&home, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
     let mut node = node.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let client = Client::new(&home);
     until("it has a snapshot", async || {
         client.status().await.ok()?.dice.version?;
         let snapshot = client.make_snapshot().await.ok()?.newest;
-        let _ = command(BITCRAPS.as_ref(), &home, &["name", "--clear"]).output().await;
+        let _ = command(&home, &["name", "--clear"]).output().await;
         snapshot
     })
     .await;

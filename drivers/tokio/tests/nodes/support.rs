@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::Command;
 
 use bitcraps_host::Identity;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
@@ -12,7 +12,9 @@ use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::config::{self, Config, Flags, Layer};
 use bitcraps_tokio::data_dir::DataDir;
-use serde_json::Value;
+
+use crate::cli::blocking::{json, run};
+use crate::cluster::block_until;
 
 /// Work that identities of tests cost.
 const BITS: u8 = 4;
@@ -64,24 +66,19 @@ pub(crate) fn config(data_dir: &Path) -> Config {
     config::load(flags, []).unwrap().config
 }
 
-/// A command with this data directory and no environment.
-pub(crate) fn command(data_dir: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps"));
-    command.env_clear().arg("--data-dir").arg(data_dir).args(arguments).stdin(Stdio::null());
-    command
+/// Like [`one_validator`], but made with the real commands and a dealt dice key.
+pub(crate) fn dealt_validator(directory: &Path) -> PathBuf {
+    let data_dir = directory.join("node");
+    let card = json(&data_dir, &["key", "card"])["card"].as_str().unwrap().to_owned();
+    json(&data_dir, &["network", "new", "--validator", &card, "--insecure-dealer"]);
+    data_dir
 }
 
-/// What comes of it.
-pub(crate) fn run(data_dir: &Path, arguments: &[&str]) -> Output {
-    command(data_dir, arguments).output().unwrap()
-}
-
-/// What a command that succeeds answers.
-pub(crate) fn json(data_dir: &Path, arguments: &[&str]) -> Value {
-    let output = run(data_dir, &[arguments, &["--json"]].concat());
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {said}");
-    serde_json::from_slice(&output.stdout).unwrap()
+/// Waits until a node's startup probe succeeds.
+pub(crate) fn wait_for_startup(data_dir: &Path) {
+    block_until("the node starts", || {
+        run(data_dir, &["health", "startup"]).status.success().then_some(())
+    });
 }
 
 /// Returns the resident memory of a process: from `/proc` on Linux, from `ps` elsewhere.

@@ -10,7 +10,8 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
-use crate::cluster::{BITCRAPS, TIMEOUT};
+use crate::cli::BITCRAPS;
+use crate::cluster::TIMEOUT;
 use crate::support::has;
 
 /// A field bet wins on 16 of 36 rolls: so many lose in a row once in 10 billion times.

@@ -7,10 +7,11 @@ use bitcraps_host::api::ApplicationStage;
 use bitcraps_tokio::client::Client;
 use tokio::process::Child;
 
-use crate::cluster::{BITCRAPS, Cluster, answer, command, fails, until};
+use crate::cli::{answer, command, fails};
+use crate::cluster::{Cluster, until};
 
 fn start(data_dir: &Path, arguments: &[&str]) -> Child {
-    let mut command = command(BITCRAPS.as_ref(), data_dir, arguments);
+    let mut command = command(data_dir, arguments);
     command.args(["--listen", "127.0.0.1:0", "--log", "error"]).env("BITCRAPS_LAN", "off");
     command.stdout(Stdio::null()).spawn().unwrap()
 }

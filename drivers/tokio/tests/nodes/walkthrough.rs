@@ -1,78 +1,20 @@
 //! The README's walk-through with the real program: two validators on two data directories, a
 //! friend who joins by ticket, plays and leaves.
 
-use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdout, Command, Output, Stdio};
+use std::process::Command;
 
+use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::cluster::{BITCRAPS, free_place};
+use crate::cli::blocking::{answer, command, json, run};
+use crate::cli::{BITCRAPS, text};
+use crate::cluster::free_place;
+use crate::process::Process;
 
-pub(crate) fn bitcraps(data_dir: &Path, arguments: &[&str]) -> Output {
-    command(data_dir, arguments).output().unwrap()
-}
-
-fn command(data_dir: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(BITCRAPS);
-    command.env_clear().arg("--data-dir").arg(data_dir).args(arguments);
-    command
-}
-
-/// What a command that must succeed prints.
-pub(crate) fn answer(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = bitcraps(data_dir, arguments);
-    let (out, err) = (text(&output.stdout), text(&output.stderr));
-    assert!(output.status.success(), "{arguments:?}: {out}{err}");
-    out.trim_end().to_owned()
-}
-
-pub(crate) fn json(data_dir: &Path, arguments: &[&str]) -> Value {
-    let arguments = [arguments, &["--json"]].concat();
-    serde_json::from_str(&answer(data_dir, &arguments)).unwrap()
-}
-
-pub(crate) fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-/// A node as a process; killed if a test fails before it stops.
-pub(crate) struct Node {
-    child: Child,
-    lines: std::io::Lines<BufReader<ChildStdout>>,
-    said: Vec<String>,
-}
-
-impl Node {
-    pub(crate) fn start(data_dir: &Path, arguments: &[&str]) -> Self {
-        let arguments = [arguments, &["--log", "warn"]].concat();
-        let mut command = command(data_dir, &arguments);
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let mut node = Self { child, lines, said: Vec::new() };
-        while let Some(line) = node.lines.next() {
-            node.said.push(line.unwrap());
-            if node.said.last().unwrap().starts_with("ready: ") {
-                return node;
-            }
-        }
-        panic!("{arguments:?} ended: {:?}", node.said);
-    }
-
-    /// Stops with a signal, and returns the exit code.
-    fn stop(mut self, signal: rustix::process::Signal) -> Option<i32> {
-        let process = rustix::process::Pid::from_child(&self.child);
-        rustix::process::kill_process(process, signal).unwrap();
-        self.lines.by_ref().for_each(drop);
-        self.child.wait().unwrap().code()
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Starts a node that logs only warnings, and waits until it is ready.
+pub(crate) fn start_node(data_dir: &Path, arguments: &[&str]) -> Process {
+    Process::spawn_ready(command(data_dir, arguments).args(["--log", "warn"]))
 }
 
 #[test]
@@ -82,16 +24,16 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     let (alice, bob, carol) = (home("alice"), home("bob"), home("carol"));
     let (alice_card, bob_card) = (answer(&alice, &["key", "card"]), answer(&bob, &["key", "card"]));
     let new = ["network", "new", "--name", "friends", "--validator"];
-    let made = bitcraps(&alice, &[&new[..], &[&alice_card, "--validator", &bob_card]].concat());
+    let made = run(&alice, &[&new[..], &[&alice_card, "--validator", &bob_card]].concat());
     assert!(made.status.success());
     assert!(text(&made.stderr).contains("a network of 2 tolerates no faulty validator"));
 
     let (alice_place, bob_place) = (free_place(), free_place());
-    let alice_node = Node::start(&alice, &["node", "--listen", &alice_place]);
+    let alice_node = start_node(&alice, &["node", "--listen", &alice_place]);
     let genesis = alice.join("genesis").display().to_string();
     let bob_flags =
         ["node", "--listen", &bob_place, "--genesis", &genesis, "--peers", &alice_place];
-    let bob_node = Node::start(&bob, &bob_flags);
+    let bob_node = start_node(&bob, &bob_flags);
 
     // The house does not throw, however busy the machine is.
     let rules = home("rules.json").display().to_string();
@@ -101,8 +43,8 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     assert_eq!((&opened["state"], &opened["table"]), (&"final".into(), &1.into()));
     let ticket = answer(&alice, &["invite", "--chips", "500", "--table", "1"]);
 
-    let carol_node = Node::start(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
-    assert!(carol_node.said.contains(&"received 500 chips".to_owned()), "{:?}", carol_node.said);
+    let carol_node = start_node(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
+    assert!(carol_node.lines.contains(&"received 500 chips".to_owned()), "{:?}", carol_node.lines);
     let status = json(&carol, &["status"]);
     assert_eq!((&status["name"], &status["validator"]), (&"friends".into(), &Value::Null));
     assert!(answer(&carol, &["table", "list"]).contains("kitchen"));
@@ -121,9 +63,9 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     assert_eq!(json(&carol, &["balance"])["balance"], 484);
     answer(&alice, &["table", "fund", "1", "500"]);
     answer(&alice, &["table", "draw", "1", "100"]);
-    let refused = bitcraps(&carol, &["table", "draw", "1", "1"]);
+    let refused = run(&carol, &["table", "draw", "1", "1"]);
     assert!(text(&refused.stderr).contains("only the table's owner may do this"));
-    assert_eq!(bitcraps(&carol, &["pass-dice", "1"]).status.code(), Some(1), "to nobody else");
+    assert_eq!(run(&carol, &["pass-dice", "1"]).status.code(), Some(1), "to nobody else");
     let shown = answer(&carol, &["table", "show", "1"]);
     assert!(shown.contains("you: pass 10, place:6 6 (off)"), "{shown}");
     let odds = answer(&carol, &["table", "odds", "1"]);
@@ -135,9 +77,9 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     assert!(dice.iter().all(|die| (1..=6).contains(&die.as_u64().unwrap())));
 
     // Refusals are answers: exit code 1, and nothing has moved.
-    let refused = bitcraps(&carol, &["bet", "1", "pass", "1000000"]);
+    let refused = run(&carol, &["bet", "1", "pass", "1000000"]);
     assert_eq!(refused.status.code(), Some(1));
-    let refused = bitcraps(&carol, &["bet", "1", "pass", "1", "--round", "99"]);
+    let refused = run(&carol, &["bet", "1", "pass", "1", "--round", "99"]);
     assert_eq!(refused.status.code(), Some(1));
 
     let own = status["address"].as_str().unwrap();
@@ -151,27 +93,27 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     assert_eq!((&steps[0]["bank"], &steps[0]["table"]), (&20_000.into(), &1.into()), "{exported}");
     assert_eq!(steps[1]["dice"], rolled["dice"], "{exported}");
     assert_eq!(steps[2]["do"][0]["op"], "stand", "place:6 was off and stayed: {exported}");
-    assert_eq!(bitcraps(&carol, &["hand", "export", "7"]).status.code(), Some(1));
+    assert_eq!(run(&carol, &["hand", "export", "7"]).status.code(), Some(1));
 
     // A second reader of the ticket joins, but the chips are gone.
     let dave = home("dave");
-    let dave_node = Node::start(&dave, &["join", &ticket, "--listen", "127.0.0.1:0"]);
+    let dave_node = start_node(&dave, &["join", &ticket, "--listen", "127.0.0.1:0"]);
     let taken = "someone else has already redeemed this ticket's chips".to_owned();
-    assert!(dave_node.said.contains(&taken), "{:?}", dave_node.said);
+    assert!(dave_node.lines.contains(&taken), "{:?}", dave_node.lines);
 
-    assert_eq!(dave_node.stop(rustix::process::Signal::INT), Some(0));
-    assert_eq!(carol_node.stop(rustix::process::Signal::TERM), Some(0));
+    assert_eq!(dave_node.stop(Signal::INT).code(), Some(0));
+    assert_eq!(carol_node.stop(Signal::TERM).code(), Some(0));
     // Whoever starts with the same ticket every day is told so, also by a node that has no note of it.
     for day in 0..2 {
-        let carol_node = Node::start(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
+        let carol_node = start_node(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
         let received = "you have already received this ticket's 500 chips".to_owned();
-        assert!(carol_node.said.contains(&received), "day {day}: {:?}", carol_node.said);
-        assert_eq!(carol_node.stop(rustix::process::Signal::TERM), Some(0));
+        assert!(carol_node.lines.contains(&received), "day {day}: {:?}", carol_node.lines);
+        assert_eq!(carol_node.stop(Signal::TERM).code(), Some(0));
         std::fs::remove_file(carol.join("received")).unwrap();
     }
-    assert_eq!(bob_node.stop(rustix::process::Signal::INT), Some(0));
-    assert_eq!(alice_node.stop(rustix::process::Signal::TERM), Some(0));
-    assert_eq!(bitcraps(&alice, &["status"]).status.code(), Some(3));
+    assert_eq!(bob_node.stop(Signal::INT).code(), Some(0));
+    assert_eq!(alice_node.stop(Signal::TERM).code(), Some(0));
+    assert_eq!(run(&alice, &["status"]).status.code(), Some(3));
 }
 
 #[test]
@@ -180,10 +122,10 @@ fn two_processes_never_share_an_identity() {
     let alone = directory.path().join("alone");
     let card = answer(&alone, &["key", "card"]);
     answer(&alone, &["network", "new", "--validator", &card]);
-    let node = Node::start(&alone, &["node", "--listen", "127.0.0.1:0"]);
-    let second = bitcraps(&alone, &["node", "--listen", "127.0.0.1:0"]);
+    let node = start_node(&alone, &["node", "--listen", "127.0.0.1:0"]);
+    let second = run(&alone, &["node", "--listen", "127.0.0.1:0"]);
     assert_eq!(second.status.code(), Some(4), "{}", text(&second.stderr));
-    assert_eq!(node.stop(rustix::process::Signal::TERM), Some(0));
+    assert_eq!(node.stop(Signal::TERM).code(), Some(0));
 }
 
 #[test]

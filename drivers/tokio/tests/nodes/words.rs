@@ -4,15 +4,17 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use crate::cli::blocking::{answer, json, run};
+use crate::cli::text;
 use crate::support::one_validator;
-use crate::walkthrough::{Node, answer, bitcraps, json, text};
+use crate::walkthrough::start_node;
 
 /// The exit code of wrong usage.
 const USAGE: Option<i32> = Some(2);
 
 /// What a command that is typed wrong says.
 fn misread(data_dir: &Path, arguments: &[&str]) -> String {
-    let output = bitcraps(data_dir, arguments);
+    let output = run(data_dir, arguments);
     let told = text(&output.stderr);
     assert_eq!(output.status.code(), USAGE, "{arguments:?}: {told}{}", text(&output.stdout));
     told
@@ -28,7 +30,7 @@ fn wrapped(text: &str, width: usize) -> String {
 fn a_host_and_a_guest_type_as_people_do() {
     let directory = tempfile::tempdir().unwrap();
     let (host, _) = one_validator(directory.path());
-    let _node = Node::start(&host, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
+    let _node = start_node(&host, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
 
     let limits = ["--min", "5", "--max", "$500", "--odds", "10x", "--betting-time", "70"];
     answer(&host, &[&["table", "open", "Kitchen", "20,000"][..], &limits].concat());
@@ -66,7 +68,7 @@ fn a_host_and_a_guest_type_as_people_do() {
     let cut = misread(&guest, &["join", &ticket[..80], "--listen", "127.0.0.1:0"]);
     assert!(cut.contains("incomplete: only its first 80 characters"), "{cut}");
     let pasted = format!("ticket: <{}>.", wrapped(&ticket, 76));
-    let _guest = Node::start(&guest, &["join", &pasted, "--listen", "127.0.0.1:0", "--lan", "off"]);
+    let _guest = start_node(&guest, &["join", &pasted, "--listen", "127.0.0.1:0", "--lan", "off"]);
     let kept = misread(&guest, &["table", "fund", "kitchen", "5"]);
     assert!(kept.contains("--gift"), "{kept}");
     answer(&guest, &["table", "fund", "kitchen", "5", "--gift"]);
