@@ -399,6 +399,9 @@ async fn whoever_does_not_speak_the_protocol_loses_the_connection() {
     is_well(&cluster, member, before.1).await;
 }
 
+/// Encodes the credentials of a handshake, given its static key.
+type MakeCredentials<'a> = &'a dyn Fn(&[u8]) -> Vec<u8>;
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_false_handshake_is_a_fault_by_name() {
     if !has_loopback_aliases() {
@@ -418,29 +421,23 @@ async fn a_false_handshake_is_a_fault_by_name() {
     };
     let elsewhere = Hash([8; 32]);
     let unworthy = Address { proof: worthless, ..honest };
+    let signed_elsewhere = |key: &[u8]| session_signature(&own, elsewhere, key);
+    let signed_by_other = |key: &[u8]| session_signature(&other, network, key);
 
-    let stream = handshake(member, |key| {
-        credentials(elsewhere, honest, session_signature(&own, elsewhere, key))
-    })
-    .await;
-    expect(&mut events, stream, "WrongNetwork").await;
-    let stream = handshake(member, |key| credentials(network, unworthy, signed(key))).await;
-    expect(&mut events, stream, "TooLittleWork").await;
-    // Signed by somebody else, for another key, for another network, for the other role.
-    let stream = handshake(member, |key| {
-        credentials(network, honest, session_signature(&other, network, key))
-    })
-    .await;
-    expect(&mut events, stream, "WrongIdentity").await;
-    let stream = handshake(member, |_| credentials(network, honest, signed(&[5; 32]))).await;
-    expect(&mut events, stream, "WrongIdentity").await;
-    let stream = handshake(member, |key| {
-        credentials(network, honest, session_signature(&own, elsewhere, key))
-    })
-    .await;
-    expect(&mut events, stream, "WrongIdentity").await;
-    let stream = handshake(member, |_| vec![0; 20]).await;
-    expect(&mut events, stream, "Malformed").await;
+    let cases: [(MakeCredentials<'_>, &str); 6] = [
+        (&|key| credentials(elsewhere, honest, signed_elsewhere(key)), "WrongNetwork"),
+        (&|key| credentials(network, unworthy, signed(key)), "TooLittleWork"),
+        // Signed by somebody else, for another key, for another network, for the other role.
+        (&|key| credentials(network, honest, signed_by_other(key)), "WrongIdentity"),
+        (&|_| credentials(network, honest, signed(&[5; 32])), "WrongIdentity"),
+        (&|key| credentials(network, honest, signed_elsewhere(key)), "WrongIdentity"),
+        (&|_| vec![0; 20], "Malformed"),
+    ];
+    for (index, (make_credentials, fault)) in cases.into_iter().enumerate() {
+        let mut stream = handshake(member, make_credentials).await;
+        assert_eq!(blamed(&mut events).await, fault, "case {index}");
+        ended(&mut stream).await;
+    }
     nothing_moved(&cluster, &before.0).await;
     // The same hand, honest for once.
     let _admitted = handshake(member, |key| credentials(network, honest, signed(key))).await;
@@ -450,11 +447,6 @@ async fn a_false_handshake_is_a_fault_by_name() {
     })
     .await;
     is_well(&cluster, member, before.1).await;
-}
-
-async fn expect(events: &mut Events, mut stream: TcpStream, fault: &str) {
-    assert_eq!(blamed(events).await, fault);
-    ended(&mut stream).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
