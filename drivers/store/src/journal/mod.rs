@@ -54,9 +54,9 @@ pub use recovery::{Opened, Recovery};
 #[doc(hidden)]
 pub use repair::Repair;
 pub use repair::{Repaired, check_start, repair, repair_start};
-#[doc(hidden)]
-pub use replace::begin_after_loss;
 pub(crate) use replace::{Aside, Replacement};
+#[doc(hidden)]
+pub use replace::{begin_after_loss, move_aside, replaced_path};
 pub(crate) use salvage::{Salvage, SnapshotFilter};
 pub(crate) use scan::{Scanner, origin};
 pub(crate) use tip::{Loss, Tip, final_height, tips};

@@ -106,8 +106,13 @@ impl Aside {
         if entries.iter().all(|path| path.ends_with(UNUSED)) {
             return Ok(None);
         }
-        let path = |number: u32| directory.with_extension(format!("{}{number}", self.prefix()));
-        Ok((1..).map(path).find(|path| !path.exists()))
+        Ok(Some(self.unused_path(directory)))
+    }
+
+    fn unused_path(self, directory: &Path) -> PathBuf {
+        let path = |number| directory.with_extension(format!("{}{number}", self.prefix()));
+        let mut paths = (1..u64::MAX).map(path);
+        paths.find(|path| path.symlink_metadata().is_err()).expect("a directory has fewer entries")
     }
 
     /// Lists the journals that were moved away from `directory` for this reason.
@@ -142,6 +147,25 @@ pub(super) fn set_aside(directory: &Path, aside: Option<&Path>) -> Result<(), Jo
     moved
         .and_then(|()| files::sync_directory(parent(directory)))
         .map_err(JournalError::io(directory, "replace"))
+}
+
+/// Returns the first unused name of `journal.replaced-1`, `-2`, … beside `directory`.
+pub fn replaced_path(directory: &Path) -> PathBuf {
+    Aside::Replaced.unused_path(directory)
+}
+
+/// Moves the journal at `directory`, if there is one, to `aside`, the result of [`replaced_path`].
+/// The files beside it that are named in `siblings` are moved into `aside`.
+pub fn move_aside(directory: &Path, siblings: &[&str], aside: &Path) -> io::Result<()> {
+    let parent = parent(directory);
+    if directory.exists() {
+        fs::rename(directory, aside)?;
+    } else {
+        fs::create_dir(aside)?;
+    }
+    siblings.iter().try_for_each(|name| fs::rename(parent.join(name), aside.join(name)))?;
+    files::sync_directory(aside)?;
+    files::sync_directory(parent)
 }
 
 /// Creates a journal at `directory` that records the loss of an earlier one.

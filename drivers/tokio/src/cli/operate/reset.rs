@@ -1,9 +1,6 @@
 //! `store reset`: sets a node's chain aside, so that it can follow a game that was restored from a
 //! backup. It deletes nothing.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-
 use anyhow::{Context as _, bail};
 use bitcraps_host::launch::successor::last_final;
 use bitcraps_host::lock::Lock;
@@ -81,9 +78,9 @@ pub(crate) fn reset(data_dir: &DataDir, dry_run: bool) -> anyhow::Result<Reset> 
         0 => journal::is_prepared_for(&directory, peer)?,
         _ => !findings.after_loss,
     };
-    let aside = free_directory(home);
+    let aside = journal::replaced_path(&directory);
     if !dry_run {
-        move_aside(home, &files, &aside)
+        journal::move_aside(&directory, &files, &aside)
             .with_context(|| format!("cannot move the chain to {}", aside.display()))?;
         // A key that may have voted must treat its journal as lost.
         if is_complete && !validators.iter().any(|set| set.contains(&peer)) {
@@ -107,19 +104,4 @@ fn validator_sets(data_dir: &DataDir) -> anyhow::Result<Vec<Vec<PeerId>>> {
         sets.extend(closings.map(|closing| closing.validators.to_vec()));
     }
     Ok(sets)
-}
-
-fn free_directory(home: &Path) -> PathBuf {
-    let mut paths = (1..u64::MAX).map(|number| home.join(format!("journal.replaced-{number}")));
-    paths.find(|path| path.symlink_metadata().is_err()).expect("a directory has fewer entries")
-}
-
-fn move_aside(home: &Path, files: &[&str], aside: &Path) -> std::io::Result<()> {
-    let directory = journal::directory(home);
-    if directory.exists() {
-        fs::rename(directory, aside)?;
-    } else {
-        fs::create_dir(aside)?;
-    }
-    files.iter().try_for_each(|name| fs::rename(home.join(name), aside.join(name)))
 }
