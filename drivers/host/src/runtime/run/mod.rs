@@ -4,6 +4,9 @@
 //! for the whole batch. Only a full node has a journal. A background thread waits for the disk, so
 //! that messages are relayed meanwhile. [`Workers`] verify its signatures and encode its snapshots.
 
+mod actions;
+mod inputs;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::io;
@@ -11,34 +14,24 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::IrohEndpoint;
-use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{
-    Action, CloseReason, Command, Direction, Endpoint, Event, LinkId, Notice, RecordKey,
-};
-use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::light::Subject;
-use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, RESTORED_GAME, SubmissionId};
+use bitcraps_protocol::event::{Endpoint, Event, LinkId};
+use bitcraps_protocol::node::{QuestionId, SubmissionId};
 use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::history::Indexer;
 use bitcraps_store::journal::{self, Background, Journal};
 use bitcraps_store::lock::Lock;
-use bytes::Bytes;
 
 use crate::runtime::contacts;
-use crate::runtime::endpoint::lasting_address;
 use crate::runtime::faults::Faults;
-use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
-use crate::runtime::host::{Exit, FailureKind};
+use crate::runtime::host::Exit;
 use crate::runtime::inbox::{
-    Dialer, HeldFrames, Inbox, Input, LightReply, LinkUp, Observer, Priority, ProofReply, Reply,
-    Shared, Taken,
+    Dialer, HeldFrames, Inbox, Input, LightReply, Observer, Priority, ProofReply, Shared, Taken,
 };
 use crate::runtime::known_validators::KnownValidators;
 use crate::runtime::links::LinkSink;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
-use crate::runtime::old_branch;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supply::SupplyCheck;
 use crate::runtime::trail::StateFile;
@@ -62,9 +55,6 @@ const STATUS_LINES: usize = 4;
 
 /// The interval for measuring memory, journal size and free disk space.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
-
-/// The maximum number of observers. Further ones are dropped.
-const MAX_OBSERVERS: usize = 256;
 
 /// Everything that the node's thread owns.
 pub(crate) struct Loop {
@@ -370,244 +360,9 @@ impl Loop {
         }
     }
 
-    /// Handles one input. An unsupported request is dropped with its callback, which notifies the
-    /// caller.
-    fn accept(&mut self, input: Input) -> Result<(), Exit> {
-        match input {
-            Input::Event(event) => return self.accept_event(event),
-            Input::LinkUp(up) => return self.link_up(up),
-            Input::Submit(command, reply) => return self.submit(*command, reply),
-            Input::SubmitLight(command, reply) => return self.submit_light(*command, reply),
-            Input::QueryLight(question) => {
-                if let Some(node) = self.machine.light() {
-                    question(node);
-                }
-            }
-            Input::Prove(subject, reply) => return self.prove(subject, reply),
-            Input::Query(question) => {
-                if let Some(node) = self.machine.full() {
-                    question(node);
-                }
-            }
-            Input::Blocks(from, readout) => {
-                if let Some(journal) = &mut self.journal {
-                    readout(read_blocks(journal.whole()?, from));
-                }
-            }
-            Input::Subscribe(observer) => {
-                if self.observers.len() < MAX_OBSERVERS {
-                    self.observers.push(observer);
-                }
-            }
-            Input::Dialer(transport, dialer) => {
-                self.dialers.insert(transport, dialer);
-            }
-        }
-        Ok(())
-    }
-
-    /// Handles an event, unless its link was closed by the node.
-    fn accept_event(&mut self, event: Event) -> Result<(), Exit> {
-        let is_relevant = match &event {
-            Event::Received { link, .. } | Event::Sent { link } => self.sinks.contains_key(link),
-            Event::LinkDown { link } => {
-                self.note_end(*link, None);
-                self.sinks.remove(link).is_some()
-            }
-            Event::Persisted { .. } => {
-                let took = self.journal().synced()?;
-                self.metrics.counted.synced(took);
-                true
-            }
-            Event::LinkUp { .. }
-            | Event::Loaded { .. }
-            | Event::WallClock { .. }
-            | Event::DialFailed { .. }
-            | Event::Discovered { .. }
-            | Event::Reachable { .. }
-            | Event::SnapshotWanted
-            | Event::Tick => true,
-        };
-        if let (true, Event::Received { frame, .. }) = (is_relevant, &event) {
-            self.metrics.counted.received(frame.len());
-        }
-        if is_relevant { self.handle(event) } else { Ok(()) }
-    }
-
-    fn link_up(&mut self, up: LinkUp) -> Result<(), Exit> {
-        let LinkUp { link, kind, mtu, direction, endpoint, sink } = up;
-        self.sinks.insert(link, sink);
-        if direction == Direction::Outbound {
-            self.opening.insert(link, endpoint.clone());
-        }
-        self.handle(Event::LinkUp { link, kind, mtu, direction, endpoint })
-    }
-
-    fn submit(&mut self, command: Command, reply: Reply) -> Result<(), Exit> {
-        let now = self.clock.now();
-        let Some(node) = self.machine.full() else {
-            let refused = |answer| match answer {
-                Ok(id) => reply(Ok(id)),
-                Err(NotTaken::Refused(refusal)) => reply(Err(refusal)),
-                Err(_) => {}
-            };
-            return self.submit_light(command, Box::new(refused));
-        };
-        let submitted = node.submit(now, command);
-        if let Err(refusal) = &submitted {
-            self.metrics.counted.refused(refusal);
-        }
-        reply(submitted);
-        self.perform()
-    }
-
-    fn submit_light(&mut self, command: Command, reply: LightReply) -> Result<(), Exit> {
-        let now = self.clock.now();
-        let Some(node) = self.machine.light() else { return Ok(()) };
-        match node.submit(now, command) {
-            Ok(submission) => {
-                self.submit_replies.insert(submission, reply);
-            }
-            Err(refusal) => {
-                self.metrics.counted.refused(&refusal);
-                reply(Err(NotTaken::Refused(refusal)));
-            }
-        }
-        self.perform()
-    }
-
-    fn prove(&mut self, subject: Subject, reply: ProofReply) -> Result<(), Exit> {
-        match self.machine.ask(self.clock.now(), subject) {
-            Some(Ok(question)) => {
-                self.proof_replies.insert(question, reply);
-            }
-            Some(Err(reason)) => reply(Err(reason)),
-            None => {}
-        }
-        self.perform()
-    }
-
     fn handle(&mut self, event: Event) -> Result<(), Exit> {
         self.machine.handle(self.clock.now(), event);
         self.perform()
-    }
-
-    fn perform(&mut self) -> Result<(), Exit> {
-        let mut relayed = None;
-        while let Some(output) = self.machine.poll() {
-            match output {
-                LightOutput::Action(action) => {
-                    if let Action::Send { link, .. } = &action {
-                        relayed = relayed.or(self.arrived.filter(|(from, _)| from != link));
-                    }
-                    self.act(action)?;
-                }
-                LightOutput::Answer { question, answer } => {
-                    if let Some(reply) = self.proof_replies.remove(&question) {
-                        reply(answer);
-                    }
-                }
-                LightOutput::Submitted { submission, answer } => {
-                    if let Some(reply) = self.submit_replies.remove(&submission) {
-                        reply(answer);
-                    }
-                }
-                LightOutput::Keep(bytes) => self.header_file.set(bytes),
-            }
-        }
-        if let Some((_, arrived)) = relayed {
-            self.metrics.counted.relayed(arrived.elapsed());
-        }
-        Ok(())
-    }
-
-    fn act(&mut self, action: Action) -> Result<(), Exit> {
-        match action {
-            Action::Send { link, frame } => {
-                if let Some(sink) = self.sinks.get_mut(&link) {
-                    self.metrics.counted.sent(frame.len());
-                    sink.send(frame);
-                }
-            }
-            Action::Persist { position, record } => self.journal().append(position, record)?,
-            Action::Load { key } => {
-                let bytes = self.journal().whole()?.load(key)?;
-                self.completions.push(Event::Loaded { key, bytes });
-            }
-            Action::Dial { endpoint } => self.dial(endpoint),
-            Action::Close { link, reason } => {
-                self.inbox.close_link(link);
-                self.note_end(link, Some(reason));
-                if let Some(mut sink) = self.sinks.remove(&link) {
-                    sink.close(reason);
-                }
-            }
-            Action::KeepKeys(keys) => {
-                // Not fatal: a peer supplies the keys after the next start.
-                if let Err(error) = self.data_dir.keep_keys(&keys) {
-                    tracing::warn!(
-                        %error,
-                        "cannot store the new network key; check the disk. After a restart it is \
-                         fetched from a peer"
-                    );
-                }
-            }
-            Action::Notify(notice) => return self.notify(notice),
-        }
-        Ok(())
-    }
-
-    fn journal(&mut self) -> &mut Background {
-        self.journal.as_mut().expect("only a full node reads and writes records")
-    }
-
-    fn dial(&mut self, endpoint: Endpoint) {
-        match self.dialers.get_mut(&endpoint.transport) {
-            Some(dial) => dial(endpoint),
-            None => self.completions.push(Event::DialFailed { endpoint }),
-        }
-    }
-
-    /// Records that a link was closed by either side.
-    fn note_end(&mut self, link: LinkId, closed: Option<CloseReason>) {
-        let Some(endpoint) = self.opening.remove(&link) else { return };
-        match contacts::refusal(closed) {
-            Some(reason) => self.shared.contacts.fails(&endpoint, reason),
-            None => self.shared.contacts.reaches(&endpoint),
-        }
-    }
-
-    /// Records that a link's handshake has completed.
-    fn note_peer(&mut self, peer: PeerId, link: LinkId) {
-        let Some(endpoint) = self.opening.remove(&link) else {
-            return self.metrics.counted.inbound_connected();
-        };
-        self.shared.contacts.reaches(&endpoint);
-        self.shared.contacts.owns(peer, &endpoint);
-        if let Some(address) = lasting_address(&endpoint)
-            && let Err(error) = self.data_dir.remember_peer(&address)
-        {
-            tracing::warn!(
-                %error,
-                "cannot store a peer's address for the next start; check the disk"
-            );
-        }
-    }
-
-    fn notify(&mut self, notice: Notice) -> Result<(), Exit> {
-        if let Notice::PeerUp { peer, link } = notice {
-            self.note_peer(peer, link);
-        }
-        if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
-            self.faults.mark_changed();
-        }
-        if matches!(&notice, Notice::Halted { reason } if reason == RESTORED_GAME) {
-            old_branch::mark(&self.data_dir);
-        }
-        self.metrics.counted.note(&notice);
-        self.observers.retain_mut(|observer| observer(&notice).is_continue());
-        let Notice::Halted { reason } = notice else { return Ok(()) };
-        Err(Exit::Failed { reason, kind: FailureKind::Halted })
     }
 
     /// Publishes the status, or schedules that if it was published a moment ago.
@@ -631,20 +386,4 @@ impl Loop {
 fn link_of_frame(input: &Input) -> Option<LinkId> {
     let Input::Event(Event::Received { link, .. }) = input else { return None };
     Some(*link)
-}
-
-/// Reads a page of final block records. The node itself does not need them, so a read error goes
-/// to the caller and does not stop the node.
-fn read_blocks(journal: &mut Journal, from: Height) -> Result<Vec<(Height, Bytes)>, String> {
-    let (mut blocks, mut size) = (Vec::new(), 0);
-    for height in journal.heights(from, PAGE_BLOCKS) {
-        let key = RecordKey::Block(height);
-        let Some(bytes) = journal.load(key).map_err(|error| error.to_string())? else { break };
-        size += bytes.len();
-        blocks.push((height, bytes));
-        if size > PAGE_BYTES {
-            break;
-        }
-    }
-    Ok(blocks)
 }

@@ -1,0 +1,132 @@
+//! Performs the node's outputs: sends frames, writes records, dials, and delivers replies and
+//! notices.
+
+use bitcraps_protocol::event::{Action, CloseReason, Endpoint, Event, LinkId, Notice};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::node::{LightOutput, RESTORED_GAME};
+use bitcraps_store::journal::Background;
+
+use super::Loop;
+use crate::runtime::endpoint::lasting_address;
+use crate::runtime::host::{Exit, FailureKind};
+use crate::runtime::{contacts, old_branch};
+
+impl Loop {
+    pub(super) fn perform(&mut self) -> Result<(), Exit> {
+        let mut relayed = None;
+        while let Some(output) = self.machine.poll() {
+            match output {
+                LightOutput::Action(action) => {
+                    if let Action::Send { link, .. } = &action {
+                        relayed = relayed.or(self.arrived.filter(|(from, _)| from != link));
+                    }
+                    self.act(action)?;
+                }
+                LightOutput::Answer { question, answer } => {
+                    if let Some(reply) = self.proof_replies.remove(&question) {
+                        reply(answer);
+                    }
+                }
+                LightOutput::Submitted { submission, answer } => {
+                    if let Some(reply) = self.submit_replies.remove(&submission) {
+                        reply(answer);
+                    }
+                }
+                LightOutput::Keep(bytes) => self.header_file.set(bytes),
+            }
+        }
+        if let Some((_, arrived)) = relayed {
+            self.metrics.counted.relayed(arrived.elapsed());
+        }
+        Ok(())
+    }
+
+    fn act(&mut self, action: Action) -> Result<(), Exit> {
+        match action {
+            Action::Send { link, frame } => {
+                if let Some(sink) = self.sinks.get_mut(&link) {
+                    self.metrics.counted.sent(frame.len());
+                    sink.send(frame);
+                }
+            }
+            Action::Persist { position, record } => self.journal().append(position, record)?,
+            Action::Load { key } => {
+                let bytes = self.journal().whole()?.load(key)?;
+                self.completions.push(Event::Loaded { key, bytes });
+            }
+            Action::Dial { endpoint } => self.dial(endpoint),
+            Action::Close { link, reason } => {
+                self.inbox.close_link(link);
+                self.note_end(link, Some(reason));
+                if let Some(mut sink) = self.sinks.remove(&link) {
+                    sink.close(reason);
+                }
+            }
+            Action::KeepKeys(keys) => {
+                // Not fatal: a peer supplies the keys after the next start.
+                if let Err(error) = self.data_dir.keep_keys(&keys) {
+                    tracing::warn!(
+                        %error,
+                        "cannot store the new network key; check the disk. After a restart it is \
+                         fetched from a peer"
+                    );
+                }
+            }
+            Action::Notify(notice) => return self.notify(notice),
+        }
+        Ok(())
+    }
+
+    pub(super) fn journal(&mut self) -> &mut Background {
+        self.journal.as_mut().expect("only a full node reads and writes records")
+    }
+
+    fn dial(&mut self, endpoint: Endpoint) {
+        match self.dialers.get_mut(&endpoint.transport) {
+            Some(dial) => dial(endpoint),
+            None => self.completions.push(Event::DialFailed { endpoint }),
+        }
+    }
+
+    /// Records that a link was closed by either side.
+    pub(super) fn note_end(&mut self, link: LinkId, closed: Option<CloseReason>) {
+        let Some(endpoint) = self.opening.remove(&link) else { return };
+        match contacts::refusal(closed) {
+            Some(reason) => self.shared.contacts.fails(&endpoint, reason),
+            None => self.shared.contacts.reaches(&endpoint),
+        }
+    }
+
+    /// Records that a link's handshake has completed.
+    fn note_peer(&mut self, peer: PeerId, link: LinkId) {
+        let Some(endpoint) = self.opening.remove(&link) else {
+            return self.metrics.counted.inbound_connected();
+        };
+        self.shared.contacts.reaches(&endpoint);
+        self.shared.contacts.owns(peer, &endpoint);
+        if let Some(address) = lasting_address(&endpoint)
+            && let Err(error) = self.data_dir.remember_peer(&address)
+        {
+            tracing::warn!(
+                %error,
+                "cannot store a peer's address for the next start; check the disk"
+            );
+        }
+    }
+
+    fn notify(&mut self, notice: Notice) -> Result<(), Exit> {
+        if let Notice::PeerUp { peer, link } = notice {
+            self.note_peer(peer, link);
+        }
+        if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
+            self.faults.mark_changed();
+        }
+        if matches!(&notice, Notice::Halted { reason } if reason == RESTORED_GAME) {
+            old_branch::mark(&self.data_dir);
+        }
+        self.metrics.counted.note(&notice);
+        self.observers.retain_mut(|observer| observer(&notice).is_continue());
+        let Notice::Halted { reason } = notice else { return Ok(()) };
+        Err(Exit::Failed { reason, kind: FailureKind::Halted })
+    }
+}

@@ -1,0 +1,151 @@
+//! Passes the inbox's inputs to the node: events, new links, commands and queries.
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::{Command, Direction, Event, RecordKey};
+use bitcraps_protocol::light::Subject;
+use bitcraps_protocol::node::NotTaken;
+use bitcraps_store::journal::Journal;
+use bytes::Bytes;
+
+use super::Loop;
+use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
+use crate::runtime::host::Exit;
+use crate::runtime::inbox::{Input, LightReply, LinkUp, ProofReply, Reply};
+
+/// The maximum number of observers. Further ones are dropped.
+const MAX_OBSERVERS: usize = 256;
+
+impl Loop {
+    /// Handles one input. An unsupported request is dropped with its callback, which notifies the
+    /// caller.
+    pub(super) fn accept(&mut self, input: Input) -> Result<(), Exit> {
+        match input {
+            Input::Event(event) => return self.accept_event(event),
+            Input::LinkUp(up) => return self.link_up(up),
+            Input::Submit(command, reply) => return self.submit(*command, reply),
+            Input::SubmitLight(command, reply) => return self.submit_light(*command, reply),
+            Input::QueryLight(question) => {
+                if let Some(node) = self.machine.light() {
+                    question(node);
+                }
+            }
+            Input::Prove(subject, reply) => return self.prove(subject, reply),
+            Input::Query(question) => {
+                if let Some(node) = self.machine.full() {
+                    question(node);
+                }
+            }
+            Input::Blocks(from, readout) => {
+                if let Some(journal) = &mut self.journal {
+                    readout(read_blocks(journal.whole()?, from));
+                }
+            }
+            Input::Subscribe(observer) => {
+                if self.observers.len() < MAX_OBSERVERS {
+                    self.observers.push(observer);
+                }
+            }
+            Input::Dialer(transport, dialer) => {
+                self.dialers.insert(transport, dialer);
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles an event, unless its link was closed by the node.
+    pub(super) fn accept_event(&mut self, event: Event) -> Result<(), Exit> {
+        let is_relevant = match &event {
+            Event::Received { link, .. } | Event::Sent { link } => self.sinks.contains_key(link),
+            Event::LinkDown { link } => {
+                self.note_end(*link, None);
+                self.sinks.remove(link).is_some()
+            }
+            Event::Persisted { .. } => {
+                let took = self.journal().synced()?;
+                self.metrics.counted.synced(took);
+                true
+            }
+            Event::LinkUp { .. }
+            | Event::Loaded { .. }
+            | Event::WallClock { .. }
+            | Event::DialFailed { .. }
+            | Event::Discovered { .. }
+            | Event::Reachable { .. }
+            | Event::SnapshotWanted
+            | Event::Tick => true,
+        };
+        if let (true, Event::Received { frame, .. }) = (is_relevant, &event) {
+            self.metrics.counted.received(frame.len());
+        }
+        if is_relevant { self.handle(event) } else { Ok(()) }
+    }
+
+    fn link_up(&mut self, up: LinkUp) -> Result<(), Exit> {
+        let LinkUp { link, kind, mtu, direction, endpoint, sink } = up;
+        self.sinks.insert(link, sink);
+        if direction == Direction::Outbound {
+            self.opening.insert(link, endpoint.clone());
+        }
+        self.handle(Event::LinkUp { link, kind, mtu, direction, endpoint })
+    }
+
+    fn submit(&mut self, command: Command, reply: Reply) -> Result<(), Exit> {
+        let now = self.clock.now();
+        let Some(node) = self.machine.full() else {
+            let refused = |answer| match answer {
+                Ok(id) => reply(Ok(id)),
+                Err(NotTaken::Refused(refusal)) => reply(Err(refusal)),
+                Err(_) => {}
+            };
+            return self.submit_light(command, Box::new(refused));
+        };
+        let submitted = node.submit(now, command);
+        if let Err(refusal) = &submitted {
+            self.metrics.counted.refused(refusal);
+        }
+        reply(submitted);
+        self.perform()
+    }
+
+    fn submit_light(&mut self, command: Command, reply: LightReply) -> Result<(), Exit> {
+        let now = self.clock.now();
+        let Some(node) = self.machine.light() else { return Ok(()) };
+        match node.submit(now, command) {
+            Ok(submission) => {
+                self.submit_replies.insert(submission, reply);
+            }
+            Err(refusal) => {
+                self.metrics.counted.refused(&refusal);
+                reply(Err(NotTaken::Refused(refusal)));
+            }
+        }
+        self.perform()
+    }
+
+    fn prove(&mut self, subject: Subject, reply: ProofReply) -> Result<(), Exit> {
+        match self.machine.ask(self.clock.now(), subject) {
+            Some(Ok(question)) => {
+                self.proof_replies.insert(question, reply);
+            }
+            Some(Err(reason)) => reply(Err(reason)),
+            None => {}
+        }
+        self.perform()
+    }
+}
+
+/// Reads a page of final block records. The node itself does not need them, so a read error goes
+/// to the caller and does not stop the node.
+fn read_blocks(journal: &mut Journal, from: Height) -> Result<Vec<(Height, Bytes)>, String> {
+    let (mut blocks, mut size) = (Vec::new(), 0);
+    for height in journal.heights(from, PAGE_BLOCKS) {
+        let key = RecordKey::Block(height);
+        let Some(bytes) = journal.load(key).map_err(|error| error.to_string())? else { break };
+        size += bytes.len();
+        blocks.push((height, bytes));
+        if size > PAGE_BYTES {
+            break;
+        }
+    }
+    Ok(blocks)
+}
