@@ -101,6 +101,7 @@ impl World {
         }
         self.checks.restarted(place, height, begins > Position(0));
         // A sole validator can end an epoch while it starts, and has yet to write those records.
+        // Conversely, a node ignores an incomplete snapshot of a later epoch.
         self.checks.began_in(place, epoch.min(journal_epoch));
         Ok(process)
     }

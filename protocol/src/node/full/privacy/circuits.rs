@@ -34,7 +34,7 @@ const IDLE_TIMEOUT: Limit<Duration> = Limit {
     counter: "idle circuit closed",
 };
 /// The key sync messages that one peer may send through one relay. They cost a few percent of the
-/// budget of the relay's link, which all of its peers share.
+/// work budget of the relay's link, which all of its peers share.
 const KEY_SYNC_RATE: Rate = Rate { burst: 64, per_second: 4 };
 
 #[derive(Debug)]
