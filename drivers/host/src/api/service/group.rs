@@ -23,7 +23,13 @@ impl Service {
         mut timeout: Timeout<'_>,
     ) -> Result<GroupInvitationView, Failure> {
         check(&request)?;
-        let game = self.settled_game(timeout.as_mut()).await?;
+        let keeps = request.keep_current && !request.new_link;
+        let read = |node: &Node| node.state().game(&node.address().peer).cloned();
+        let game = match ask::query(&self.handle, read).await? {
+            // Showing the current link sends nothing, so it works while play has stopped.
+            Some(game) if keeps && game.invitation.is_some() => Some(game),
+            _ => self.settled_game(timeout.as_mut()).await?,
+        };
         let (table, buy_in) = table_and_buy_in(&request, game.as_ref())?;
         if game.is_none() {
             self.finalize(GameOperation::StartNight { table, buy_in }, timeout.as_mut()).await?;
@@ -31,7 +37,6 @@ impl Service {
         let status = self.handle.status();
         let current = game.and_then(|game| game.invitation);
         let pass = self.group_link.next_pass(status.peer, current.as_ref(), request.new_link)?;
-        let keeps = request.keep_current && !request.new_link;
         let now = BlockTime(unix_ms()).max(status.time);
         let mut terms = InvitationTerms {
             key: pass.keypair().peer(),
