@@ -13,6 +13,7 @@ mod chat;
 mod cli;
 mod closing;
 mod cluster;
+mod console;
 mod damage;
 mod disk;
 mod docs;

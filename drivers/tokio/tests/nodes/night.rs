@@ -52,6 +52,11 @@ impl Terminal {
             .await
     }
 
+    /// Returns what it has printed since the last call.
+    pub(crate) fn take_output(&self) -> String {
+        std::mem::take(&mut self.printed.lock().unwrap())
+    }
+
     pub(crate) async fn link(&self) -> String {
         self.prints("#ticket3").await.trim().to_owned()
     }
@@ -269,8 +274,8 @@ async fn a_restart_continues_the_night_with_its_bots_and_waiting_players() {
     host.prints("▀").await;
     let anna = Terminal::join(directory, "anna", &link, &[]);
     host.prints("anna asks to join").await;
-    let has_rolled = async || (!host.client.table(1).await.ok()?.history.is_empty()).then_some(());
-    until("the bot rolls", has_rolled).await;
+    let is_seated = async || (!host.client.table(1).await.ok()?.seats.is_empty()).then_some(());
+    until("the bot sits down", is_seated).await;
     host.process.kill().await.unwrap();
 
     let other = fails(&host.home, &["host", "saturday"]).await;

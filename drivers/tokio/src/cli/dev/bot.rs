@@ -62,7 +62,7 @@ impl Bot {
     async fn act(&mut self, turn: &mut Turn) -> Result<(), ClientError> {
         let table = self.table;
         // A player's node may still be catching up.
-        let Some(view) = self.playable_table().await? else { return Ok(()) };
+        let Some((view, is_last_hand)) = self.playable_table().await? else { return Ok(()) };
         let is_seated = view.seats.iter().any(|seat| seat.player == turn.own && !seat.leaving);
         if view.rolling || self.last_round.is_some_and(|last| view.round > last) {
             return Ok(());
@@ -74,6 +74,10 @@ impl Bot {
         let round = view.round;
         if view.shooter.as_ref() == Some(&turn.own) && self.humans.want_the_dice(&view) {
             self.attempt(OperationRequest::PassDice { table, round }).await?;
+            return Ok(());
+        }
+        // The table closes only after the last hand has been played.
+        if self.humans.are_expected(&view) && !is_last_hand {
             return Ok(());
         }
         if turn.bet_for != Some(round) {
@@ -95,18 +99,19 @@ impl Bot {
         Ok(())
     }
 
-    /// Returns the table without the seats of players who are away, or `None` while it takes no
-    /// bets. A bot that is away thus sits down again, and none waits for an absent human.
-    async fn playable_table(&self) -> Result<Option<TableView>, ClientError> {
+    /// Returns the table and whether this is its last hand, or `None` while it takes no bets. It
+    /// omits the seats of players who are away, so a bot that is away sits down again, and none
+    /// waits for an absent human.
+    async fn playable_table(&self) -> Result<Option<(TableView, bool)>, ClientError> {
         let Some(found) = find(&self.client, self.table).await? else { return Ok(None) };
         let (mut view, hosting) = (found.table, found.hosting.unwrap_or_default());
         view.seats.retain(|seat| !hosting.away.contains(&seat.player));
-        Ok((!hosting.paused && !hosting.closing).then_some(view))
+        Ok((!hosting.paused && !hosting.closing).then_some((view, hosting.last_hand)))
     }
 
     /// Rolls the dice once all other players are ready.
     async fn shoot(&self, turn: &Turn, round: u64) -> Result<(), ClientError> {
-        let Some(view) = self.playable_table().await? else { return Ok(()) };
+        let Some((view, _)) = self.playable_table().await? else { return Ok(()) };
         let waits =
             view.seats.iter().any(|seat| seat.player != turn.own && !seat.ready && !seat.leaving);
         // The table waits for players who are not ready only until the betting window ends, in

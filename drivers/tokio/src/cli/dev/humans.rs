@@ -1,4 +1,5 @@
-//! How bots treat human players: a new player gets the dice soon, and bots wait while humans bet.
+//! How bots treat human players: a new player gets the dice soon, bots wait while humans bet, and
+//! they begin no hand while a human is expected.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -6,12 +7,9 @@ use std::time::Duration;
 
 use bitcraps_host::api::{SeatView, TableView};
 
-/// The time humans get to bet or signal ready, the same as under the default rules.
-const BETTING_TIME: Duration = Duration::from_secs(20);
-
 /// The human players at the bots' table. The default expects none.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Humans(Arc<Mutex<Known>>);
+pub(crate) struct Humans(Arc<Mutex<Known>>);
 
 #[derive(Debug, Default)]
 struct Known {
@@ -19,13 +17,38 @@ struct Known {
     bots: Option<BTreeSet<String>>,
     /// The players who have been the shooter.
     shooters: BTreeSet<String>,
+    /// The time that humans get to bet, beyond the table's betting window.
+    extra_time: Duration,
+    wait: Wait,
+}
+
+/// When bots wait for a human to sit down.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Wait {
+    #[default]
+    Never,
+    /// Until one has sat down.
+    Once,
+    /// Whenever none is seated.
+    Always,
 }
 
 impl Humans {
     /// Treats every seated player except `bots` as human.
-    pub(super) fn except(bots: BTreeSet<String>) -> Self {
-        let known = Known { bots: Some(bots), ..Known::default() };
-        Self(Arc::new(Mutex::new(known)))
+    pub(crate) fn set_bots(&self, bots: BTreeSet<String>) {
+        self.lock().bots = Some(bots);
+    }
+
+    pub(super) fn set_extra_time(&self, time: Duration) {
+        self.lock().extra_time = time;
+    }
+
+    pub(crate) fn set_wait(&self, wait: Wait) {
+        self.lock().wait = wait;
+    }
+
+    pub(crate) fn is_bot(&self, player: &str) -> bool {
+        self.lock().bots.as_ref().is_some_and(|bots| bots.contains(player))
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
@@ -39,12 +62,22 @@ impl Humans {
         humans(&known, view).any(|seat| !known.shooters.contains(&seat.player))
     }
 
+    /// Returns whether bots should wait for a human to sit down. They still play out a point.
+    pub(super) fn are_expected(&self, view: &TableView) -> bool {
+        let mut known = self.lock();
+        let is_seated = humans(&known, view).next().is_some();
+        if is_seated && known.wait == Wait::Once {
+            known.wait = Wait::Never;
+        }
+        known.wait != Wait::Never && !is_seated && view.point.is_none()
+    }
+
     /// Returns whether a human may still bet on the next roll.
     pub(super) fn are_betting(&self, view: &TableView, now_ms: u64) -> bool {
-        let window_ms = u64::try_from(BETTING_TIME.as_millis()).unwrap_or(u64::MAX);
-        let has_time =
-            view.window_ends_ms.is_some_and(|end| now_ms < end.saturating_add(window_ms));
-        has_time && humans(&self.lock(), view).any(|seat| !seat.ready)
+        let known = self.lock();
+        let extra_ms = u64::try_from(known.extra_time.as_millis()).unwrap_or(u64::MAX);
+        let has_time = view.window_ends_ms.is_some_and(|end| now_ms < end.saturating_add(extra_ms));
+        has_time && humans(&known, view).any(|seat| !seat.ready)
     }
 }
 

@@ -23,7 +23,7 @@ use tokio::time::sleep;
 
 use self::bot::Bot;
 use self::cluster::Cluster;
-use self::humans::Humans;
+pub(crate) use self::humans::{Humans, Wait};
 use self::measure::Shared;
 use self::play::{Game, ROLL_DELAY};
 use super::operate::node::Signals;
@@ -60,8 +60,7 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
 }
 
 /// Plays as a bot at a table with human players. Returns only if the node fails.
-pub(crate) async fn play_as_bot(client: Client, table: u32) -> anyhow::Result<()> {
-    let (humans, measurements) = (Humans::default(), Shared::default());
+pub(crate) async fn play_as_bot(client: Client, table: u32, humans: Humans) -> anyhow::Result<()> {
     let bot = Bot {
         client,
         table,
@@ -69,10 +68,14 @@ pub(crate) async fn play_as_bot(client: Client, table: u32) -> anyhow::Result<()
         humans,
         roll_delay: ROLL_DELAY,
         last_round: None,
-        measurements,
+        measurements: Shared::default(),
     };
     let (_running, stop) = watch::channel(false);
     Ok(bot.play(stop).await?)
+}
+
+pub(crate) fn bot_name(number: usize) -> String {
+    format!("bot-{number}")
 }
 
 /// Returns a flag that the first SIGINT or SIGTERM sets. A later one exits immediately.

@@ -12,13 +12,16 @@ use bitcraps_host::api::{
 };
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::client::{Client, ClientError, Events};
+use bitcraps_tokio::ticket::RoutedTicket;
+use futures_util::future::try_join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::bot::{Bot, find_table};
+use super::bot_name;
 use super::cluster::Cluster;
-use super::humans::Humans;
+use super::humans::{Humans, Wait};
 use super::measure::{Shared, binary_bytes, resident_bytes};
 use super::report::{Figures, Report};
 use super::volume::{BytesPerBlock, Volume};
@@ -26,6 +29,7 @@ use crate::cli::args::Dev;
 use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
+use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, aside, grouped, words};
 use crate::cli::play::receipt::{file_name, save};
 use crate::cli::shell::{open_in_browser, start};
@@ -36,6 +40,10 @@ const TABLE_NAME: &str = "bots";
 const PLAY_CHIPS: u64 = 1_000;
 /// The bots' delay before rolling when a user is watching.
 pub(super) const ROLL_DELAY: Duration = Duration::from_secs(2);
+/// The time that people get to bet, as under the default rules. The bots' table has no window.
+const BETTING_TIME: Duration = Duration::from_secs(20);
+/// The interval for checking whether somebody has joined with the link.
+const JOIN_INTERVAL: Duration = Duration::from_millis(250);
 /// The time without progress after which the run fails.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The interval between progress messages during dice key generation.
@@ -57,6 +65,7 @@ pub(super) struct Game<'a> {
     output: Output,
     measurements: Shared,
     agreement: Agreement,
+    humans: Humans,
 }
 
 /// The blocks that nodes have reported, by height.
@@ -77,7 +86,8 @@ impl<'a> Game<'a> {
         output: Output,
         measurements: Shared,
     ) -> Self {
-        Self { arguments, cluster, output, measurements, agreement: Agreement::default() }
+        let agreement = Agreement::default();
+        Self { arguments, cluster, output, measurements, agreement, humans: Humans::default() }
     }
 
     fn first(&self) -> &Client {
@@ -205,9 +215,13 @@ impl<'a> Game<'a> {
     /// Returns a link for playing in a browser, if the page is served.
     async fn link(&self, table: u32) -> anyhow::Result<String> {
         let Some(page) = self.first().condition().await?.web else { return Ok(String::new()) };
-        let link = format!("{page}#{}", self.ticket(table).await?);
+        let ticket = self.ticket(table).await?;
+        let link = format!("{page}#{ticket}");
         if self.arguments.open {
+            self.humans.set_wait(Wait::Once);
             open_in_browser(&link);
+        } else if self.arguments.has_guest() {
+            tokio::spawn(expect_guest(self.first().clone(), ticket, self.humans.clone()));
         }
         Ok(format!("Play in a browser:\n  {link}\n"))
     }
@@ -219,15 +233,18 @@ impl<'a> Game<'a> {
     ) -> anyhow::Result<JoinSet<Result<(), ClientError>>> {
         let members = self.cluster.players().take(usize::from(self.arguments.bots));
         let members = members.collect::<Vec<_>>();
-        let humans = if self.cluster.guest().is_some() {
+        if self.cluster.guest().is_some() {
             let mut keys = BTreeSet::new();
             for member in &members {
                 keys.insert(member.client.status().await?.peer);
             }
-            Humans::except(keys)
-        } else {
-            Humans::default()
-        };
+            self.humans.set_bots(keys);
+            self.humans.set_extra_time(BETTING_TIME);
+            let bots = members.iter().zip(1..);
+            let bots = bots.map(|(member, number)| (&member.client, bot_name(number)));
+            let all = bots.chain([(self.cluster.house(), UNNAMED_HOST.into())]);
+            try_join_all(all.map(|(client, name)| name_if_unnamed(client, name))).await?;
+        }
         // A resumed table does not start at round 1, and one of these nodes may be behind.
         let mut first_round = 1;
         for client in [self.first(), self.cluster.house()] {
@@ -238,7 +255,7 @@ impl<'a> Game<'a> {
         let mut bots = JoinSet::new();
         for member in members {
             let bot = Bot {
-                humans: humans.clone(),
+                humans: self.humans.clone(),
                 client: member.client.clone(),
                 table,
                 rng: entropy()?,
@@ -404,6 +421,28 @@ impl<'a> Game<'a> {
         }
         Some(resident_bytes(std::process::id())? / members.len() as u64)
     }
+}
+
+/// Makes the bots wait once somebody has taken the chips of `ticket`.
+async fn expect_guest(node: Client, ticket: String, humans: Humans) -> Option<()> {
+    let voucher = ticket.parse::<RoutedTicket>().ok()?.invitation.ticket.voucher?;
+    let account = voucher.address().to_string();
+    // The payment to the voucher may not be final yet.
+    for has_chips in [true, false] {
+        while (node.account(&account).await.ok()?.balance > 0) != has_chips {
+            sleep(JOIN_INTERVAL).await;
+        }
+    }
+    humans.set_wait(Wait::Once);
+    Some(())
+}
+
+async fn name_if_unnamed(node: &Client, name: String) -> Result<(), ClientError> {
+    let own = node.status().await?.peer;
+    if !node.labels(&[&own]).await?.get(&own).is_some_and(|label| has_name(&own, label)) {
+        node.with_retries(u32::MAX).carry_out(OperationRequest::SetName { name }, |_| {}).await?;
+    }
+    Ok(())
 }
 
 /// Waits until the validators have a dice key, printing progress if that is slow.

@@ -14,8 +14,9 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::night::{Night, execute};
-use crate::cli::dev;
+use crate::cli::dev::{self, Humans, Wait};
 use crate::cli::exit::{Stopped, Usage, sentence};
+use crate::cli::operate::key::load_or_create;
 use crate::cli::operate::reset::reset;
 use crate::cli::output::aside;
 
@@ -26,11 +27,12 @@ const REBUY_DIVISOR: u64 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Starts the bots in the background. They stop when the result is dropped.
-pub(super) async fn start(
+pub(super) fn start(
     running: &Running,
     host: &Client,
     night: &Night,
     count: u8,
+    humans: &Humans,
 ) -> anyhow::Result<JoinSet<()>> {
     let mut bots = JoinSet::new();
     if count == 0 {
@@ -41,6 +43,7 @@ pub(super) async fn start(
         listen.ok_or_else(|| Usage("bots need a node that listens; omit --listen off".into()))?;
     let home = DataDir::new(running.data_dir());
     let Night { table, buy_in, .. } = *night;
+    let mut data_dirs = Vec::new();
     for number in 1..=count {
         let data_dir = DataDir::new(&home.directory().join(DIRECTORY).join(number.to_string()));
         data_dir.adopt(&home.genesis()?)?;
@@ -48,36 +51,63 @@ pub(super) async fn start(
         if !keys.keys.is_empty() {
             data_dir.keep_keys(&keys.encode())?;
         }
-        let (host, name) = (host.clone(), format!("bot-{number}"));
-        bots.spawn(async move {
-            let run = async {
-                let played = play(&host, &data_dir, peer, &name, table, buy_in).await;
-                if !old_branch::is_marked(data_dir.directory()) {
-                    return played;
-                }
-                // The bots belong to the host, who chose to restore the game.
-                let stopped = data_dir.clone();
-                spawn_blocking(move || reset(&stopped, false)).await??;
-                aside(&format!("{name} now follows the restored game; no action is needed"));
-                play(&host, &data_dir, peer, &name, table, buy_in).await
-            };
-            if let Err(error) = run.await {
-                aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
-            }
-        });
+        data_dirs.push(data_dir);
     }
+    humans.set_wait(Wait::Always);
+    let seat = Seat { host: host.clone(), peer, table, buy_in, humans: humans.clone() };
+    bots.spawn(async move {
+        // Each bot must know the others before it plays, or it would take them for people.
+        let all = data_dirs.clone();
+        let Ok(keys) = spawn_blocking(move || all.iter().filter_map(key).collect()).await else {
+            return;
+        };
+        seat.humans.set_bots(keys);
+        let mut bots = JoinSet::new();
+        for (data_dir, number) in data_dirs.into_iter().zip(1..) {
+            let seat = seat.clone();
+            bots.spawn(async move {
+                let name = dev::bot_name(number);
+                if let Err(error) = run(&seat, &data_dir, &name).await {
+                    aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
+                }
+            });
+        }
+        bots.join_all().await;
+    });
     Ok(bots)
 }
 
-/// Runs one bot's node, and plays.
-async fn play(
-    host: &Client,
-    data_dir: &DataDir,
+/// What a bot needs to take its seat.
+#[derive(Clone)]
+struct Seat {
+    host: Client,
+    /// The address of the host's node.
     peer: SocketAddr,
-    name: &str,
     table: u32,
     buy_in: u64,
-) -> anyhow::Result<()> {
+    humans: Humans,
+}
+
+/// Returns a bot's public key, which it creates if necessary. The bot's node reports a failure.
+fn key(data_dir: &DataDir) -> Option<String> {
+    Some(load_or_create(data_dir, None).ok()?.0.address().peer.to_string())
+}
+
+async fn run(seat: &Seat, data_dir: &DataDir, name: &str) -> anyhow::Result<()> {
+    let played = play(seat, data_dir, name).await;
+    if !old_branch::is_marked(data_dir.directory()) {
+        return played;
+    }
+    // The bots belong to the host, who chose to restore the game.
+    let stopped = data_dir.clone();
+    spawn_blocking(move || reset(&stopped, false)).await??;
+    aside(&format!("{name} now follows the restored game; no action is needed"));
+    play(seat, data_dir, name).await
+}
+
+/// Runs one bot's node, and plays.
+async fn play(seat: &Seat, data_dir: &DataDir, name: &str) -> anyhow::Result<()> {
+    let Seat { ref host, peer, table, buy_in, ref humans } = *seat;
     let off = || Some("off".to_owned());
     let peers = Some(vec![peer.to_string()]);
     let history = Some("light".to_owned());
@@ -100,7 +130,7 @@ async fn play(
             let rename = OperationRequest::SetName { name: name.to_owned() };
             execute(&client.with_retries(u32::MAX), rename).await?;
         }
-        dev::play_as_bot(client, table).await
+        dev::play_as_bot(client, table, humans.clone()).await
     };
     let played = tokio::select! {
         played = playing => played,

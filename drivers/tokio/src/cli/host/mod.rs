@@ -5,6 +5,7 @@ mod announce;
 mod bots;
 mod console;
 pub(super) mod game;
+mod halt;
 pub(super) mod invite;
 pub(super) mod moving;
 mod news;
@@ -15,6 +16,7 @@ pub(super) mod standings;
 pub(super) mod table;
 
 use std::cell::{Cell, OnceCell};
+use std::collections::BTreeSet;
 
 use anyhow::bail;
 use bitcraps_host::rescue::{clear_acceptance, is_loss_accepted};
@@ -27,14 +29,18 @@ use bitcraps_tokio::backup;
 use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Identity, Running};
+use tokio::sync::watch;
 
 use self::announce::announce;
+use self::console::Console;
 use self::night::Night;
 use super::args::Host;
+use super::dev::Humans;
 use super::exit::Usage;
 use super::network::validators;
 use super::network::{entropy, now};
 use super::operate::node;
+use super::output::labels::Labels;
 use super::output::{aside, plain};
 use super::session::Session;
 use super::shell;
@@ -55,7 +61,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
     let source = OnceCell::new();
-    let has_started = Cell::new(false);
+    let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {
         if !data_dir.has_genesis() {
             rescue::check_unused(&config, &identity.keypair)?;
@@ -76,32 +82,68 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         if let Some(reason) = running.handle().status().abstains {
             aside(&format!("this validator is not voting: {reason}"));
         }
-        let night = Night::start(&session.client, &host, &name, rules).await?;
-        has_started.set(true);
-        let source = source.get().expect("`prepare` has run").clone();
-        let _bots = bots::start(running, &session.client, &night, host.bots).await?;
-        let announce = async || announce(session, running, night.is_new, !host.no_qr).await;
-        if let Some(link) = announce().await?.filter(|_| host.open) {
-            shell::open_in_browser(&link);
-        }
-        let announce = async || announce().await.map(drop);
-        let (own, trust) = (running.address().peer.to_string(), validators::trust(running));
+        let is_halted = watch::Sender::new(false);
+        let is_new = Cell::new(false);
+        let announce = async || announce(session, running, is_new.get(), !host.no_qr).await;
+        let console = Console {
+            session,
+            data_dir: &data_dir,
+            print_link: async || announce().await.map(drop),
+            has_started: has_started.subscribe(),
+            is_halted: is_halted.subscribe(),
+        };
+        let night = async {
+            let night = Night::start(&session.client, &host, &name, rules).await?;
+            is_new.set(night.is_new);
+            let humans = Humans::default();
+            let _bots = bots::start(running, &session.client, &night, host.bots, &humans)?;
+            if let Some(link) = announce().await?.filter(|_| host.open) {
+                shell::open_in_browser(&link);
+            }
+            has_started.send_replace(true);
+            let source = source.get().expect("`prepare` has run").clone();
+            let own = running.address().peer.to_string();
+            let trust = validators::trust(running);
+            tokio::select! {
+                never = backup::run_game_schedule(running.handle(), source) => never,
+                ended = news::report(session, &own, &humans) => ended,
+                never = validators::report(running, trust, session.output) => match never {},
+            }
+        };
         tokio::select! {
-            never = backup::run_game_schedule(running.handle(), source) => never,
-            ended = news::report(session, &own) => ended,
-            ended = console::run(session, &data_dir, announce) => ended,
-            never = validators::report(running, trust, session.output) => match never {},
+            ended = night => ended,
+            ended = halt::report(session, &is_halted) => ended,
+            () = console.run() => Ok(()),
         }
     };
     let accepts_loss = host.accept_lost_journal || is_loss_accepted(&data_dir);
+    let warn = async |running: &Running| warn_of_bets(session, running).await;
     let served =
-        node::serve_with(config.clone(), accepts_loss, session.output, prepare, work).await;
-    if let Some(source) = source.get().filter(|_| has_started.get()) {
+        node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, warn).await;
+    if let Some(source) = source.get().filter(|_| *has_started.borrow()) {
         rescue::back_up(source);
         // A node that has stopped cleanly has recorded the acceptance in its journal.
         return served.and_then(|()| Ok(clear_acceptance(&data_dir)?));
     }
     served
+}
+
+/// Tells a host who stops in the middle of a hand what becomes of the bets.
+async fn warn_of_bets(session: &Session, running: &Running) {
+    let client = &session.client;
+    let Ok(game) = client.game(&running.address().peer.to_string()).await else { return };
+    let Ok(table) = client.table(game.table).await else { return };
+    let players: BTreeSet<_> = table.bets.iter().map(|bet| &bet.player).collect();
+    if players.is_empty() {
+        return;
+    }
+    let labels = Labels::fetch(client, players.iter().copied()).await;
+    let names: Vec<_> = players.iter().map(|player| labels.of(player)).collect();
+    aside(&format!(
+        "warning: bets of {} are still up, and stay on the table. To finish the night, start again \
+         and type: last-hand",
+        names.join(", ")
+    ));
 }
 
 /// Returns the name of the existing network, or of the one to create.

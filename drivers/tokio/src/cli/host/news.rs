@@ -1,5 +1,6 @@
 //! Tells the host about arrivals, requests and the end of the night.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_host::api::{GameView, PersonView};
@@ -8,16 +9,25 @@ use tokio::time::sleep;
 
 use super::game::page::{self, word};
 use super::standings::{self, Period};
+use crate::cli::dev::Humans;
+use crate::cli::output::labels;
 use crate::cli::session::Session;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The polls for which a newcomer without a name is not reported. A name can be set only after
+/// joining, and usually follows in the next block.
+const NAME_POLLS: u32 = 20;
 
 /// Prints the changes of the game of `host`. Returns only if printing fails.
-pub(super) async fn report(session: &Session, host: &str) -> anyhow::Result<()> {
-    let (mut before, mut asking) = (None, Vec::new());
+pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> anyhow::Result<()> {
+    let mut before = None;
+    let mut asking = Vec::new();
+    let mut unnamed = Unnamed::default();
     loop {
         // A node that stops ends the command; any other failure is temporary.
-        if let Ok(game) = session.client.game(host).await {
+        if let Ok(mut game) = session.client.game(host).await {
+            game.overall.players.retain(|row| !humans.is_bot(&row.player.peer));
+            unnamed.hold_back(&mut game, before.as_ref());
             let mut lines = changes(before.as_ref(), &game);
             if let Ok(copies) = session.client.key_copies().await {
                 let new = copies.waiting.iter().filter(|player| !asking.contains(*player));
@@ -33,6 +43,38 @@ pub(super) async fn report(session: &Session, host: &str) -> anyhow::Result<()> 
     }
 }
 
+/// The newcomers without a name, with the number of polls since they arrived.
+#[derive(Default)]
+struct Unnamed(BTreeMap<String, u32>);
+
+impl Unnamed {
+    /// Removes from `game` the newcomers whose name may still follow.
+    fn hold_back(&mut self, game: &mut GameView, before: Option<&GameView>) {
+        let Some(before) = before else { return };
+        let known: BTreeSet<_> = people(before).map(|person| &person.peer).collect();
+        let new = people(game).filter(|person| !has_name(person) && !known.contains(&person.peer));
+        let polls = |peer: &String| self.0.get(peer).map_or(0, |polls| polls + 1);
+        self.0 = new.map(|person| (person.peer.clone(), polls(&person.peer))).collect();
+        let is_due =
+            |person: &PersonView| self.0.get(&person.peer).is_none_or(|n| *n >= NAME_POLLS);
+        game.overall.players.retain(|row| is_due(&row.player));
+        game.waiting.retain(is_due);
+    }
+}
+
+fn people(game: &GameView) -> impl Iterator<Item = &PersonView> {
+    game.overall.players.iter().map(|row| &row.player).chain(&game.waiting)
+}
+
+fn has_name(person: &PersonView) -> bool {
+    labels::has_name(&person.peer, &person.called)
+}
+
+/// Returns the subject of a sentence about `person`.
+fn subject(person: &PersonView) -> &str {
+    if has_name(person) { &person.called } else { "somebody without a name" }
+}
+
 /// Describes what has changed. Without `before`, lists only the open requests.
 fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     let mut lines = Vec::new();
@@ -40,11 +82,12 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     let is_heard = |it: &PersonView| !now.removed.contains(it) && !now.muted.contains(it);
     if let Some(before) = before {
         for row in now.overall.players.iter().filter(|row| !row.is_guest && is_heard(&row.player)) {
+            let name = subject(&row.player);
             let mut earlier = before.overall.players.iter().filter(|it| !it.is_guest);
             match earlier.find(|it| it.player.peer == row.player.peer) {
-                None => lines.push(format!("{} has joined", row.player.called)),
+                None => lines.push(format!("{name} has joined")),
                 Some(it) if it.player.called != row.player.called => {
-                    lines.push(format!("{} is now {}", it.player.called, row.player.called));
+                    lines.push(format!("{} is now {name}", subject(&it.player)));
                 }
                 Some(_) => {}
             }
@@ -53,15 +96,14 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     // A request is repeated under a new label, because the old one no longer works.
     for player in now.waiting.iter().filter(|it| is_heard(it)) {
         if before.is_none_or(|before| !before.waiting.contains(player)) {
-            let (label, word) = (&player.called, word(player));
-            lines.push(format!("{label} asks to join; type: admit {word}, or: decline {word}"));
+            let (name, word) = (subject(player), word(player));
+            lines.push(format!("{name} asks to join; type: admit {word}, or: decline {word}"));
         }
     }
     for player in now.rebuys.iter().filter(|it| is_heard(it)) {
         if before.is_none_or(|before| !before.rebuys.contains(player)) {
-            let (label, word) = (&player.called, word(player));
-            lines
-                .push(format!("{label} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
+            let (name, word) = (subject(player), word(player));
+            lines.push(format!("{name} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
         }
     }
     if now.table_name.is_none() && before.is_some_and(|before| before.table_name.is_some()) {

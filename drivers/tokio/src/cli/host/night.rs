@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cli::args::{Host, HouseOptions};
 use crate::cli::exit::Usage;
+use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{absence, aside, grouped};
 
 const DEFAULT_BUY_IN: u64 = 1_000;
@@ -46,10 +47,7 @@ impl Night {
     ) -> anyhow::Result<Self> {
         let client = &client.with_retries(RETRIES);
         let own = wait_for_network(client).await?;
-        if let Some(name) = &host.player {
-            let named = execute(client, OperationRequest::SetName { name: name.clone() }).await;
-            named.context("cannot set your name")?;
-        }
+        set_name(client, &own, host.player.as_deref()).await.context("cannot set your name")?;
         let game = found(client.game(&own).await)?;
         let usual = game.as_ref().map_or(DEFAULT_BUY_IN, |game| game.buy_in);
         let buy_in = host.buy_in.unwrap_or(usual);
@@ -99,6 +97,17 @@ impl Night {
     }
 }
 
+/// Sets the host's name. One who gives none and has none would appear as hex digits.
+async fn set_name(client: &Client, own: &str, name: Option<&str>) -> anyhow::Result<()> {
+    if name.is_none()
+        && client.labels(&[own]).await?.get(own).is_some_and(|label| has_name(own, label))
+    {
+        return Ok(());
+    }
+    let name = name.unwrap_or(UNNAMED_HOST).to_owned();
+    execute(client, OperationRequest::SetName { name }).await.map(drop)
+}
+
 /// Waits until the node has caught up and has rules with games. Returns the node's public key.
 async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
     let mut reported = Instant::now();
@@ -118,10 +127,10 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
                 )));
             }
         }
-        if reported.elapsed() >= PROGRESS_INTERVAL {
+        // `halt` reports missing validators.
+        if reported.elapsed() >= PROGRESS_INTERVAL && absence::spare_votes(&condition) >= 0 {
             reported = Instant::now();
-            let reason = absence::waiting_for_whom(client, &condition).await;
-            aside(if reason.is_empty() { &status.waiting_for } else { &reason });
+            aside(&status.waiting_for);
         }
         sleep(POLL_INTERVAL).await;
     }

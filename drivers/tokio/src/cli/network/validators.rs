@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use bitcraps_host::api::{self, Applications, ChangesView, ProposalView, TrustView};
+use bitcraps_host::api::{self, ApplicantView, Applications, ChangesView, ProposalView, TrustView};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use crate::cli::exit::Usage;
 use crate::cli::output::words::short;
-use crate::cli::output::{Output, aside};
+use crate::cli::output::{Output, absence, aside, labels};
 
 /// A warning for both sides of an application, before it is confirmed.
 const FEW_VALIDATORS: &str = "with two or three validators, all must be online for play to continue, \
@@ -92,13 +92,13 @@ pub(crate) fn decisions(view: &ChangesView, own: &str) -> Vec<String> {
     for it in &admissions {
         if it.approvals_missing > 0 && it.approved_by.iter().all(|it| it.peer != own) {
             let joiners = it.join.iter().filter_map(|it| applicant(&it.peer));
-            let (names, keys): (Vec<_>, Vec<_>) =
-                joiners.map(|it| (it.called.as_str(), short(&it.peer))).unzip();
+            let (names, words): (Vec<_>, Vec<_>) =
+                joiners.map(|it| (it.called.as_str(), word(it))).unzip();
             lines.push(format!(
                 "{} has confirmed {}; agree with: bitcraps network confirm {}",
                 it.proposer.called,
                 names.join(", "),
-                keys.join(" ")
+                words.join(" ")
             ));
         }
     }
@@ -106,18 +106,44 @@ pub(crate) fn decisions(view: &ChangesView, own: &str) -> Vec<String> {
         |peer: &str| admissions.iter().flat_map(|it| &it.join).any(|it| it.peer == peer);
     let new: Vec<_> = view.applicants.iter().filter(|it| !is_proposed(&it.peer)).collect();
     lines.extend(new.iter().map(|it| {
-        let key = short(&it.peer);
-        format!("{} wants to validate; agree with: bitcraps network confirm {key}", it.called)
+        format!(
+            "{} wants to validate; agree with: bitcraps network confirm {}",
+            it.called,
+            word(it)
+        )
     }));
     if !new.is_empty() && view.applicants.len() > 1 {
-        let keys: Vec<_> = view.applicants.iter().map(|it| short(&it.peer)).collect();
-        let (count, keys) = (keys.len(), keys.join(" "));
-        lines.push(format!("add all {count} applicants at once: bitcraps network confirm {keys}"));
+        let count = view.applicants.len();
+        let words = view.applicants.iter().map(word).collect::<Vec<_>>().join(" ");
+        lines.push(format!("add all {count} applicants at once: bitcraps network confirm {words}"));
     }
     if !lines.is_empty() && view.validators.len() < 3 {
         lines.push(FEW_VALIDATORS.into());
     }
     lines
+}
+
+/// Returns an applicant as an argument of a command. Its description also has the key, which the
+/// validator compares with the one on the applicant's screen.
+fn word(applicant: &ApplicantView) -> String {
+    let key = format!(" ({})", short(&applicant.peer));
+    let label = applicant.called.strip_suffix(&key).unwrap_or(&applicant.called);
+    labels::argument(&applicant.peer, label)
+}
+
+/// Tells a stopping validator if play cannot continue without it.
+pub(crate) async fn warn_if_needed(running: &Running) {
+    let client = Client::new(running.data_dir());
+    let Ok(condition) = client.condition().await else { return };
+    let status = &condition.status;
+    let is_voting = status.validator.is_some() && status.abstains.is_none();
+    if is_voting && status.validators > 1 && absence::spare_votes(&condition) == 0 {
+        let own = labels::argument(&status.peer, &labels::label(&client, &status.peer).await);
+        aside(&format!(
+            "warning: play stops for everybody until this validator is back. To leave for good, \
+             start it again and run: bitcraps network change --remove {own}"
+        ));
+    }
 }
 
 /// Describes an available upgrade of the rules.

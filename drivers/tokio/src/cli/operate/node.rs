@@ -31,7 +31,11 @@ use crate::cli::output::{Output, aside, grouped};
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The shutdown timeout. With one more second for blocking tasks, it stays within Docker's ten.
+/// The time limit for the queries behind the warnings of a stopping node.
+const WARNING_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The shutdown timeout. With the warnings, and one second for blocking tasks, it stays within
+/// Docker's ten.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Serialize)]
@@ -205,17 +209,18 @@ async fn serve(
     output: Output,
 ) -> anyhow::Result<()> {
     let work = async |running: &Running| play(running, name, output).await;
-    serve_with(config, accept_lost_journal, output, |_| Ok(()), work).await
+    serve_with(config, accept_lost_journal, output, |_| Ok(()), work, async |_| {}).await
 }
 
 /// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
-/// node halts.
+/// node halts. Before a deliberate stop, `warn` can report its consequences.
 pub(crate) async fn serve_with(
     mut config: Config,
     accept_lost_journal: bool,
     output: Output,
     prepare: impl FnOnce(&Identity) -> anyhow::Result<()>,
     work: impl AsyncFnOnce(&Running) -> anyhow::Result<()>,
+    warn: impl AsyncFnOnce(&Running),
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -249,6 +254,11 @@ pub(crate) async fn serve_with(
         () = signals.recv() => Ok(()),
     };
     supervisor::notify_stopping();
+    if played.is_ok() {
+        let warnings = async { tokio::join!(warn(&running), validators::warn_if_needed(&running)) };
+        // A node that does not respond must still stop.
+        let _ = timeout(WARNING_TIMEOUT, warnings).await;
+    }
     let printed = output.words("stopping");
     let stopped = stop(running).await;
     // Report why the node stopped in preference to an output error.

@@ -63,6 +63,14 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     format!("Waiting for {any}{}. {IF_LOST}", names.join(", "))
 }
 
+/// Returns by how many the voting validators exceed the quorum; negative if they fall short.
+pub(crate) fn spare_votes(view: &ConditionView) -> i64 {
+    let status = &view.status;
+    let missing = view.away.len() + view.silent.len() + usize::from(status.abstains.is_some());
+    let voting = usize::from(status.validators).saturating_sub(missing);
+    i64::try_from(voting).unwrap_or(i64::MAX) - i64::from(status.quorum)
+}
+
 /// Explains a network without a quorum and the ways out; empty while there is a quorum.
 pub(crate) fn advice(view: &ConditionView) -> String {
     let status = &view.status;

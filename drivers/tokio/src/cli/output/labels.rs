@@ -11,6 +11,9 @@ use super::words::short;
 /// The time limit of a lookup. `status` has to work while the node is stuck.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The name of a host who has chosen none.
+pub(crate) const UNNAMED_HOST: &str = "Game host";
+
 /// The labels of some accounts.
 #[derive(Debug, Default)]
 pub(crate) struct Labels(bitcraps_host::api::names::Labels);
@@ -38,6 +41,22 @@ pub(crate) async fn label(client: &Client, key: &str) -> String {
     Labels::fetch(client, [&key.to_owned()]).await.of(key).to_owned()
 }
 
+/// Returns whether a label is a name, and not the start of the public `key`.
+pub(crate) fn has_name(key: &str, label: &str) -> bool {
+    !key.starts_with(label)
+}
+
+/// Returns a player as one argument of a command, for a shell or the console of `host`.
+pub(crate) fn argument(key: &str, label: &str) -> String {
+    if label.starts_with(['-', '#']) {
+        return short(key).to_owned();
+    }
+    if label.chars().all(|letter| letter.is_alphanumeric() || "#_-.".contains(letter)) {
+        return label.to_owned();
+    }
+    shlex::try_quote(label).map_or_else(|_| short(key).to_owned(), Into::into)
+}
+
 /// Shortens a label to `width` columns. The end of a label may be all that distinguishes it, so a
 /// shortened one ends with the start of the player's `key`.
 pub(crate) fn fit(label: &str, key: &str, width: usize) -> String {
@@ -55,6 +74,17 @@ pub(crate) fn fit(label: &str, key: &str, width: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_label_is_one_harmless_argument() {
+        let key = "0123456789abcdef";
+        assert_eq!(argument(key, "anna#0123"), "anna#0123");
+        assert_eq!(argument(key, "Mary Ann"), "'Mary Ann'");
+        assert_eq!(argument(key, "--all"), "01234567");
+        for label in ["O'Brien", "$(reboot); x", "a\"b", "a`b`!"] {
+            assert_eq!(shlex::split(&argument(key, label)).unwrap(), [label]);
+        }
+    }
 
     #[test]
     fn shortened_label_keeps_its_key_digits() {

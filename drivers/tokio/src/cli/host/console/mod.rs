@@ -1,12 +1,21 @@
 //! The commands that a host types while `host` runs. They are the subcommands of `game` and a few
 //! others, with the same arguments and output.
+//!
+//! Commands run in order, but one that waits for the network continues in the background, so that
+//! the console always responds.
 
-use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
-use std::thread;
+mod input;
+
+use std::io::{self, IsTerminal as _};
+use std::pin::pin;
+use std::time::Duration;
 
 use bitcraps_tokio::data_dir::DataDir;
 use clap::{Parser, Subcommand};
-use tokio::sync::mpsc;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use tokio::sync::watch;
+use tokio::time::sleep;
 
 use super::{game, invite, standings};
 use crate::cli::args::game::{Game, Standings};
@@ -18,8 +27,10 @@ use crate::cli::operate::status;
 use crate::cli::output::{Output, aside, plain};
 use crate::cli::session::Session;
 
-/// The maximum length of a line; the rest is read as another line.
-const LINE_BYTES: u64 = 4096;
+/// The minimum time for which a command holds back the next one.
+const COMMAND_WAIT: Duration = Duration::from_secs(2);
+/// The maximum number of commands that wait for the network.
+const MAX_PENDING: usize = 16;
 
 #[derive(Debug, Parser)]
 #[command(name = "", no_binary_name = true, help_template = "{subcommands}", max_term_width = 100)]
@@ -52,50 +63,130 @@ enum Command {
     Quit,
 }
 
-/// Executes lines from standard input until `quit`. Without input, it never returns.
-pub(super) async fn run(
-    session: &Session,
-    data_dir: &DataDir,
-    print_link: impl AsyncFn() -> anyhow::Result<()>,
-) -> anyhow::Result<()> {
-    let mut lines = read_lines();
-    while let Some(line) = lines.recv().await {
-        let line = parse(&line);
-        let json = session.output.json || matches!(line, Some(Ok(Line { json: true, .. })));
-        let output = Output { json, ..session.output };
-        let session = &Session { client: session.client.clone(), output };
-        let result = match line.map(|line| line.map(|line| line.command)) {
-            None => continue,
-            Some(Err(error)) if error.use_stderr() => Err(Usage(explain(&error)).into()),
-            Some(Err(help)) => {
-                aside(help.to_string().trim_end());
+impl Command {
+    /// Returns whether the command works without new blocks, and before the night has started.
+    const fn is_local(&self) -> bool {
+        matches!(
+            self,
+            Self::Standings(_) | Self::Game(Game::Show(_)) | Self::Link | Self::Status | Self::Quit
+        )
+    }
+}
+
+/// The console of a running `host`.
+pub(super) struct Console<'a, F> {
+    pub(super) session: &'a Session,
+    pub(super) data_dir: &'a DataDir,
+    pub(super) print_link: F,
+    pub(super) has_started: watch::Receiver<bool>,
+    pub(super) is_halted: watch::Receiver<bool>,
+}
+
+impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
+    /// Executes lines from standard input until `quit`. Without input, it never returns.
+    pub(super) async fn run(&self) {
+        let mut lines = input::read_lines();
+        let mut pending = FuturesUnordered::new();
+        tokio::select! {
+            () = until_set(&self.has_started) => {}
+            () = self.wait_limit() => {}
+        }
+        for number in 0u64.. {
+            let line = loop {
+                tokio::select! {
+                    Some(line) = lines.recv() => break line,
+                    Some(_) = pending.next() => {}
+                    else => std::future::pending().await,
+                }
+            };
+            let Some((command, output)) = self.read(&line) else { continue };
+            if matches!(command, Command::Quit) {
+                break;
+            }
+            if pending.len() >= MAX_PENDING && !command.is_local() {
+                let text = "too many commands are waiting for the network; type status to see why";
+                exit::report(&anyhow::anyhow!(text), output);
                 continue;
             }
-            Some(Ok(Command::Standings(arguments))) => standings::run(session, arguments).await,
-            Some(Ok(Command::Game(command))) => game::run(session, command).await,
-            Some(Ok(Command::Confirm(arguments))) => change::confirm(session, arguments).await,
-            // A prompt would compete with this console for the input.
-            Some(Ok(Command::Network(Network::Rotate { dry_run: false, yes: false, .. }))) => {
-                Err(Usage("check the members with --dry-run, then add --yes".into()).into())
-            }
-            Some(Ok(Command::Invite(arguments))) => {
-                match session.client.invite_group(&invite::group_request(&arguments)).await {
-                    Ok(_) => print_link().await,
-                    Err(error) => Err(error.into()),
+            pending.push(async move {
+                if let Err(error) = self.execute(command, output).await {
+                    exit::report(&error, output);
+                }
+                number
+            });
+            let mut limit = pin!(self.wait_limit());
+            loop {
+                tokio::select! {
+                    done = pending.next() => if done == Some(number) { break },
+                    () = &mut limit => {
+                        aside("this command continues in the background; you can type others");
+                        break;
+                    }
                 }
             }
-            Some(Ok(Command::Network(command))) => {
-                network::run(data_dir, session, command, change::Consent::Flag).await
-            }
-            Some(Ok(Command::Link)) => print_link().await,
-            Some(Ok(Command::Status)) => status::run(session).await,
-            Some(Ok(Command::Quit)) => return Ok(()),
-        };
-        if let Err(error) = result {
-            exit::report(&error, session.output);
+        }
+        if !pending.is_empty() {
+            aside(
+                "warning: a command has not finished. What it has sent may still take effect, also \
+                 after the next start",
+            );
         }
     }
-    std::future::pending().await
+
+    /// Waits as long as one command may hold back the next. A script relies on their order, so its
+    /// commands overlap only while play has stopped.
+    async fn wait_limit(&self) {
+        sleep(COMMAND_WAIT).await;
+        if !io::stdin().is_terminal() {
+            until_set(&self.is_halted).await;
+        }
+    }
+
+    /// Returns a line's command, or prints the help or the usage error.
+    fn read(&self, line: &str) -> Option<(Command, Output)> {
+        let output = self.session.output;
+        match parse(line)? {
+            Ok(Line { json, command }) => {
+                return Some((command, Output { json: json || output.json, ..output }));
+            }
+            Err(error) if error.use_stderr() => {
+                exit::report(&Usage(explain(&error)).into(), output);
+            }
+            Err(help) => aside(help.to_string().trim_end()),
+        }
+        None
+    }
+
+    async fn execute(&self, command: Command, output: Output) -> anyhow::Result<()> {
+        if !command.is_local() {
+            until_set(&self.has_started).await;
+        }
+        let session = &Session { client: self.session.client.clone(), output };
+        match command {
+            Command::Standings(arguments) => standings::run(session, arguments).await,
+            Command::Game(command) => game::run(session, command).await,
+            Command::Confirm(arguments) => change::confirm(session, arguments).await,
+            // A prompt would compete with this console for the input.
+            Command::Network(Network::Rotate { dry_run: false, yes: false, .. }) => {
+                Err(Usage("check the members with --dry-run, then add --yes".into()).into())
+            }
+            Command::Network(command) => {
+                network::run(self.data_dir, session, command, change::Consent::Flag).await
+            }
+            Command::Invite(arguments) => {
+                session.client.invite_group(&invite::group_request(&arguments)).await?;
+                (self.print_link)().await
+            }
+            Command::Link => (self.print_link)().await,
+            Command::Status => status::run(session).await,
+            Command::Quit => Ok(()),
+        }
+    }
+}
+
+async fn until_set(flag: &watch::Receiver<bool>) {
+    // The sender outlives the console.
+    let _ = flag.clone().wait_for(|is_set| *is_set).await;
 }
 
 /// Parses a line, which may be a pasted hint such as `bitcraps game admit anna`. Returns `None` if
@@ -132,29 +223,6 @@ fn explain(error: &clap::Error) -> String {
     let lines: Vec<_> = lines.filter(|line| !line.is_empty() && !line.starts_with("For")).collect();
     let cause = plain(lines.join(" ").trim_start_matches("error: "));
     format!("{cause}; type help for the commands, and put quotes around a name with spaces")
-}
-
-/// Reads standard input on a thread, because a blocking read cannot be cancelled.
-fn read_lines() -> mpsc::Receiver<String> {
-    let (sender, receiver) = mpsc::channel(1);
-    if is_background_job() {
-        return receiver;
-    }
-    thread::spawn(move || {
-        let mut line = Vec::new();
-        while io::stdin().lock().take(LINE_BYTES).read_until(b'\n', &mut line).is_ok_and(|n| n > 0)
-            && sender.blocking_send(String::from_utf8_lossy(&line).into_owned()).is_ok()
-        {
-            line.clear();
-        }
-    });
-    receiver
-}
-
-/// Returns whether reading the terminal would suspend the process, as after `bitcraps host &`.
-fn is_background_job() -> bool {
-    let stdin = io::stdin();
-    stdin.is_terminal() && rustix::termios::tcgetpgrp(&stdin) != Ok(rustix::process::getpgrp())
 }
 
 #[cfg(test)]

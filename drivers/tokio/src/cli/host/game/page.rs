@@ -5,8 +5,7 @@ use bitcraps_host::api::{
 };
 use bitcraps_tokio::client::Client;
 
-use crate::cli::output::words::short;
-use crate::cli::output::{aside, qr};
+use crate::cli::output::{aside, labels, qr};
 use crate::cli::session::Session;
 
 /// The next step if the file of key copies is damaged.
@@ -86,8 +85,7 @@ pub(crate) fn request(player: &PersonView, verb: &str) -> String {
     )
 }
 
-/// Returns a single word for a player: the label if it needs no quotes, or else the short key.
-pub(crate) fn word(player: &PersonView) -> &str {
-    let is_plain = player.called.chars().all(|it| it.is_alphanumeric() || "#_-.".contains(it));
-    if is_plain { &player.called } else { short(&player.peer) }
+/// Returns a player as one argument of a command.
+pub(crate) fn word(player: &PersonView) -> String {
+    labels::argument(&player.peer, &player.called)
 }

@@ -1,0 +1,96 @@
+//! The console of `host`: names, bots, and its behaviour while play has stopped.
+
+use bitcraps_host::api::OperationRequest;
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::cluster::{free_place, until};
+use crate::night::Terminal;
+
+async fn interrupt(terminal: &mut Terminal) {
+    let pid = Pid::from_raw(terminal.process.id().unwrap().cast_signed()).unwrap();
+    kill_process(pid, Signal::INT).unwrap();
+    assert!(terminal.process.wait().await.unwrap().success());
+}
+
+#[tokio::test]
+async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let listen = free_place();
+    let hosting = ["host", "--listen", &listen, "--web", "off", "--no-qr"];
+    let mut host = Terminal::start(directory, "host", &hosting);
+    let link = host.prints("ticket3").await.trim().to_owned();
+    let mut ben = Terminal::join(directory, "Ben B", &link, &["--validate"]);
+    let hint = host.prints("wants to validate").await;
+    assert!(hint.ends_with("confirm 'Ben B'"), "{hint}");
+    host.types(hint.split_once("agree with: ").unwrap().1).await;
+    until("Ben validates", async || ben.client.status().await.unwrap().validator).await;
+    until("Ben votes", async || {
+        let condition = ben.client.condition().await.unwrap();
+        let is_complete = condition.away.is_empty() && condition.status.dice.usable_shares == 2;
+        is_complete.then_some(())
+    })
+    .await;
+
+    interrupt(&mut ben).await;
+    assert!(ben.prints("play stops for everybody").await.ends_with("--remove 'Ben B'"));
+    host.prints("Play has stopped. Waiting for Ben B").await;
+    host.take_output();
+    for line in ["pause", "status", "link"] {
+        host.types(line).await;
+    }
+    host.prints("this node reaches 1 of 2 validators").await;
+    host.prints("ticket3").await;
+
+    let mut ben = Terminal::join(directory, "Ben B", &link, &[]);
+    host.prints("Play continues.").await;
+    host.prints("paused table 1").await;
+
+    ben.process.kill().await.unwrap();
+    host.types("resume").await;
+    host.types("quit").await;
+    host.prints("a command has not finished").await;
+    assert!(host.process.wait().await.unwrap().success());
+
+    let mut host = Terminal::start(directory, "host", &hosting);
+    host.types("link").await;
+    host.types("quit").await;
+    host.prints("ticket3").await;
+    assert!(host.process.wait().await.unwrap().success());
+}
+
+#[tokio::test]
+async fn bots_wait_for_a_person_and_everybody_has_a_name() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let listen = free_place();
+    let hosting = ["host", "--bots", "1", "--listen", &listen, "--web", "off", "--no-qr"];
+    let mut host = Terminal::start(directory, "host", &hosting);
+    let link = host.prints("ticket3").await.trim().to_owned();
+    let table = async || host.client.table(1).await.unwrap();
+    until("the bot sits down", async || table().await.shooter).await;
+
+    // Joining takes several blocks, in which a bot that did not wait would bet.
+    let anna = Terminal::join(directory, "anna", &link, &[]);
+    host.prints("anna has joined").await;
+    let waiting = table().await;
+    assert_eq!((waiting.round, waiting.bets), (1, vec![]));
+
+    let key = anna.key().await;
+    anna.runs(&["sit", "1"]).await;
+    until("anna gets the dice, and the bot bets", async || {
+        let table = table().await;
+        (table.shooter.as_ref() == Some(&key) && !table.bets.is_empty()).then_some(())
+    })
+    .await;
+    let bet = OperationRequest::Bet { table: 1, round: 1, bet: "pass".into(), amount: 5 };
+    anna.client.carry_out(bet, |_| {}).await.unwrap();
+    let own = host.key().await;
+    assert_eq!(host.client.game(&own).await.unwrap().host.called, "Game host");
+
+    host.types("quit").await;
+    let warning = host.prints("are still up").await;
+    assert!(warning.contains("anna") && warning.contains("bot-1"), "{warning}");
+    let output = host.take_output();
+    assert!(!output.contains(&key[..8]) && !output.contains("is now"), "{output}");
+}
