@@ -8,6 +8,7 @@ use core::iter::successors;
 use super::allowance::{Allowances, Bill};
 use super::epochs::Last;
 use super::execute::{Effects, Outcome, Slot};
+use super::outages::{MaxGap, Outages};
 use super::overlay::{Delta, Overlay};
 use super::state::State;
 use super::table_index::Timer;
@@ -52,6 +53,7 @@ pub(super) struct BlockInfo {
     pub(super) unbilled: u64,
     /// Whether it is the first block of a [`PERIOD_MS`].
     pub(super) opens_period: bool,
+    pub(super) outages: Outages,
 }
 
 /// The properties of a block's state that determine when the next blocks are needed.
@@ -81,11 +83,10 @@ struct Executed {
 impl Blocks {
     pub(super) fn new(state: State, tip: BlockHash, slot: Slot) -> Self {
         let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() }, slot);
-        let (finalized, executed) = (
-            BlockInfo { slot, outlook, last: None, unbilled: 0, opens_period: true },
-            BTreeMap::new(),
-        );
-        Self { state, tip, finalized, executed, woken: BTreeMap::new() }
+        let outages = Outages::default();
+        let finalized =
+            BlockInfo { slot, outlook, last: None, unbilled: 0, opens_period: true, outages };
+        Self { state, tip, finalized, executed: BTreeMap::new(), woken: BTreeMap::new() }
     }
 
     /// Shares the state's memory with the other nodes of a simulation.
@@ -148,6 +149,7 @@ impl Blocks {
         slot: Slot,
         outcome: Outcome,
         bill: Bill,
+        max_gap: MaxGap,
     ) {
         let Outcome { delta, effects, usages, .. } = outcome;
         let before = *self.info(&parent).expect("a block is executed on its parent");
@@ -158,7 +160,8 @@ impl Blocks {
         let is_free = window_payer.is_some() || slot.time >= before.slot.time.plus_millis(IDLE_MS);
         let unbilled = if usages.is_empty() { before.unbilled + u64::from(!is_free) } else { 0 };
         let opens_period = slot.time.0 / PERIOD_MS > before.slot.time.0 / PERIOD_MS;
-        let info = BlockInfo { slot, outlook: before.outlook, last: None, unbilled, opens_period };
+        let outages = before.outages.extend(before.slot.time, slot.time, max_gap);
+        let info = BlockInfo { slot, last: None, unbilled, opens_period, outages, ..before };
         self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");

@@ -9,6 +9,7 @@ use super::allowance::Funding;
 use super::blocks::Outlook;
 use super::execute::Execution;
 use super::mempool::{Readiness, SENDER_WEIGHT};
+use super::outages::Outages;
 use super::{Chain, Nonce, Rejection, TableId};
 use crate::block::{BlockHash, Height};
 use crate::craps;
@@ -134,10 +135,27 @@ impl Chain {
         let time = block.slot().time;
         let budget = self.budget(parent, time.max(self.clock));
         let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
-        let is_in_grace = |id| self.blocks.grace_until(id).is_some_and(|until| time < until);
+        let outages = self.blocks.info(parent).map_or_else(Outages::default, |info| {
+            info.outages.extend(info.slot.time, time, self.max_gap)
+        });
+        let is_in_grace =
+            |id| self.grace_until(id, block, &outages).is_some_and(|until| time < until);
         let redraws: BTreeSet<TableId> = block.below.redraws().collect();
         let may_roll = |id: &TableId| redraws.contains(id) || !is_in_grace(*id) && can_pay(*id);
         block.due().into_iter().filter(may_roll).collect()
+    }
+
+    /// The time before which `block` has no house roll at a table that has just woken up, or whose
+    /// round was interrupted by one of `outages`.
+    fn grace_until(
+        &self,
+        id: TableId,
+        block: &Execution<'_>,
+        outages: &Outages,
+    ) -> Option<BlockTime> {
+        let after_outage =
+            block.below.table(id).and_then(|entry| outages.grace_until(&entry.table));
+        self.blocks.grace_until(id).max(after_outage)
     }
 
     /// Notes that a sender has a new transaction. Unless it `was_ready`, it is checked at once, because
@@ -216,6 +234,8 @@ impl Chain {
         let throw = match outlook.deadline {
             Some(deadline) if deadline <= time => {
                 let block = self.next_block(parent, time)?;
+                // An outage that has just ended shows only in later blocks, so these are needed.
+                let outages = self.blocks.info(parent)?.outages;
                 let due = block.due();
                 let tables = block.below.tables_by_deadline(block.slot().time);
                 let tables = tables.into_iter().filter_map(|(id, entry)| {
@@ -224,7 +244,10 @@ impl Chain {
                         return (deadline > time).then_some(deadline);
                     }
                     let paid = block.below.table_payer(id).map_or(time, paid_at);
-                    Some(self.blocks.grace_until(id).map_or(paid, |until| until.max(paid)))
+                    Some(
+                        self.grace_until(id, &block, &outages)
+                            .map_or(paid, |until| until.max(paid)),
+                    )
                 });
                 tables.min()
             }

@@ -1,10 +1,13 @@
 //! The executor, exposed to a simulation's hostile nodes. They try content on it step by step, so
 //! that they can propose whatever it accepts.
 
+use core::time::Duration;
+
 use super::council::Revival;
 use super::execute::{Execution, Slot};
 use super::memo::Memo;
 use super::mempool::Mempool;
+use super::outages::MaxGap;
 use super::tree::BUCKETS;
 use super::{
     Body, Chain, Invalid, SignedTransaction, State, StateEntry, StateKey, TableEntry, TableId,
@@ -91,6 +94,11 @@ impl Chain {
     /// Replaces the thresholds for empty accounts.
     pub const fn set_account_limits(&mut self, limits: AccountLimits) {
         self.terms.hooks.account_limits = limits;
+    }
+
+    /// Detects outages as a node does whose leaders make a block every `idle` when idle.
+    pub fn detect_outages(&mut self, idle: Duration) {
+        self.max_gap = MaxGap::for_idle_interval(idle);
     }
 
     /// Begins to execute a block with this header. If `body` opens an epoch, its end is applied

@@ -41,6 +41,7 @@ mod light;
 mod limits;
 mod load;
 mod offload;
+mod outages;
 mod pending;
 mod private;
 mod restored;

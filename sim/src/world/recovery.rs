@@ -265,8 +265,11 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
     if due.is_empty() {
         return Ok(());
     }
+    // After an outage, the shooter gets the full time again.
+    let entries = due.iter().filter_map(|(id, ..)| front.state().table(*id));
+    let wait_ms = entries.map(|entry| entry.table.rules().shooter_ms).fold(DUE_SOON_MS, u64::max);
     world.count("roll due after recovery");
-    Deadline::new(world, core, DUE_SOON_MS * 1_000).wait(world, core, |world| {
+    Deadline::new(world, core, wait_ms * 1_000).wait(world, core, |world| {
         core.iter().find_map(|place| {
             let node = world.node(*place)?;
             let (table, round, _) = due.iter().find(|(id, round, deadline)| {

@@ -42,6 +42,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
     &[
         ("mempool", mempool::sparse),
         ("sleeping", pacing::sleeping),
+        ("outages", pacing::outages),
         ("circuit limits", capacities::circuits),
         ("keyring", keyring::test),
         ("coins", coins::test),

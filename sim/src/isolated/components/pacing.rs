@@ -1,7 +1,8 @@
-//! Checks when a chain asks for blocks: the sections "Allowances" and "Sleeping" of
+//! Checks when a chain asks for blocks: the sections "Allowances", "Sleeping" and "Outages" of
 //! `protocol/docs/mempool.md`.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::chain::{Body, Operation, TableId};
@@ -18,6 +19,9 @@ const SHARED_SAVED: u64 = 256_000;
 const SHARED_PER_SECOND: u64 = 1_000;
 const BLOCK_BYTES: u64 = 1_200;
 const CHARGED_EMPTY_BLOCKS: u64 = 4;
+const IDLE_MS: u64 = 10_000;
+const MAX_GAP_MS: u64 = 25_000;
+const RESTARTS_PER_ROUND: u64 = 3;
 const TABLE: TableId = TableId(1);
 
 /// Spends the allowances of poor accounts with one transaction per block, and then measures the
@@ -112,6 +116,29 @@ pub(super) fn sleeping(rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
+/// Interrupts a round with outages, and compares the time of the house roll with the specification.
+pub(super) fn outages(rng: &mut Rng) -> Result<()> {
+    for outages in 0..=RESTARTS_PER_ROUND + 1 {
+        let mut game = Game::open(rng)?;
+        game.leader.chain.detect_outages(Duration::from_millis(IDLE_MS));
+        game.first_bet(0)?;
+        let mut due = game.window()?;
+        for outage in 1..=outages {
+            let is_last = outage > RESTARTS_PER_ROUND;
+            let gap = pick(rng, &[MAX_GAP_MS + 1, 75_000, 7 * 86_400_000]);
+            let end = game.leader.slot.time.plus_millis(gap);
+            let rolls = game.leader.commit(end)?.1.rolls.len();
+            same("house rolls at the end of an outage", rolls, usize::from(is_last))?;
+            due = end.plus_millis(game.rules.shooter_ms);
+        }
+        if outages <= RESTARTS_PER_ROUND {
+            game.idle_until(due, pick(rng, &[IDLE_MS, MAX_GAP_MS]))?;
+            game.expect_house_roll(due)?;
+        }
+    }
+    Ok(())
+}
+
 impl Game {
     fn open(rng: &mut Rng) -> Result<Self> {
         let players = Identity::cheap(2, rng);
@@ -202,6 +229,16 @@ impl Game {
         same("a call and house rolls", (body.transactions.len(), body.rolls.len()), (1, 0))?;
         same("house rolls right after a call", self.leader.commit(later)?.1.rolls.len(), 0)?;
         self.expect_house_roll(header.time.plus_millis(self.rules.shooter_ms))
+    }
+
+    /// Makes blocks at most `gap_ms` apart, up to the last moment before `end`.
+    fn idle_until(&mut self, end: BlockTime, gap_ms: u64) -> Result<()> {
+        let last = BlockTime(end.0 - 1);
+        while self.leader.slot.time < last {
+            let time = self.leader.slot.time.plus_millis(gap_ms).min(last);
+            same("house rolls in the shooter's time", self.leader.commit(time)?.1.rolls.len(), 0)?;
+        }
+        Ok(())
     }
 
     fn expect_house_roll(&mut self, at: BlockTime) -> Result<()> {
