@@ -1,6 +1,6 @@
 //! The addresses of a node and of its bootstrap peers.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::thread;
 
 use bitcraps_api::gateway::IrohEndpoint;
@@ -8,6 +8,7 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::{REMIND, TcpConfig, endpoint_of};
 use crate::config::{Config, Source};
+use crate::net::interfaces::{NetworkKind, local_addresses};
 use crate::observe::audit;
 use crate::runtime::Links;
 use crate::runtime::known_validators::KnownValidators;
@@ -93,9 +94,9 @@ impl Addresses {
         Some(listen)
     }
 
-    /// Reports the node's public addresses to it, given its listen address `listens`. If the
-    /// machine is offline, reports them once it is online. Stores an automatic port for the next
-    /// run.
+    /// Reports the node's public addresses to it, given its listen address `listens`. For a
+    /// wildcard, also reports each later address of the machine. Stores an automatic port for the
+    /// next run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
         self.remembered.iter().for_each(|peer| links.remembered(endpoint_of(peer)));
         if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
@@ -104,19 +105,11 @@ impl Addresses {
             tracing::warn!(%error, "cannot store the port for the next start; check the disk");
         }
         for address in self.own(listens) {
-            if let Some(known) = public_address_if_online(&address) {
-                links.reachable(endpoint_of(&known));
-                continue;
+            match address.parse::<SocketAddr>() {
+                Ok(listens) if listens.ip().is_unspecified() => follow(links.clone(), listens),
+                Ok(listens) => links.reachable(endpoint_of(&listens.to_string())),
+                Err(_) => links.reachable(endpoint_of(&address)),
             }
-            let links = links.clone();
-            thread::spawn(move || {
-                while !links.are_over() {
-                    if let Some(known) = public_address_if_online(&address) {
-                        return links.reachable(endpoint_of(&known));
-                    }
-                    thread::sleep(REMIND);
-                }
-            });
         }
     }
 
@@ -143,6 +136,11 @@ impl Addresses {
         }
     }
 
+    /// Whether the URL of a page served on `at` changes with the machine's address.
+    pub fn page_follows_machine(&self, at: SocketAddr) -> bool {
+        at.ip().is_unspecified() && self.advertised.is_empty()
+    }
+
     /// Returns the advertised addresses, or else the listen address, which may be a wildcard.
     fn own(&self, listens: Option<SocketAddr>) -> Vec<String> {
         match &self.advertised[..] {
@@ -152,8 +150,8 @@ impl Addresses {
     }
 }
 
-/// Replaces a wildcard host in `HOST:PORT` with the machine's current address, or with loopback if
-/// the machine is offline. Returns other addresses unchanged.
+/// Replaces a wildcard host in `HOST:PORT` with the machine's best current address, or with
+/// loopback if the machine is offline. Returns other addresses unchanged.
 pub fn public_address(address: &str) -> String {
     match address.parse::<SocketAddr>() {
         Ok(listens) => reachable(listens).to_string(),
@@ -161,17 +159,31 @@ pub fn public_address(address: &str) -> String {
     }
 }
 
-/// Like [`public_address`], but returns `None` for a wildcard if the machine is offline.
-fn public_address_if_online(address: &str) -> Option<String> {
-    match address.parse::<SocketAddr>() {
-        Ok(listens) => routable_address(listens).map(|address| address.to_string()),
-        Err(_) => Some(address.to_owned()),
+fn reachable(listens: SocketAddr) -> SocketAddr {
+    if !listens.ip().is_unspecified() {
+        return listens;
     }
+    let best = local_addresses(listens.ip()).first().map(|address| address.ip);
+    SocketAddr::new(best.unwrap_or(Ipv4Addr::LOCALHOST.into()), listens.port())
 }
 
-fn reachable(listens: SocketAddr) -> SocketAddr {
-    let here = SocketAddr::from((Ipv4Addr::LOCALHOST, listens.port()));
-    routable_address(listens).unwrap_or(here)
+/// Reports the machine's address for the wildcard `listens`, now and until the node stops. The
+/// node ignores repetitions.
+fn follow(links: Links, listens: SocketAddr) {
+    let report = move |links: &Links| {
+        // A report cannot be withdrawn, so an offline machine must not name a container bridge.
+        let addresses = local_addresses(listens.ip());
+        if let Some(best) = addresses.first().filter(|best| best.kind != NetworkKind::Virtual) {
+            links.reachable(endpoint_of(&SocketAddr::new(best.ip, listens.port()).to_string()));
+        }
+    };
+    report(&links);
+    thread::spawn(move || {
+        while !links.are_over() {
+            thread::sleep(REMIND);
+            report(&links);
+        }
+    });
 }
 
 /// Returns the founders' hosts if this node advertises another one. They are then names within a
@@ -184,26 +196,6 @@ fn internal_hosts(founders: &[String], advertised: &[String]) -> Vec<String> {
 
 fn host_of(endpoint: &str) -> &str {
     endpoint.rsplit_once(':').map_or(endpoint, |(host, _)| host)
-}
-
-/// Guesses the public address of a wildcard socket: the source address that the operating system
-/// would use for outgoing connections. No packet is sent.
-fn routable_address(listens: SocketAddr) -> Option<SocketAddr> {
-    if !listens.ip().is_unspecified() {
-        return Some(listens);
-    }
-    let toward = |own: IpAddr, somewhere: IpAddr| {
-        let socket = UdpSocket::bind((own, 0)).ok()?;
-        socket.connect((somewhere, 9)).ok()?;
-        socket.local_addr().ok().map(|address| address.ip())
-    };
-    let four = || toward(Ipv4Addr::UNSPECIFIED.into(), Ipv4Addr::new(192, 0, 2, 1).into());
-    let six = || {
-        let somewhere = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1);
-        toward(Ipv6Addr::UNSPECIFIED.into(), somewhere.into())
-    };
-    let ip = four().or_else(|| six().filter(|_| listens.is_ipv6()))?;
-    Some(SocketAddr::new(ip, listens.port()))
 }
 
 #[cfg(test)]
