@@ -13,7 +13,7 @@ mod race;
 mod rate_limit;
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::os::fd::AsFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -133,13 +133,40 @@ impl Default for Limits {
 
 /// Listens on `address` with a non-blocking socket.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    // A restarted node must not wait until its old connections have timed out.
-    socket.set_reuse_address(true)?;
-    socket.bind(&address.into())?;
+    // Linux refuses overlapping addresses itself.
+    if !cfg!(any(target_os = "linux", target_os = "android")) {
+        check_overlap(address)?;
+    }
+    let socket = bind(address)?;
     socket.listen(BACKLOG)?;
     socket.set_nonblocking(true)?;
     Ok(socket.into())
+}
+
+fn bind(address: SocketAddr) -> io::Result<Socket> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
+    // A restarted node must not wait until its old connections have timed out. On Windows it never
+    // has to, and the option would let it bind an address that is in use.
+    socket.set_reuse_address(cfg!(unix))?;
+    socket.bind(&address.into())?;
+    Ok(socket)
+}
+
+/// Fails if `address` is a wildcard whose port is in use on loopback, or the reverse. macOS, the
+/// BSDs and Windows allow both listeners, and pass local connections to the one on loopback.
+fn check_overlap(address: SocketAddr) -> io::Result<()> {
+    let others: &[IpAddr] = match address.ip() {
+        _ if address.port() == 0 => &[],
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => &[Ipv4Addr::LOCALHOST.into()],
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
+            &[Ipv6Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into()]
+        }
+        IpAddr::V4(Ipv4Addr::LOCALHOST) => &[Ipv4Addr::UNSPECIFIED.into()],
+        IpAddr::V6(Ipv6Addr::LOCALHOST) => &[Ipv6Addr::UNSPECIFIED.into()],
+        IpAddr::V4(_) | IpAddr::V6(_) => &[],
+    };
+    let mut errors = others.iter().filter_map(|&ip| bind((ip, address.port()).into()).err());
+    errors.find(|error| error.kind() == io::ErrorKind::AddrInUse).map_or(Ok(()), Err)
 }
 
 /// Sets the socket options of a connection.
@@ -221,5 +248,21 @@ impl<F: FnMut(Bytes) -> bool + Send> LinkSink for Sink<F> {
     fn close(&mut self, reason: CloseReason) {
         // Cannot fail: the sink is dropped after the first call.
         let _ = self.reason.set(reason);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wildcard_and_loopback_listeners_cannot_share_a_port() {
+        let pair = [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED];
+        for [first, second] in [pair, [pair[1], pair[0]]] {
+            let listener = listen((first, 0).into()).unwrap();
+            let second = SocketAddr::from((second, listener.local_addr().unwrap().port()));
+            assert_eq!(check_overlap(second).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+            assert_eq!(listen(second).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+        }
     }
 }
