@@ -59,6 +59,8 @@ pub struct Service {
     is_light: bool,
     is_relay: bool,
     page: OnceLock<String>,
+    /// Replaces `page` once the machine's address has changed.
+    moved_page: Mutex<Option<String>>,
     link_page: OnceLock<String>,
     keys: OnceLock<keys::Keys>,
     host_links: Mutex<host_tools::HostLinks>,
@@ -87,6 +89,7 @@ impl Service {
             is_light: status.light,
             is_relay: status.relay.is_some(),
             page: OnceLock::new(),
+            moved_page: Mutex::default(),
             link_page: OnceLock::new(),
             keys: OnceLock::new(),
             host_links: Mutex::default(),
@@ -98,8 +101,17 @@ impl Service {
 
     /// Sets the URL of the node's web page, for the status.
     pub fn serves_page_at(&self, url: String) {
-        // The URL does not change while the node runs.
+        // Later URLs go to `moved_page`.
         let _ = self.page.set(url);
+    }
+
+    /// Replaces the URL of the node's web page after the machine's address has changed.
+    pub fn moves_page_to(&self, url: String) {
+        *lock(&self.moved_page) = Some(url);
+    }
+
+    fn current_page(&self) -> Option<String> {
+        lock(&self.moved_page).clone().or_else(|| self.page.get().cloned())
     }
 
     /// Makes invitation links start with `url` instead of the node's own page.
@@ -108,7 +120,12 @@ impl Service {
         let _ = self.link_page.set(url);
     }
 
-    /// Returns the URL with which invitation links start.
+    /// Returns the URL with which invitation links start now.
+    pub fn current_link_page(&self) -> Option<String> {
+        self.link_page.get().cloned().or_else(|| self.current_page())
+    }
+
+    /// Returns the value of [`current_link_page`](Self::current_link_page) at startup.
     pub fn link_page(&self) -> Option<&str> {
         self.link_page.get().or(self.page.get()).map(String::as_str)
     }
@@ -155,8 +172,8 @@ impl Service {
     /// Returns the node's status, with unreachable peers, plugins and web URL.
     fn condition(&self) -> ConditionView {
         let mut view = super::condition(&self.handle);
-        view.web = self.page.get().cloned();
-        view.link_page = self.link_page().map(Into::into);
+        view.web = self.current_page();
+        view.link_page = self.current_link_page();
         let plugins = lock(&self.plugins).clone();
         for (mut plugin, guest) in plugins {
             plugin.left = guest.left();

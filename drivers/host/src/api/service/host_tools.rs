@@ -72,7 +72,7 @@ impl Service {
 
     /// `POST /v1/host-links`
     pub(super) fn host_link(&self, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
-        lock(&self.host_links).issue(self.page.get().ok_or_else(no_page)?, request)
+        lock(&self.host_links).issue(&self.current_page().ok_or_else(no_page)?, request)
     }
 
     /// Whether `secret` is that of a host link. `is_local` means that the request comes from this
@@ -92,7 +92,7 @@ impl Service {
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
         let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
         let state = HostState {
-            page: self.link_page().ok_or_else(no_page)?.to_owned(),
+            page: self.current_link_page().ok_or_else(no_page)?,
             is_group_ticket: pass.is_some(),
             ticket: RoutedTicket { pass, ..ticket }.to_string(),
             game,
