@@ -5,6 +5,7 @@ use bytes::Bytes;
 
 use crate::runtime::gateways::{Gateways, Route};
 use crate::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Shared};
+use crate::runtime::listeners::Listeners;
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, StdArc};
 
@@ -98,6 +99,11 @@ impl Links {
     /// Returns the registry in which the iroh transport reports its state.
     pub fn gateways(&self) -> &Gateways {
         &self.inbox.gateways
+    }
+
+    /// Returns the registry in which TCP listeners report their connections.
+    pub fn listeners(&self) -> &Listeners {
+        &self.inbox.listeners
     }
 
     /// Whether the host has stopped and accepts no more links.

@@ -11,6 +11,7 @@ pub mod inbox;
 pub(crate) mod known_validators;
 pub(crate) mod life;
 mod links;
+mod listeners;
 mod machine;
 mod metrics;
 #[cfg(all(test, feature = "loom"))]
@@ -32,4 +33,5 @@ pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
 pub(crate) use host::check_light_key;
 pub use host::{Exit, FailureKind, Host, StartError};
 pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};
+pub use listeners::Listeners;
 pub use services::{Service, Services, Trouble};

@@ -58,6 +58,7 @@ impl Tcp {
         let tcp = Self { shared, stop, runtime: Runtime::current(), local_addr };
         if let Some(listener) = listener {
             tcp.shared.links.services().works("peers");
+            tcp.shared.links.listeners().opened(listener.local_addr());
             tcp.spawn(accept(listener, tcp.shared.clone(), tcp.stop.subscribe()));
         }
         tcp.register_dialer();
@@ -114,6 +115,7 @@ async fn accept(mut listener: RebindingListener, shared: Arc<Shared>, stop: watc
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
+        shared.links.listeners().accepted(listener.local_addr(), source, stream.local_addr());
         let Some(permit) = shared.limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many connections");
             continue;

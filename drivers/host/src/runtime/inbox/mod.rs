@@ -24,6 +24,7 @@ use crate::runtime::contacts::Contacts;
 use crate::runtime::gateways::Gateways;
 use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
+use crate::runtime::listeners::Listeners;
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
 pub(crate) use held::HeldFrames;
@@ -142,6 +143,7 @@ pub(crate) struct Shared {
     /// Peer reachability, for the status and the log.
     pub(crate) contacts: Contacts,
     pub(crate) gateways: Gateways,
+    pub(crate) listeners: Listeners,
     pub(crate) services: Services,
     pub(crate) phase: Phase,
 }

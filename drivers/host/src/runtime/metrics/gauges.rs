@@ -25,6 +25,7 @@ pub(super) struct Gauges {
     links: Family<Label, IntGauge>,
     gateways: Family<Label, IntGauge>,
     iroh_refusals: Counter,
+    remote_connections: Family<Label, Counter>,
     light_clients: IntGauge,
     subscribers: IntGauge,
     final_block: OptionalGauge,
@@ -65,6 +66,10 @@ impl Gauges {
             gateways: reg.add("gateway_connected", "Whether a gateway is connected, 1 or 0"),
             iroh_refusals: reg
                 .add("iroh_refusals", "Inbound iroh connections refused because of a limit"),
+            remote_connections: reg.add(
+                "remote_connections",
+                "TCP connections from other machines, by listen address",
+            ),
             light_clients: reg.add("light_clients", "Connected light nodes, including pages"),
             subscribers: reg.add("subscribers", "Light nodes to which changes are pushed"),
             final_block: reg.optional(
@@ -116,6 +121,10 @@ impl Gauges {
         let is_fresh = parts.iter().any(|(name, is_healthy)| name == "blocks" && *is_healthy);
         self.follow(&status, is_fresh);
         self.follow_gateways(&status, handle.gateways());
+        for (at, count) in handle.links().listeners().remote_connections() {
+            let counter = self.remote_connections.get_or_create(&[("listener", at.to_string())]);
+            counter.inc_by(count.saturating_sub(counter.get()));
+        }
         let standing = handle.standing();
         self.build_failures
             .inc_by(standing.build_failures.saturating_sub(self.build_failures.get()));
