@@ -152,6 +152,7 @@ async fn accept(
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
+        services.listeners().accepted(listener.local_addr(), source, stream.local_addr());
         let Some(permit) = limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many connections to the page");
             continue;
