@@ -4,16 +4,15 @@
 mod found;
 mod monitor;
 mod preflight;
+mod web_server;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::Service;
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::config::Config;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
@@ -23,7 +22,7 @@ pub use bitcraps_host::launch::LaunchError;
 pub use bitcraps_host::launch::group::{ClaimState, GroupClaim};
 use bitcraps_host::launch::preflight::{Purpose, Role, role};
 use bitcraps_host::launch::{Launched, mesh_policy};
-use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
+use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig, public_address};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
 use bitcraps_host::redeem::{claim, take_chips};
 use bitcraps_host::ticket::Ticket;
@@ -37,6 +36,7 @@ use tokio::time::sleep;
 use self::found::found;
 use self::monitor::Monitor;
 pub use self::preflight::preflight;
+use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, run_schedule};
@@ -45,7 +45,6 @@ use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
 use crate::task::blocking;
 use crate::tcp::Tcp;
-use crate::web::{Web, WebConfig};
 
 /// How long dropping a [`Running`] waits for the node to release its data directory.
 const RELEASE_TIMEOUT: Duration = Duration::from_millis(100);
@@ -72,11 +71,6 @@ pub struct Running {
     _backups: JoinSet<()>,
 }
 
-struct WebServer {
-    web: Web,
-    url: String,
-}
-
 /// A node's links, discovery and API.
 struct Services {
     tcp: Tcp,
@@ -84,6 +78,8 @@ struct Services {
     lan: Option<Lan>,
     radio: Option<Radio>,
     listens_on: Option<SocketAddr>,
+    /// The first address in tickets if the node listens; possibly a wildcard.
+    own_hint: Option<String>,
     api: Api,
     /// The limits shared by all connections.
     limits: Limits,
@@ -294,10 +290,12 @@ impl Running {
             admits_pages: !status.light && status.relay.is_none(),
         };
         let internet = start_internet(config, data_dir, handle, internet).await?;
+        let hints = addresses.lasting_hints(listens_on);
+        let own_hint = listens_on.and(hints.first().cloned());
         let options = ApiOptions {
             data_dir: data_dir.directory().to_owned(),
             tcp: config.api.value,
-            hints: addresses.lasting_hints(listens_on),
+            hints,
             auditor,
         };
         let api = Api::start(handle.clone(), options).await?;
@@ -312,7 +310,7 @@ impl Running {
         }
         let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
         let radio = Radio::start(config, handle)?;
-        Ok(Services { tcp, internet, lan, radio, listens_on, api, limits })
+        Ok(Services { tcp, internet, lan, radio, listens_on, own_hint, api, limits })
     }
 
     /// Returns the node's account address.
@@ -335,6 +333,11 @@ impl Running {
         self.services.listens_on
     }
 
+    /// Returns the `HOST:PORT` that tickets now name for this node, if it listens for peers.
+    pub fn ticket_address(&self) -> Option<String> {
+        self.services.own_hint.as_deref().map(public_address)
+    }
+
     /// Returns whether Bluetooth is enabled.
     pub fn is_on_bluetooth(&self) -> bool {
         self.services.radio.is_some()
@@ -350,12 +353,18 @@ impl Running {
         self.web.as_ref().map(|page| page.web.local_addr())
     }
 
-    /// Returns the public URL of the web page, if it is served.
+    /// Returns the public URL that the web page had at startup, if it is served.
     pub fn page_url(&self) -> Option<&str> {
         self.web.as_ref().map(|page| page.url.as_str())
     }
 
-    /// Returns the URL with which invitation links start: a gateway's page, or the node's own.
+    /// Returns the URL with which invitation links start now: a gateway's page, or the node's own,
+    /// which follows the machine's address.
+    pub fn current_link_page(&self) -> Option<String> {
+        self.services.api.service().current_link_page()
+    }
+
+    /// Returns the value of [`current_link_page`](Self::current_link_page) at startup.
     pub fn link_page(&self) -> Option<&str> {
         self.services.api.service().link_page()
     }
@@ -464,33 +473,6 @@ fn start_monitor(config: &Config) -> Result<Option<Monitor>, RunError> {
     let founds = !config.found.value.is_empty();
     let listen = |at| Monitor::start(at, founds).map_err(|source| RunError::Listen { at, source });
     config.monitor.value.map(listen).transpose()
-}
-
-impl WebServer {
-    fn start(
-        config: &Config,
-        launched: &Launched,
-        service: &Arc<Service>,
-        limits: Limits,
-    ) -> Result<Option<Self>, RunError> {
-        let Some(at) = config.web.value else { return Ok(None) };
-        let addresses = Addresses::of(config, &launched.home)?;
-        service.keeps_key_copies(launched.home.directory(), &launched.keypair);
-        let own = config.web_url.value.clone();
-        let is_proxied = own.is_some();
-        let url = |at| own.clone().unwrap_or_else(|| addresses.page(at));
-        let options = WebConfig { at, url: url(at), is_proxied, limits };
-        let links = launched.host.handle().links();
-        let (routes, proxies) = (Some(service.clone()), config.trusted_proxies.value.clone());
-        let web = Web::with_service(links, &launched.genesis, options, routes, proxies);
-        let web = web.map_err(|source| RunError::Listen { at, source })?;
-        // Use the actual port, in case port 0 was requested.
-        let url = url(web.local_addr());
-        Web::announce(&launched.host.handle().links(), &url);
-        service.serves_page_at(url.clone());
-        service.listens_for_pages_on(web.local_addr());
-        Ok(Some(Self { web, url }))
-    }
 }
 
 /// The thread on which the node runs. Dropping this stops it.
