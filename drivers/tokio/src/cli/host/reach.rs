@@ -1,9 +1,23 @@
-//! Determines from its addresses whether a ticket or link works beyond the local network.
+//! Tells the host who can reach the address in a ticket or link, and when that changes.
 
-use std::net::IpAddr;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
+use bitcraps_host::net::interfaces::{LocalAddress, NetworkKind, local_addresses};
+use bitcraps_tokio::runtime::Running;
 use bitcraps_tokio::ticket::RoutedTicket;
+use serde_json::json;
+use tokio::time::sleep;
 
+use crate::cli::exit;
+use crate::cli::output::{Output, plain};
+
+const LOOPBACK_TICKET: &str = "this ticket works only on this computer. For other devices, join a \
+                               network, and check the node's --listen and --advertise";
+const LOOPBACK_LINK: &str = "this link works only on this computer. For other devices, join a \
+                             network, and check the node's --web and --advertise";
 const LOCAL_TICKET: &str = "this ticket works only on the local network. For players elsewhere, \
                             restart with --via GATEWAY; see `bitcraps gateway --help`";
 const LOCAL_LINK: &str = "this link works only on the local network. For players elsewhere, \
@@ -14,15 +28,32 @@ const LOCAL_PAGE: &str = "`bitcraps join` works from anywhere, but browsers can 
 pub(crate) const NO_PUBLIC_PAGE: &str = "public relays do not serve the web page; publish the files \
                                          of `bitcraps export-page` on any HTTPS host, and restart \
                                          the node with --link-page URL";
+pub(crate) const OFFLINE: &str = "works only on this computer, which is not on a network";
+pub(crate) const OFFLINE_ADVICE: &str =
+    "join a Wi-Fi network, start a hotspot, or restart with --advertise HOST:PORT";
 /// The suffixes of names that only a local network resolves.
 const LOCAL_DOMAINS: [&str; 5] = [".local", ".lan", ".internal", ".home.arpa", ".localhost"];
 
-/// Returns a note if `ticket`, or its link to `page`, works only on the local network.
+const COLUMNS: usize = 80;
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of polls for which a new address must last, so that a short outage prints nothing.
+const SETTLE_POLLS: u32 = 3;
+/// The number of polls without a connection after which the usual causes are printed.
+const HINT_POLLS: u32 = 60;
+
+/// Returns a note if `ticket`, or its link to `page`, works only on the local network or only on
+/// this computer.
 pub(crate) fn limit(page: Option<&str>, ticket: &str) -> Option<&'static str> {
     let RoutedTicket { invitation, routes, .. } = ticket.parse().ok()?;
     let is_local_ticket = invitation.ticket.hints.iter().all(|hint| is_local(hint))
         && routes.gateways.iter().all(|gateway| is_local(gateway.host()));
+    let hints = &invitation.ticket.hints;
+    let is_loopback_ticket = routes.gateways.is_empty()
+        && !hints.is_empty()
+        && hints.iter().all(|hint| is_loopback(hint));
     match page {
+        None if is_loopback_ticket => Some(LOOPBACK_TICKET),
+        Some(page) if is_loopback(page.split('/').nth(2)?) => Some(LOOPBACK_LINK),
         None => is_local_ticket.then_some(LOCAL_TICKET),
         Some(page) if !is_local(page.split('/').nth(2)?) => None,
         Some(_) if is_local_ticket => Some(LOCAL_LINK),
@@ -30,13 +61,282 @@ pub(crate) fn limit(page: Option<&str>, ticket: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether `HOST` or `HOST:PORT` cannot be reached from the internet.
-fn is_local(address: &str) -> bool {
+/// Returns up to two lines for the invitation: a warning if other devices cannot use its address,
+/// or else the alternatives to it.
+pub(super) fn notes(running: &Running) -> Vec<String> {
+    let Some(address) = LinkAddress::of(running) else { return Vec::new() };
+    let first = running.link_page().and_then(|page| page.split('/').nth(2)).map(host_of);
+    address.notes(&address.candidates(), first)
+}
+
+/// Whether the invitation works only on this computer, so that [`notes`] replace its [`limit`].
+pub(super) fn is_loopback_link(running: &Running) -> bool {
+    LinkAddress::of(running).is_some_and(|address| address.is_loopback())
+}
+
+/// Calls `print_invitation` when the invitation's address changes, and names the usual causes if no
+/// other device connects to it. Start it once the invitation has been printed.
+pub(super) async fn watch(
+    running: &Running,
+    output: Output,
+    print_invitation: impl AsyncFn() -> anyhow::Result<()>,
+) -> Infallible {
+    let Some(address) = LinkAddress::of(running) else { return std::future::pending().await };
+    let mut watcher = Watcher::new(&address);
+    loop {
+        sleep(POLL_INTERVAL).await;
+        let Some(address) = LinkAddress::of(running) else { continue };
+        let Some(change) = watcher.poll(&address) else { continue };
+        let lines = change.lines(&address, &address.candidates());
+        let mut result = output.answer(&json!({ "news": lines }), || lines.join("\n"));
+        if result.is_ok() && matches!(change, Change::Moved { .. }) {
+            result = print_invitation().await;
+        }
+        if let Err(error) = result {
+            exit::report(&error, output);
+        }
+    }
+}
+
+/// The address in a link that leads directly to one of the node's listeners.
+pub(crate) struct LinkAddress {
+    /// The host name or IP address, without brackets.
+    host: String,
+    listener: SocketAddr,
+    /// The ports that other devices need, starting with the link's.
+    ports: Vec<u16>,
+    /// The number of connections from other devices to those ports.
+    pub(crate) remote_connections: u64,
+}
+
+impl LinkAddress {
+    /// Returns the address of the page, or without one that of the ticket. Returns `None` if
+    /// guests come through a gateway or a proxy.
+    fn of(running: &Running) -> Option<Self> {
+        let listeners = running.handle().links().listeners().remote_connections();
+        match running.current_link_page() {
+            Some(page) => Self::of_page(&page, &listeners),
+            None if !running.handle().gateways().views().is_empty() => None,
+            None => Self::new(&running.ticket_address()?, &listeners),
+        }
+    }
+
+    /// Returns the address of `page`, if that is one of the `listeners`, which come with their
+    /// numbers of remote connections.
+    pub(crate) fn of_page(page: &str, listeners: &BTreeMap<SocketAddr, u64>) -> Option<Self> {
+        Self::new(page.strip_prefix("http://")?.strip_suffix('/')?, listeners)
+    }
+
+    fn new(address: &str, listeners: &BTreeMap<SocketAddr, u64>) -> Option<Self> {
+        let port: u16 = address.rsplit_once(':')?.1.parse().ok()?;
+        let listener = *listeners.keys().find(|at| at.port() == port)?;
+        let others = listeners.keys().filter(|at| at.port() != port && !at.ip().is_loopback());
+        Some(Self {
+            host: host_of(address).to_owned(),
+            listener,
+            ports: [port].into_iter().chain(others.map(SocketAddr::port)).collect(),
+            remote_connections: listeners.values().sum(),
+        })
+    }
+
+    pub(crate) fn is_loopback(&self) -> bool {
+        is_loopback_host(&self.host)
+    }
+
+    /// Whether the address is loopback although the node listens on all interfaces.
+    pub(crate) fn is_offline(&self) -> bool {
+        self.is_loopback() && self.listener.ip().is_unspecified()
+    }
+
+    /// Returns the usual reasons why no other device has connected.
+    pub(crate) fn usual_causes(&self) -> [String; 2] {
+        let ports: Vec<_> = self.ports.iter().map(u16::to_string).collect();
+        let ports = ports.join(" and ");
+        [
+            format!("No other device has connected yet. Does the firewall allow TCP {ports}?"),
+            "Are friends on the same Wi-Fi? A VPN or a guest Wi-Fi can also block the link.".into(),
+        ]
+    }
+
+    /// Returns the addresses among which the node chooses.
+    fn candidates(&self) -> Vec<LocalAddress> {
+        let ip = self.listener.ip();
+        if ip.is_unspecified() { local_addresses(ip) } else { Vec::new() }
+    }
+
+    /// `first` is the host that links had at startup.
+    fn notes(&self, candidates: &[LocalAddress], first: Option<&str>) -> Vec<String> {
+        if self.is_offline() {
+            return vec![format!("warning: this link {OFFLINE};"), OFFLINE_ADVICE.into()];
+        }
+        if self.is_loopback() {
+            let at = self.listener;
+            return vec![format!("note: only this computer can open this link to {at}")];
+        }
+        // Any other host was configured, and has no alternatives.
+        let Some(own) = find(candidates, &self.host) else { return Vec::new() };
+        if own.kind == NetworkKind::Virtual {
+            let own = describe(own);
+            return vec![format!("warning: friends may not reach {own};"), OFFLINE_ADVICE.into()];
+        }
+        let gone = first.filter(|host| !is_loopback_host(host) && find(candidates, host).is_none());
+        let gone = gone.map(|host| format!("note: earlier links, with {host}, no longer work"));
+        gone.into_iter().chain(alternatives(own, candidates)).collect()
+    }
+}
+
+/// Returns a line with the first alternative to `own`, and as many more as fit.
+fn alternatives(own: &LocalAddress, candidates: &[LocalAddress]) -> Option<String> {
+    // Another address on the same interface would reach the same devices.
+    let is_other = |other: &&LocalAddress| {
+        other.kind != NetworkKind::Virtual && other.interface != own.interface
+    };
+    let mut others = candidates.iter().filter(is_other).map(describe);
+    let mut line = format!("On other networks, use the address {}", others.next()?);
+    for other in others {
+        let longer = format!("{line} or {other}");
+        if longer.chars().count() > COLUMNS {
+            break;
+        }
+        line = longer;
+    }
+    Some(line)
+}
+
+/// Formats an address as in a URL, followed by its interface.
+pub(crate) fn describe(address: &LocalAddress) -> String {
+    let ip = match address.ip {
+        IpAddr::V4(ip) => ip.to_string(),
+        IpAddr::V6(ip) => format!("[{ip}]"),
+    };
+    let interface = plain(&address.interface);
+    match address.kind {
+        _ if interface.is_empty() => ip,
+        NetworkKind::Virtual => format!("{ip} ({interface}, virtual)"),
+        _ => format!("{ip} ({interface})"),
+    }
+}
+
+fn find<'a>(candidates: &'a [LocalAddress], host: &str) -> Option<&'a LocalAddress> {
+    candidates.iter().find(|address| host.parse() == Ok(address.ip))
+}
+
+/// Decides what to tell the host. It counts polls, so time asleep does not count.
+struct Watcher {
+    /// The host in the last invitation.
+    invited: String,
+    /// The last host that lasted. It differs from `invited` while the computer is offline.
+    settled: String,
+    /// The host at the last poll, and the number of polls since it appeared.
+    seen: (String, u32),
+    /// The number of remote connections before the last invitation.
+    connections: u64,
+    /// The number of polls until the usual causes are due; 0 once they have been.
+    hint_in: u32,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Change {
+    Moved { from: String },
+    Offline,
+    BackOnline,
+    NobodyConnected,
+}
+
+impl Watcher {
+    fn new(address: &LinkAddress) -> Self {
+        Self {
+            invited: address.host.clone(),
+            settled: address.host.clone(),
+            seen: (address.host.clone(), 0),
+            connections: 0,
+            hint_in: HINT_POLLS,
+        }
+    }
+
+    fn poll(&mut self, address: &LinkAddress) -> Option<Change> {
+        if address.host != self.settled {
+            return self.settle(address);
+        }
+        self.seen = (address.host.clone(), 0);
+        if address.is_loopback() || !is_local_host(&address.host) {
+            return None;
+        }
+        let is_due = self.hint_in == 1 && address.remote_connections == self.connections;
+        self.hint_in = self.hint_in.saturating_sub(1);
+        is_due.then_some(Change::NobodyConnected)
+    }
+
+    fn settle(&mut self, address: &LinkAddress) -> Option<Change> {
+        let polls = if self.seen.0 == address.host { self.seen.1 + 1 } else { 1 };
+        self.seen = (address.host.clone(), polls);
+        if polls < SETTLE_POLLS {
+            return None;
+        }
+        self.settled.clone_from(&address.host);
+        if address.is_offline() {
+            return Some(Change::Offline);
+        }
+        if address.host == self.invited {
+            return Some(Change::BackOnline);
+        }
+        let from = std::mem::take(&mut self.invited);
+        *self = Self { connections: address.remote_connections, ..Self::new(address) };
+        Some(Change::Moved { from })
+    }
+}
+
+impl Change {
+    fn lines(&self, address: &LinkAddress, candidates: &[LocalAddress]) -> Vec<String> {
+        let host = &address.host;
+        match self {
+            Self::Moved { from } => {
+                let mut lines = vec![format!("This computer's address has changed to {host}.")];
+                if find(candidates, from).is_some() {
+                    lines.push(format!("Links with {from} still work on that network."));
+                } else if !is_loopback_host(from) {
+                    lines.push("The old link no longer works; send the new one.".into());
+                    lines.push("Players open it and choose \"I've played here before\".".into());
+                }
+                lines
+            }
+            Self::Offline => {
+                vec!["This computer has lost its network, so friends cannot reach it.".into()]
+            }
+            Self::BackOnline => {
+                vec![format!("The network is back; the link to {host} works again.")]
+            }
+            Self::NobodyConnected => address.usual_causes().into(),
+        }
+    }
+}
+
+/// Returns the host of `HOST` or `HOST:PORT`, without brackets.
+fn host_of(address: &str) -> &str {
     let host = match address.strip_prefix('[') {
         Some(bracketed) => bracketed.split(']').next(),
         None => address.split(':').next(),
     };
-    let host = host.unwrap_or(address).to_ascii_lowercase();
+    host.unwrap_or(address)
+}
+
+/// Whether `HOST` or `HOST:PORT` is valid only on this computer.
+fn is_loopback(address: &str) -> bool {
+    is_loopback_host(host_of(address))
+}
+
+fn is_loopback_host(host: &str) -> bool {
+    host.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
+        || host.eq_ignore_ascii_case("localhost")
+}
+
+/// Whether `HOST` or `HOST:PORT` cannot be reached from the internet.
+fn is_local(address: &str) -> bool {
+    is_local_host(host_of(address))
+}
+
+fn is_local_host(host: &str) -> bool {
+    let host = host.to_ascii_lowercase();
     match host.parse::<IpAddr>().map(|ip| ip.to_canonical()) {
         Ok(IpAddr::V4(ip)) => {
             let is_carrier_nat = matches!(ip.octets(), [100, 64..=127, ..]);
@@ -81,6 +381,9 @@ mod tests {
             (None, "100.64.0.9:1", None, Some(LOCAL_TICKET)),
             (None, "[fd00::1]:1", Some("http://127.0.0.1:1"), Some(LOCAL_TICKET)),
             (None, "Pi.LOCAL:1", None, Some(LOCAL_TICKET)),
+            (None, "127.0.0.1:1", None, Some(LOOPBACK_TICKET)),
+            (None, "127.0.0.1:1", Some("a.example"), None),
+            (Some("http://[::1]:7713/"), "192.168.1.2:1", None, Some(LOOPBACK_LINK)),
             (None, "a.example:1", None, None),
             (None, "10.0.0.1:1", Some("[2001:db8::1]"), None),
             (lan, "192.168.1.2:1", None, Some(LOCAL_LINK)),
@@ -89,5 +392,90 @@ mod tests {
         ] {
             assert_eq!(limit(page, &ticket(hint, gateway)), note, "{page:?} {hint}");
         }
+    }
+
+    fn link(page: &str, listener: &str, connections: u64) -> Option<LinkAddress> {
+        let listeners = [(listener, connections), ("0.0.0.0:7711", 0)];
+        LinkAddress::of_page(page, &listeners.map(|(at, n)| (at.parse().unwrap(), n)).into())
+    }
+
+    fn at(host: &str, connections: u64) -> LinkAddress {
+        link(&format!("http://{host}:7713/"), "0.0.0.0:7713", connections).unwrap()
+    }
+
+    #[test]
+    fn pages_of_gateways_and_proxies_are_not_watched() {
+        for page in ["https://a.example:7713/", "http://pi.local/", "http://10.0.0.2:8080/"] {
+            assert!(link(page, "0.0.0.0:7713", 0).is_none(), "{page}");
+        }
+    }
+
+    #[test]
+    fn notes_name_the_alternatives_or_warn_and_fit_the_terminal() {
+        let machine = [
+            ("192.168.1.20", "wlan0", NetworkKind::Physical),
+            ("192.168.1.21", "wlan0", NetworkKind::Physical),
+            ("10.8.0.6", "tun0", NetworkKind::Tunnel),
+            ("10.9.0.6", "tun1", NetworkKind::Tunnel),
+            ("100.101.102.103", "tailscale0", NetworkKind::Tunnel),
+            ("172.17.0.1", "docker0", NetworkKind::Virtual),
+        ];
+        let machine =
+            machine.map(|(ip, name, kind)| LocalAddress::new(ip.parse().unwrap(), name, kind));
+        let others = "On other networks, use the address 10.8.0.6 (tun0) or 10.9.0.6 (tun1)";
+        let gone = "note: earlier links, with 192.168.4.50, no longer work";
+        let offline = "warning: this link works only on this computer, which is not on a network;";
+        let bridge = "warning: friends may not reach 172.17.0.1 (docker0, virtual);";
+        for (host, candidates, first, expected) in [
+            ("192.168.1.20", &machine[..2], "192.168.1.20", &[][..]),
+            ("192.168.1.20", &machine, "127.0.0.1", &[others]),
+            ("192.168.1.20", &machine, "192.168.4.50", &[gone, others]),
+            ("pi.local", &machine, "pi.local", &[]),
+            ("127.0.0.1", &[], "127.0.0.1", &[offline, OFFLINE_ADVICE]),
+            ("172.17.0.1", &machine[5..], "172.17.0.1", &[bridge, OFFLINE_ADVICE]),
+        ] {
+            assert_eq!(at(host, 0).notes(candidates, Some(first)), expected);
+            assert!(expected.iter().all(|line| line.len() <= COLUMNS));
+        }
+        assert!(at("192.168.1.20", 0).usual_causes().iter().all(|line| line.len() <= COLUMNS));
+        assert!(!link("http://127.0.0.1:7713/", "127.0.0.1:7713", 0).unwrap().is_offline());
+    }
+
+    /// Polls each host with its number of connections for a number of times. Returns the changes
+    /// with the numbers of their polls.
+    fn watched(steps: &[(&str, u64, usize)]) -> Vec<(u32, Change)> {
+        let mut watcher = Watcher::new(&at(steps[0].0, 0));
+        let polls = steps.iter().flat_map(|step| std::iter::repeat_n(step, step.2));
+        let changes = polls.map(|&(host, connections, _)| watcher.poll(&at(host, connections)));
+        (1..).zip(changes).filter_map(|(poll, change)| Some((poll, change?))).collect()
+    }
+
+    #[test]
+    fn usual_causes_are_named_once_per_local_address_that_nobody_reaches() {
+        assert_eq!(watched(&[("10.0.0.2", 0, 200)]), [(60, Change::NobodyConnected)]);
+        assert_eq!(watched(&[("10.0.0.2", 0, 59), ("10.0.0.2", 1, 200)]), []);
+        assert_eq!(watched(&[("203.0.113.9", 0, 200)]), []);
+        assert_eq!(watched(&[("127.0.0.1", 0, 200)]), []);
+        assert_eq!(
+            watched(&[("10.0.0.2", 5, 100), ("10.0.0.3", 5, 200)]),
+            [(103, Change::Moved { from: "10.0.0.2".into() }), (163, Change::NobodyConnected)]
+        );
+    }
+
+    #[test]
+    fn only_a_lasting_new_address_repeats_the_invitation() {
+        let home = ("10.0.0.2", 1, 10);
+        let blip = ("127.0.0.1", 1, 2);
+        let outage = ("127.0.0.1", 1, 10);
+        assert_eq!(watched(&[home, blip, home, blip, ("10.8.0.6", 1, 2), home]), []);
+        assert_eq!(
+            watched(&[home, outage, home]),
+            [(13, Change::Offline), (23, Change::BackOnline)]
+        );
+        assert_eq!(
+            watched(&[home, outage, ("10.0.0.3", 1, 10)]),
+            [(13, Change::Offline), (23, Change::Moved { from: "10.0.0.2".into() })]
+        );
+        assert_eq!(watched(&[outage, home]), [(13, Change::Moved { from: "127.0.0.1".into() })]);
     }
 }

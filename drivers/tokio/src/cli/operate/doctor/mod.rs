@@ -1,5 +1,6 @@
 //! `doctor`: diagnoses a running or stopped node and its machine, and suggests fixes.
 
+mod address;
 mod gateways;
 mod machine;
 mod running;
@@ -72,6 +73,7 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     }
     checks.append(&mut start.checks);
     checks.extend(machine::checks(&config, &data_dir, role));
+    checks.push(address::addresses(&config));
     match condition {
         Ok(condition) => checks.extend(running::checks(&client, &condition).await),
         Err(error) => {

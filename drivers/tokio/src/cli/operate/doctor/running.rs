@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_tokio::client::Client;
 
-use super::{Finding, check};
+use super::{Finding, address, check};
 use crate::cli::network::validators;
 use crate::cli::operate::metrics;
 use crate::cli::output::absence;
@@ -57,6 +57,7 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     if let Some(inbound) = metrics.get("bitcraps_inbound_peers_total") {
         checks.push(check("reachability", reachability(condition, *inbound)));
     }
+    checks.extend(address::link(condition, &metrics));
     checks.push(check("version", version(&metrics)));
     checks
 }
