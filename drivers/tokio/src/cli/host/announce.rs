@@ -39,7 +39,9 @@ pub(super) async fn announce(
     is_new: bool,
     with_qr: bool,
 ) -> anyhow::Result<Option<String>> {
-    let (client, page) = (session.client.with_retries(night::RETRIES), running.link_page());
+    let client = session.client.with_retries(night::RETRIES);
+    let page = running.current_link_page();
+    let page = page.as_deref();
     let status = client.status().await?;
     let game = client.game(&status.peer).await?;
     let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
@@ -76,7 +78,12 @@ pub(super) async fn announce(
         if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
             lines.push(format!("Send this link to the whole group:\n\n  {link}\n"));
             lines.push(invite::terms(invitation));
-            lines.extend(limit.map(|limit| format!("note: {limit}")));
+            lines.extend(
+                limit
+                    .filter(|_| !reach::is_loopback_link(running))
+                    .map(|limit| format!("note: {limit}")),
+            );
+            lines.extend(reach::notes(running));
         }
         let obstacle = game.invitation.as_ref().and_then(|it| match it {
             _ if view.link.is_none() => Some("was revoked"),

@@ -85,10 +85,11 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         let is_halted = watch::Sender::new(false);
         let is_new = Cell::new(false);
         let announce = async || announce(session, running, is_new.get(), !host.no_qr).await;
+        let print_link = async || announce().await.map(drop);
         let console = Console {
             session,
             data_dir: &data_dir,
-            print_link: async || announce().await.map(drop),
+            print_link,
             has_started: has_started.subscribe(),
             is_halted: is_halted.subscribe(),
         };
@@ -107,6 +108,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             tokio::select! {
                 never = backup::run_game_schedule(running.handle(), source) => never,
                 ended = news::report(session, &own, &humans) => ended,
+                never = reach::watch(running, session.output, print_link) => match never {},
                 never = validators::report(running, trust, session.output) => match never {},
             }
         };
