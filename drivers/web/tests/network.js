@@ -48,6 +48,7 @@ const READY_MS = 60_000;
  * @property {string} line The line in which it said that it is ready.
  * @property {(line: string) => void} tell Writes a line to its input.
  * @property {() => Promise<string>} nextLine Resolves with the next line that it prints.
+ * @property {(text: string) => Promise<string>} lineWith Resolves with the next line that contains `text`.
  * @property {(signal?: NodeJS.Signals) => Promise<void>} stop
  */
 
@@ -81,6 +82,7 @@ export async function start([program = PROGRAM, ...words], ready) {
     line,
     tell: (words) => void child.stdin.write(`${words}\n`),
     nextLine: () => new Promise((resolve) => lines.once('line', resolve)),
+    lineWith: (text) => new Promise((resolve) => lines.on('line', (line) => line.includes(text) && resolve(line))),
     async stop(signal = 'SIGINT') {
       if (child.exitCode !== null || child.signalCode !== null) return;
       const over = new Promise((resolve) => child.once('exit', resolve));
