@@ -56,4 +56,6 @@ pub use runtime::{
 };
 
 #[doc(hidden)]
+pub use bitcraps_store::history::night_starts;
+#[doc(hidden)]
 pub use bitcraps_store::rescue;

@@ -18,7 +18,7 @@ use bitcraps_host::api::{
     TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Code, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
+    ActivityView, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable, LABEL_KEYS,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::node::RESTORED_GAME;
@@ -107,6 +107,11 @@ impl Client {
     #[must_use]
     pub fn with_retries(&self, retries: u32) -> Self {
         Self { retries, ..self.clone() }
+    }
+
+    /// Returns the node's data directory.
+    pub fn data_dir(&self) -> &Path {
+        self.socket.parent().unwrap_or(&self.socket)
     }
 
     /// Returns the status of the node and its network.
@@ -290,6 +295,14 @@ impl Client {
         self.post("/v1/group-invitations", request).await
     }
 
+    /// Like [`invite_group`](Self::invite_group), but keeps the terms that `renewal` does not name.
+    pub async fn renew_group(
+        &self,
+        renewal: &GroupRenewal,
+    ) -> Result<GroupInvitationView, ClientError> {
+        self.post("/v1/group-invitations", renewal).await
+    }
+
     /// Proposes a new key for a private network, or approves another validator's proposal.
     pub async fn rotate(&self, request: &RotationRequest) -> Result<RotationView, ClientError> {
         self.post("/v1/rotations", request).await
@@ -422,7 +435,7 @@ impl Client {
         body: Bytes,
     ) -> Result<Response<Incoming>, ClientError> {
         let unreachable = |source| {
-            let data_dir = self.socket.parent().unwrap_or(&self.socket).to_owned();
+            let data_dir = self.data_dir().to_owned();
             if old_branch::is_marked(&data_dir) {
                 return Failure::new(Code::Halted, RESTORED_GAME).into();
             }

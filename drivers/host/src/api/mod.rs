@@ -19,6 +19,7 @@ mod elsewhere;
 mod events;
 mod games;
 mod group_link;
+mod group_terms;
 mod guest;
 mod hand_file;
 mod hands;
@@ -65,7 +66,7 @@ pub use bitcraps_api::{
 };
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
-    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView,
+    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, game, games,
 };
 pub use bitcraps_api::{GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_practice::hands::HandLine;
@@ -73,6 +74,7 @@ pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
+pub use group_terms::{GroupRenewal, GroupTerms};
 pub use guest::Guest;
 pub use hands::{BANKROLL, Hands};
 pub use history::{

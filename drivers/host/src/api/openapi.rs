@@ -255,8 +255,9 @@ fn describe_membership(api: &mut Description) {
     api.post(
         "/v1/group-invitations",
         "inviteGroup",
-        "Create or renew the link to this node's game",
+        "Create or renew the link to this node's game; omitted terms keep their current values",
     )
+    .idempotent()
     .body::<super::GroupInvitationRequest>()
     .returns::<super::GroupInvitationView>(200, "The invitation, once it is final.");
     let keys = json!({ "anyOf": [api.schema::<NewKeyView>(), api.schema::<RotationView>()] });

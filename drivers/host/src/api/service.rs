@@ -25,6 +25,7 @@ use super::answer::{Answer, Body, FailureBody, Lines, json};
 use super::application::Application;
 use super::elsewhere::elsewhere;
 use super::group_link::GroupLink;
+use super::group_terms::{GroupRenewal, Renewals};
 use super::guest::Guest;
 use super::hand_file::HandFile;
 use super::hub::{Hub, Timeout};
@@ -52,6 +53,7 @@ pub struct Service {
     inviter: Inviter,
     group_link: GroupLink,
     submitter: Submitter,
+    renewals: Renewals,
     labeller: Labeller,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
@@ -78,6 +80,7 @@ impl Service {
         handle.subscribe(Hub::listener(&hub));
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
+            renewals: Renewals::new(data_dir),
             labeller: Labeller::new(handle.clone()),
             handle,
             hub,
@@ -339,7 +342,9 @@ impl Service {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
             Route::Invite => self.invite(parse(body)?, key, timeout).await?,
-            Route::InviteGroup => Answer::of(&self.invite_group(parse(body)?, timeout).await?),
+            Route::InviteGroup => {
+                Answer::of(&self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?)
+            }
             Route::KeyCopies => Answer::of(&self.key_copies().await?),
             Route::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),
             Route::ReturnKey => Answer::of(&self.return_key(parse(body)?).await?),

@@ -12,7 +12,7 @@ use bitcraps_api::proved;
 use bitcraps_api::ticket::GroupPass;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TransactionId;
-use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::game::{Game, GameRejection};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
@@ -79,6 +79,8 @@ impl GroupClaim {
                 Step::Claim => match self.submit(sleep(ATTEMPT_TIMEOUT)).await {
                     Ok(()) => refusals = 0,
                     Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
+                    // An idle network's last block can be older than the expiry.
+                    Err(failure) if is_expired(&failure) => break ClaimState::Expired,
                     // The game may just have changed, which the next poll shows.
                     Err(_) if refusals < MAX_REFUSALS => refusals += 1,
                     Err(failure) => return Err(failure.into()),
@@ -136,4 +138,8 @@ impl GroupClaim {
     fn is_caught_up(&self) -> bool {
         !self.handle.status().peers.is_empty() && Probe::Ready.examine(Some(&self.handle)).ok
     }
+}
+
+fn is_expired(failure: &Failure) -> bool {
+    failure.code == Code::Refused && failure.message == GameRejection::Expired.to_string()
 }

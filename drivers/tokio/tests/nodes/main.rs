@@ -55,6 +55,7 @@ mod smol;
 mod successor;
 mod support;
 mod terminal;
+mod terms;
 mod validate;
 mod walkthrough;
 mod web;

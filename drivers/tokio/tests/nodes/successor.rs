@@ -58,6 +58,7 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
         cluster.says(player, &["sit", "1"]).await;
         cluster.says(player, &["bet", "1", bet, "100"]).await;
     }
+    cluster.says(0, &["invite", "--group", "--approve"]).await;
     cluster.says(2, &["transfer", &cluster.members[1].address().await, "7"]).await;
     cluster.spread().await;
     let voucher = ticket.voucher.unwrap();
@@ -140,6 +141,8 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
             verify_in_python(&python, &receipt, &["--genesis", genesis.to_str().unwrap()]);
         assert_eq!(code, Some(0), "{text}");
     }
+    let renewed = json(&homes[0], &["invite", "--group", "--table", "1"]).await;
+    assert!(renewed["needs_approval"] == true && renewed["buy_in"] == 50, "{renewed}");
     cluster.level().await;
     cluster.agreement.holds();
 }

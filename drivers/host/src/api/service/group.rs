@@ -1,63 +1,101 @@
 //! `POST /v1/group-invitations`: creates or renews the invitation to this node's game.
 
 use bitcraps_api::ticket::RoutedTicket;
-use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms, MEMBERS};
+use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
 
-use super::{Code, Failure, Outcome, Service, Timeout};
+use super::{Code, Failure, IdempotencyKey, Outcome, Service, Timeout};
 use crate::api::submitter::{Accepted, Prepared};
-use crate::api::{GroupInvitationRequest, GroupInvitationView, ask};
+use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
 use crate::sys::clock::unix_ms;
 
 /// The longest lifetime of an invitation: ten years.
 const MAX_SECONDS: u64 = 3650 * 24 * 60 * 60;
 
 impl Service {
-    /// Sets the invitation's budget aside, and returns its ticket once that is final.
+    /// Sets the invitation's budget aside, and returns its ticket once that is final. A repeated
+    /// `key` returns the current invitation.
     pub(super) async fn invite_group(
         &self,
-        request: GroupInvitationRequest,
+        request: GroupRenewal,
+        key: Option<&IdempotencyKey>,
         mut timeout: Timeout<'_>,
     ) -> Result<GroupInvitationView, Failure> {
         check(&request)?;
         let keeps = request.keep_current && !request.new_link;
+        let _guard = if keeps { None } else { Some(self.renewals.begin()?) };
         let read = |node: &Node| node.state().game(&node.address().peer).cloned();
-        let game = match ask::query(&self.handle, read).await? {
+        let mut game = match ask::query(&self.handle, read).await? {
             // Showing the current link sends nothing, so it works while play has stopped.
             Some(game) if keeps && game.invitation.is_some() => Some(game),
             _ => self.settled_game(timeout.as_mut()).await?,
         };
-        let (table, buy_in) = table_and_buy_in(&request, game.as_ref())?;
-        if game.is_none() {
-            self.finalize(GameOperation::StartNight { table, buy_in }, timeout.as_mut()).await?;
+        let table = table(&request, game.as_ref())?;
+        let previous = game.as_ref().and_then(|game| Some(game.invitation.as_ref()?.terms.key));
+        if !keeps || previous.is_none() {
+            self.renew(request, key, game.as_ref(), table, timeout).await?;
+            game = ask::query(&self.handle, read).await?;
         }
-        let status = self.handle.status();
         let current = game.and_then(|game| game.invitation);
-        let pass = self.group_link.next_pass(status.peer, current.as_ref(), request.new_link)?;
-        let now = BlockTime(unix_ms()).max(status.time);
-        let mut terms = InvitationTerms {
-            key: pass.keypair().peer(),
-            buy_in,
-            places: request.places,
-            expires: now.plus_millis(request.expires_in_seconds * 1000),
-            needs_approval: request.needs_approval,
+        let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
+        let Some((pass, current)) = pass.zip(current) else {
+            let message = "the link was revoked or its secret is lost: create a new one";
+            return Err(Failure::new(Code::NotFound, message));
         };
-        match &current {
-            Some(current) if keeps && current.terms.key == terms.key => terms = current.terms,
-            Some(_) if keeps => {
-                let message = "the link was revoked or its secret is lost: create a new one";
-                return Err(Failure::new(Code::NotFound, message));
-            }
-            _ => self.finalize(GameOperation::Invite(terms), timeout).await?,
-        }
         // The ticket names no table, so it stays the same when the game moves to another one.
         let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await?;
         let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
-        let is_new_link = current.is_none_or(|current| current.terms.key != terms.key);
-        Ok(GroupInvitationView::new(ticket, table.0, terms, is_new_link, hints))
+        let is_new_link = previous != Some(current.terms.key);
+        Ok(GroupInvitationView::new(ticket, table.0, current.terms, is_new_link, hints))
+    }
+
+    /// Replaces the invitation with one that has the same terms, except those in `request`.
+    async fn renew(
+        &self,
+        mut request: GroupRenewal,
+        key: Option<&IdempotencyKey>,
+        game: Option<&Game>,
+        table: TableId,
+        mut timeout: Timeout<'_>,
+    ) -> Result<(), Failure> {
+        let key = key.map(|key| key.of(None, &request));
+        let data_dir = &self.renewals.data_dir;
+        let current = game.and_then(|game| game.invitation.as_ref());
+        let usual = game.map_or(0, |game| game.buy_in.0);
+        if request.wants_usual_buy_in {
+            request.buy_in = Some(usual);
+        }
+        let on_chain = current.map(|invitation| invitation.terms.into());
+        let terms = GroupTerms::current(data_dir, on_chain, usual).renewed(&request);
+        let buy_in = Chips(terms.buy_in);
+        let mut is_first_attempt = false;
+        let prepare = async {
+            is_first_attempt = true;
+            if game.is_none() {
+                let start = prepared(GameOperation::StartNight { table, buy_in });
+                let Accepted { id, .. } = self.submitter.submit(None, async { Ok(start) }).await?;
+                self.expect_final(id, timeout.as_mut()).await?;
+            }
+            let status = self.handle.status();
+            let pass = self.group_link.next_pass(status.peer, current, request.new_link)?;
+            let now = BlockTime(unix_ms()).max(status.time);
+            Ok(prepared(GameOperation::Invite(InvitationTerms {
+                key: pass.keypair().peer(),
+                buy_in,
+                places: terms.places,
+                expires: now.plus_millis(terms.expires_in_seconds.min(MAX_SECONDS) * 1000),
+                needs_approval: terms.needs_approval,
+            })))
+        };
+        let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
+        self.expect_final(id, timeout).await?;
+        if is_first_attempt && let Err(error) = terms.store(data_dir) {
+            tracing::warn!(%error, "cannot store the link's terms for renewals; check the disk");
+        }
+        Ok(())
     }
 
     /// Returns this node's game once none of its transactions is pending. A pending one may revoke
@@ -83,13 +121,7 @@ impl Service {
         }
     }
 
-    async fn finalize(
-        &self,
-        operation: GameOperation,
-        timeout: Timeout<'_>,
-    ) -> Result<(), Failure> {
-        let prepared = Prepared { operation: operation.into(), reserved: None, invitation: None };
-        let Accepted { id, .. } = self.submitter.submit(None, async { Ok(prepared) }).await?;
+    async fn expect_final(&self, id: TransactionId, timeout: Timeout<'_>) -> Result<(), Failure> {
         let reason = match self.hub.settled(id, timeout).await {
             Outcome::Final { .. } => return Ok(()),
             Outcome::Failed { reason } => reason,
@@ -101,10 +133,15 @@ impl Service {
     }
 }
 
-fn check(request: &GroupInvitationRequest) -> Result<(), Failure> {
-    let message = if !(1..=MEMBERS).contains(&usize::from(request.places)) {
+fn prepared(operation: GameOperation) -> Prepared {
+    Prepared { operation: operation.into(), reserved: None, invitation: None }
+}
+
+fn check(request: &GroupRenewal) -> Result<(), Failure> {
+    let GroupRenewal { places, expires_in_seconds, .. } = *request;
+    let message = if places.is_some_and(|places| !(1..=MEMBERS).contains(&usize::from(places))) {
         format!("an invitation needs between 1 and {MEMBERS} places")
-    } else if !(1..=MAX_SECONDS).contains(&request.expires_in_seconds) {
+    } else if expires_in_seconds.is_some_and(|seconds| !(1..=MAX_SECONDS).contains(&seconds)) {
         "an invitation must expire after between one second and ten years".into()
     } else {
         return Ok(());
@@ -112,19 +149,15 @@ fn check(request: &GroupInvitationRequest) -> Result<(), Failure> {
     Err(Failure::new(Code::BadRequest, message))
 }
 
-fn table_and_buy_in(
-    request: &GroupInvitationRequest,
-    game: Option<&Game>,
-) -> Result<(TableId, Chips), Failure> {
-    let buy_in = request.buy_in.map(Chips);
+fn table(request: &GroupRenewal, game: Option<&Game>) -> Result<TableId, Failure> {
     let message = match (game, request.table.map(TableId)) {
         (Some(game), Some(table)) if table != game.table => format!(
             "your game is at table {}: omit the table, or first start a night at table {} with \
              the operation `start_night`",
             game.table.0, table.0
         ),
-        (Some(game), _) => return Ok((game.table, buy_in.unwrap_or(game.buy_in))),
-        (None, Some(table)) => return Ok((table, buy_in.unwrap_or(Chips::ZERO))),
+        (Some(game), _) => return Ok(game.table),
+        (None, Some(table)) => return Ok(table),
         (None, None) => "you host no game yet: name one of your tables to start one there".into(),
     };
     Err(Failure::new(Code::Refused, message))

@@ -18,8 +18,8 @@ use super::{Answer, Code, Failure, Outcome, Service, Timeout, parse};
 use crate::api::page::{HostState, HostTool, HostedGame};
 use crate::api::submitter::{Accepted, Prepared};
 use crate::api::{
-    GroupInvitationRequest, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest,
-    PersonView, ask, hex, peer,
+    GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest, PersonView,
+    ask, hex, peer,
 };
 use crate::sys::sync::lock;
 
@@ -118,7 +118,8 @@ impl Service {
         let no_game = || Failure::new(Code::Refused, "start a game with `bitcraps host` first");
         let game = game.ok_or_else(no_game)?;
         if let HostTool::Renew { new_link } = tool {
-            self.invite_group(renewal(&game, new_link), timeout).await?;
+            let renewal = GroupRenewal { new_link, ..GroupRenewal::default() };
+            self.invite_group(renewal, None, timeout).await?;
             return Ok(Answer::of(&()));
         }
         let operation = operation(tool, &game)?.operation()?;
@@ -131,16 +132,6 @@ impl Service {
         };
         Err(Failure::new(Code::Failed, reason))
     }
-}
-
-/// Returns the request that renews the invitation with its current terms.
-fn renewal(game: &Game, new_link: bool) -> GroupInvitationRequest {
-    let mut request = GroupInvitationRequest { new_link, ..GroupInvitationRequest::default() };
-    if let Some(terms) = game.invitation.as_ref().map(|it| it.terms) {
-        request.buy_in = Some(terms.buy_in.0);
-        (request.places, request.needs_approval) = (terms.places, terms.needs_approval);
-    }
-    request
 }
 
 fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {

@@ -22,7 +22,7 @@ without a game.";
 pub(super) const STANDINGS_HELP: &str = "\
 Net is the result of the bets decided at the game's table; with the bank's, it adds up to zero.
 Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
-tables and earlier nights.";
+tables and earlier nights. The node does not have to be running.";
 
 /// The subcommands of `game`. Only the tools need a running node.
 #[derive(Debug, Subcommand)]
@@ -208,6 +208,12 @@ pub(crate) struct Standings {
     /// Show only the totals of all nights
     #[arg(long)]
     pub(crate) overall: bool,
+    /// Show only this night, which may be an earlier one
+    #[arg(long, value_name = "N", conflicts_with_all = ["tonight", "overall"])]
+    pub(crate) night: Option<u32>,
+    /// List all nights; with --csv or --json, print the standings of each
+    #[arg(long, conflicts_with_all = ["tonight", "overall", "night"])]
+    pub(crate) nights: bool,
     /// Print CSV, for a spreadsheet
     #[arg(long, conflicts_with = "json")]
     pub(crate) csv: bool,

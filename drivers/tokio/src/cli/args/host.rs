@@ -35,24 +35,28 @@ pub(crate) struct Host {
     /// Chips that each new player receives [default: as last time, or 1,000]
     #[arg(long, value_name = "CHIPS", value_parser = any_chips)]
     pub(crate) buy_in: Option<u64>,
-    /// Maximum number of new players, up to 128
-    #[arg(long, value_name = "N", default_value_t = 8)]
+    /// Maximum number of new players, up to 128 [default: as last time, or 8]
+    #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
-    pub(crate) players: u16,
-    /// Time after which the link admits no new players, such as 90m or 7d
-    #[arg(long, value_name = "TIME", default_value = "12h", value_parser = seconds)]
-    pub(crate) expires: u64,
-    /// Let players in only after you admit them
+    pub(crate) players: Option<u16>,
+    /// Time after which the link admits no new players, such as 90m or 7d [default: as last time,
+    /// or 12h]
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    pub(crate) expires: Option<u64>,
+    /// Let players in only after you admit them; stays on until --no-approve
     #[arg(long)]
     pub(crate) approve: bool,
+    /// Let in everybody who has the link, without your approval
+    #[arg(long, conflicts_with = "approve")]
+    pub(crate) no_approve: bool,
     /// Invalidate the previous link; players who have joined stay
     #[arg(long)]
     pub(crate) new_link: bool,
-    /// Reset tonight's standings, even if the last night started less than 12 hours ago
+    /// Begin a new night, even if the last one is still under way
     #[arg(long)]
     pub(crate) new_night: bool,
-    /// Chips in the table's bank at the start of a night [default: 100 buy-ins, at least 10,000,
-    /// and at most half of your chips]
+    /// Chips in the table's bank at the start of a night [default: 1,000 buy-ins, at least 100,000
+    /// minimum bets, and at most half of your chips]
     #[arg(long, value_name = "CHIPS", value_parser = chips)]
     pub(crate) bank: Option<u64>,
     #[command(flatten)]

@@ -186,7 +186,7 @@ pub(crate) struct NewNetwork {
 #[derive(Debug, Args)]
 pub(crate) struct Invite {
     /// Chips to attach from this node's account; whoever redeems the ticket first gets them. With
-    /// --group, each player's buy-in, by default the game's [default: 0]
+    /// --group, each player's buy-in, by default as before, or the game's [default: 0]
     #[arg(long, value_parser = any_chips)]
     pub(crate) chips: Option<u64>,
     /// The table to invite to, by number or name
@@ -206,18 +206,22 @@ pub(crate) struct Invite {
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// Create one ticket for a whole group, or renew it: each player gets the buy-in once. Starts a
     /// game at --table if you host none
-    #[arg(long, conflicts_with_all = ["relay", "idempotency_key"])]
+    #[arg(long, conflicts_with = "relay")]
     pub(crate) group: bool,
-    /// Maximum number of new players, up to 128 [default: 8]
+    /// Maximum number of new players, up to 128 [default: as before, or 8]
     #[arg(long, value_name = "N", requires = "group")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
     pub(crate) players: Option<u16>,
-    /// Time after which the group ticket admits no new players, such as 90m or 7d [default: 12h]
+    /// Time after which the group ticket admits no new players, such as 90m or 7d [default: as
+    /// before, or 12h]
     #[arg(long, value_name = "TIME", requires = "group", value_parser = seconds)]
     pub(crate) expires: Option<u64>,
-    /// Let players in only after you admit them with `bitcraps game admit`
+    /// Let players in only after you admit them with `bitcraps game admit`; stays on until --no-approve
     #[arg(long, requires = "group")]
     pub(crate) approve: bool,
+    /// Let in everybody who has the ticket, without your approval
+    #[arg(long, requires = "group", conflicts_with = "approve")]
+    pub(crate) no_approve: bool,
     /// Invalidate the current group ticket instead of renewing it
     #[arg(long, requires = "group")]
     pub(crate) new_link: bool,

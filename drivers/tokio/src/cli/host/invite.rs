@@ -1,15 +1,20 @@
 //! `invite`: creates tickets.
 
-use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, InvitationRequest};
+use bitcraps_host::api::{GroupInvitationView, GroupRenewal, InvitationRequest};
+use bitcraps_tokio::client::Client;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
+use super::night::{self, plan};
 use super::reach;
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, qr};
 use crate::cli::session::Session;
+
+/// The number of retries while another renewal is in progress.
+const BUSY_RETRIES: u32 = 2;
 
 #[derive(Serialize)]
 struct Invited<'a, T> {
@@ -26,7 +31,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let Invite { chips, table, relay, link, qr, .. } = invite;
     let page = if link { Some(page(session).await?) } else { None };
     if invite.group {
-        let invitation = session.client.invite_group(&group_request(&invite)).await?;
+        let invitation = renew(&session.client, &invite).await?;
         aside(&terms(&invitation));
         return print(session, &invitation, &invitation.ticket, page, qr);
     }
@@ -59,17 +64,36 @@ async fn page(session: &Session) -> anyhow::Result<String> {
     Ok(condition.link_page.or(condition.web).ok_or_else(|| Usage(missing.into()))?)
 }
 
-pub(crate) fn group_request(invite: &Invite) -> GroupInvitationRequest {
-    let default = GroupInvitationRequest::default();
-    GroupInvitationRequest {
-        buy_in: invite.chips,
-        places: invite.players.unwrap_or(default.places),
-        expires_in_seconds: invite.expires.unwrap_or(default.expires_in_seconds),
-        needs_approval: invite.approve,
-        new_link: invite.new_link,
-        table: invite.table,
-        keep_current: false,
-    }
+/// Creates or renews the group invitation, which keeps the terms that `invite` does not name. Warns
+/// if the new players could not play.
+pub(crate) async fn renew(client: &Client, invite: &Invite) -> anyhow::Result<GroupInvitationView> {
+    let mut renewal = GroupRenewal::default();
+    renewal.buy_in = invite.chips;
+    renewal.places = invite.players;
+    renewal.expires_in_seconds = invite.expires;
+    renewal.needs_approval = approval(invite.approve, invite.no_approve);
+    renewal.new_link = invite.new_link;
+    renewal.table = invite.table;
+    let keyed = client.with_idempotency_key(invite.idempotency_key.clone());
+    let invitation = keyed.with_retries(BUSY_RETRIES).renew_group(&renewal).await?;
+    // The link is renewed even if this query fails.
+    let obstacles = match night::found(client.table(invitation.table).await) {
+        Ok(Some(table)) => {
+            let players = u64::from(invitation.places) + table.seats.len() as u64;
+            plan::obstacles(invitation.buy_in, players, &table.rules, table.bank)
+        }
+        Ok(None) => {
+            vec!["the table has closed; start `bitcraps host` again for a new night".into()]
+        }
+        Err(_) => Vec::new(),
+    };
+    obstacles.iter().for_each(|obstacle| aside(&format!("warning: {obstacle}")));
+    Ok(invitation)
+}
+
+/// Returns the choice that `--approve` or `--no-approve` makes, if either is given.
+pub(super) fn approval(approve: bool, no_approve: bool) -> Option<bool> {
+    (approve || no_approve).then_some(approve)
 }
 
 /// Describes a group invitation's terms and budget.

@@ -60,6 +60,9 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
     let rules = table::house_rules(&host.house)?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let name = network_name(&data_dir, &host)?;
+    if !data_dir.has_genesis() {
+        night::check_first(&host, &data_dir, &rules, SUPPLY)?;
+    }
     let source = OnceCell::new();
     let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {

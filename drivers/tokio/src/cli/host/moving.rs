@@ -25,13 +25,14 @@ use crate::cli::output::{Output, grouped, plain};
 /// The name of the first entry, which is empty.
 const FORMAT: &str = "bitcraps-game-1";
 /// The files that move with the backup. Settings, plugins and API tokens belong to the machine.
-const FILES: [&str; 17] = [
+const FILES: [&str; 18] = [
     "identity",
     "genesis",
     "network-keys",
     "key-copies",
     "key-copies.off",
     "group-link",
+    "group-terms",
     "invitations",
     "idempotency-keys",
     "milestone",

@@ -1,29 +1,38 @@
 //! Starts or continues a night: its table, the game and the group invitation. Each step reads the
 //! chain first, so an interrupted start is completed by the next one.
 
+pub(super) mod plan;
+
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::{
-    Code, GameView, GroupInvitationRequest, OperationRequest, TableView, TransactionState,
+    Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest, TableView,
+    TransactionState,
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
-use bitcraps_protocol::craps::Rules;
+use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
+use self::plan::{Funds, Plan};
+use super::invite;
 use crate::cli::args::{Host, HouseOptions};
 use crate::cli::exit::Usage;
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
-use crate::cli::output::{absence, aside, grouped};
+use crate::cli::output::{absence, aside};
 
 const DEFAULT_BUY_IN: u64 = 1_000;
-/// The default bank, in buy-ins.
-const BANK_BUY_INS: u64 = 100;
-const MIN_DEFAULT_BANK: u64 = 10_000;
 /// A restart within this time of a night's start continues that night.
 const NIGHT_MS: u64 = 12 * 60 * 60 * 1000;
+/// So does a restart within this time of a roll.
+const BREAK_MS: u64 = 3 * 60 * 60 * 1000;
+/// Rolls this recent do not count, because the house may have made them since this start.
+const STARTUP_MS: u64 = 60 * 1000;
+/// The time without a roll after which a start stops waiting for a table to close.
+const CLOSING_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval between explanations of a delay.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
@@ -49,51 +58,48 @@ impl Night {
         let own = wait_for_network(client).await?;
         set_name(client, &own, host.player.as_deref()).await.context("cannot set your name")?;
         let game = found(client.game(&own).await)?;
-        let usual = game.as_ref().map_or(DEFAULT_BUY_IN, |game| game.buy_in);
-        let buy_in = host.buy_in.unwrap_or(usual);
-        let current = current_table(client, &own, name, game.as_ref()).await?;
-        let current = without_other_rules(client, current, host, &rules).await?;
-        let is_new = host.new_night
-            || !game.as_ref().zip(current.as_ref()).is_some_and(|(game, table)| {
-                game.table == table.id && unix_ms() < game.started_ms.saturating_add(NIGHT_MS)
-            });
-        let table = match current {
-            Some(table) if !is_new => table.id,
-            current => {
-                let in_bank = current.as_ref().map_or(0, |table| table.bank);
-                let escrow = game.iter().flat_map(|game| &game.invitation).map(|it| it.escrow);
-                let balance = client.account(&own).await?.balance;
-                let deposit = deposit(host, buy_in, balance, escrow.sum(), in_bank)?;
-                prepare_table(client, current, game.as_ref(), name, rules, deposit).await?
-            }
+        let game = game.as_ref();
+        let previous = game.and_then(|game| game.invitation.as_ref());
+        let usual = game.map_or(DEFAULT_BUY_IN, |game| game.buy_in);
+        let data_dir = DataDir::new(client.data_dir());
+        let kept = GroupTerms::current(&data_dir, previous.map(GroupTerms::from), usual);
+        let renewal = named_terms(host);
+        let link = kept.renewed(&renewal);
+        // This comes first, because the link is already in use.
+        if let Some(previous) = previous
+            && [previous.needs_approval, kept.needs_approval] != [link.needs_approval; 2]
+        {
+            set_approval(client, link.needs_approval, previous.revoked).await?;
+        }
+        let current = current_table(client, &own, name, game).await?;
+        let is_new = match game.zip(current.as_ref()) {
+            Some((game, table)) => !continues(client, host, &rules, game, table).await,
+            None => true,
         };
         if is_new {
-            execute(client, OperationRequest::StartNight { table, buy_in }).await?;
-        }
-        let previous = game.as_ref().and_then(|game| game.invitation.as_ref());
-        if is_new || host.new_link || previous.is_none() {
-            // A link that needs approval may have leaked.
-            let was_restricted = previous.is_some_and(|it| it.needs_approval && !it.revoked);
-            let request = GroupInvitationRequest {
-                buy_in: None,
-                places: host.players,
-                expires_in_seconds: host.expires,
-                needs_approval: host.approve || (was_restricted && !host.new_link),
-                new_link: host.new_link,
-                ..GroupInvitationRequest::default()
+            let rules = match &current {
+                Some(table) if host.house == HouseOptions::default() => table.rules.clone(),
+                Some(_) | None => rules,
             };
-            client.invite_group(&request).await.context("cannot create the link")?;
+            let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
+            let table = prepare_table(client, &own, current, name, plan).await?;
+            let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
+            execute(client, OperationRequest::StartNight { table, buy_in }).await?;
+            if let Some(GameView { night, .. }) = game {
+                aside(&format!(
+                    "For the results of night {night}, type: standings --night {night}"
+                ));
+            }
+        }
+        if is_new || host.new_link || previous.is_none() {
+            client.renew_group(&renewal).await.context("cannot create the link")?;
         }
         let game = client.game(&own).await?;
-        let has_terms = game.invitation.as_ref().is_some_and(|it| {
-            (it.buy_in, it.places) == (buy_in, host.players) && (it.needs_approval || !host.approve)
-        });
-        if !has_terms {
-            aside(
-                "warning: the night continues on its earlier terms; to apply yours, add --new-night",
-            );
+        if link.needs_approval {
+            unseat_strangers(client, &game).await?;
         }
-        Ok(Self { table, buy_in: game.buy_in, is_new })
+        warn_of_terms(client, host, &game).await?;
+        Ok(Self { table: game.table, buy_in: game.buy_in, is_new })
     }
 }
 
@@ -106,6 +112,31 @@ async fn set_name(client: &Client, own: &str, name: Option<&str>) -> anyhow::Res
     }
     let name = name.unwrap_or(UNNAMED_HOST).to_owned();
     execute(client, OperationRequest::SetName { name }).await.map(drop)
+}
+
+/// Checks the options for the first night of a network in which the host will have `supply`.
+pub(super) fn check_first(
+    host: &Host,
+    data_dir: &DataDir,
+    rules: &Rules,
+    supply: Chips,
+) -> Result<(), Usage> {
+    let funds = Funds { free: supply.0, escrow: 0 };
+    Plan::new(host, &first_terms(host, data_dir), rules.clone(), funds).map(drop)
+}
+
+fn first_terms(host: &Host, data_dir: &DataDir) -> GroupTerms {
+    GroupTerms::current(data_dir, None, DEFAULT_BUY_IN).renewed(&named_terms(host))
+}
+
+fn named_terms(host: &Host) -> GroupRenewal {
+    let mut renewal = GroupRenewal::default();
+    renewal.buy_in = host.buy_in;
+    renewal.places = host.players;
+    renewal.expires_in_seconds = host.expires;
+    renewal.needs_approval = invite::approval(host.approve, host.no_approve);
+    renewal.new_link = host.new_link;
+    renewal
 }
 
 /// Waits until the node has caught up and has rules with games. Returns the node's public key.
@@ -153,68 +184,125 @@ async fn current_table(
     }
 }
 
-/// Closes the table if the options ask for other rules, unless bets are up.
-async fn without_other_rules(
+/// Changes only whether the invitation needs approval, which also decides who may sit.
+async fn set_approval(client: &Client, is_needed: bool, is_revoked: bool) -> anyhow::Result<()> {
+    let mut renewal = GroupRenewal::default();
+    renewal.needs_approval = Some(is_needed);
+    client.renew_group(&renewal).await.context("cannot change the link's approval")?;
+    if is_revoked {
+        execute(client, OperationRequest::Revoke {}).await?;
+    }
+    Ok(())
+}
+
+/// Returns whether this start continues the game's night at `table`. A table's rules are fixed, and
+/// only a new night can have another table, so other `rules` wait unless nobody has taken part yet.
+async fn continues(
     client: &Client,
-    table: Option<TableView>,
     host: &Host,
     rules: &Rules,
-) -> anyhow::Result<Option<TableView>> {
-    let Some(table) = table else { return Ok(None) };
-    if host.house == HouseOptions::default() || table.rules == *rules {
-        return Ok(Some(table));
+    game: &GameView,
+    table: &TableView,
+) -> bool {
+    if host.new_night || game.table != table.id || !is_under_way(client, game, unix_ms()).await {
+        return false;
     }
-    if !table.bets.is_empty() {
+    if !plan::asks_for_other_rules(&host.house, rules, &table.rules) {
+        return true;
+    }
+    let has_begun = !table.bets.is_empty()
+        || game.tonight.players.iter().any(|row| row.player != game.host || row.net != 0);
+    if has_begun {
         aside(
-            "warning: bets are up, so the table keeps its rules. To change them, type last-hand, \
-             and start again once the table has closed",
+            "warning: the night continues, so the table keeps its rules; to apply yours now, add \
+             --new-night",
         );
-        return Ok(Some(table));
     }
-    execute(client, OperationRequest::CloseTable { table: table.id }).await?;
-    Ok(None)
+    has_begun
 }
 
-/// Returns the chips to move into a bank that holds `in_bank`, leaving enough for the buy-ins.
-fn deposit(
-    host: &Host,
-    buy_in: u64,
-    balance: u64,
-    escrow: u64,
-    in_bank: u64,
-) -> Result<u64, Usage> {
-    let budget = buy_in.saturating_mul(u64::from(host.players) + u64::from(host.bots));
-    let usual = buy_in.saturating_mul(BANK_BUY_INS).max(MIN_DEFAULT_BANK);
-    let bank = host.bank.unwrap_or_else(|| usual.min(balance.saturating_add(in_bank) / 2));
-    let deposit = bank.saturating_sub(in_bank);
-    if deposit > balance || deposit.saturating_add(budget) > balance.saturating_add(escrow) {
-        return Err(Usage(format!(
-            "you have {} chips, but the bank needs {} and the buy-ins {}: lower --bank, --buy-in \
-             or --players",
-            grouped(balance),
-            grouped(deposit),
-            grouped(budget)
-        )));
+/// Returns whether the night is young, or was played until recently.
+async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
+    if now_ms < game.started_ms.saturating_add(NIGHT_MS) {
+        return true;
     }
-    Ok(deposit)
+    let since = Some(now_ms.saturating_sub(BREAK_MS));
+    let query = HistoryQuery { table: Some(game.table), since, ..HistoryQuery::default() };
+    // Without the history, the night's age decides.
+    let bank = client.history(&query).await.ok().and_then(|history| history.bank);
+    let mut entries = bank.iter().flat_map(|bank| &bank.entries);
+    entries.any(|entry| entry.dice.is_some() && entry.time_ms.saturating_add(STARTUP_MS) < now_ms)
 }
 
-/// Opens a table, or refills the current one and lifts an earlier night's pause and last hand.
+/// Returns the table for a new night: `current` if it is clear of bets and has the planned rules, or
+/// else a new one. Nothing is changed if `plan` fails at first.
 async fn prepare_table(
     client: &Client,
+    own: &str,
     current: Option<TableView>,
-    game: Option<&GameView>,
     name: &str,
-    rules: Rules,
-    deposit: u64,
+    plan: impl Fn(Funds) -> Result<Plan, Usage>,
 ) -> anyhow::Result<u32> {
-    let Some(TableView { id: table, .. }) = current else {
-        let (name, rules) = (name.to_owned(), Some(Box::new(rules)));
-        let opened = execute(client, OperationRequest::OpenTable { name, rules, bank: deposit });
-        return opened.await?.context("the node did not report the new table");
+    let game = found(client.game(own).await)?;
+    let closing = match game.as_ref().filter(|game| game.closing) {
+        Some(game) => found(client.table(game.table).await)?,
+        None => None,
     };
-    if deposit > 0 {
-        execute(client, OperationRequest::Fund { table, amount: deposit }).await?;
+    let escrow = game.iter().flat_map(|game| &game.invitation).map(|link| link.escrow).sum();
+    let banks: u64 = current.iter().chain(&closing).map(|table| table.bank).sum();
+    let free = client.account(own).await?.balance.saturating_add(banks);
+    let planned = plan(Funds { free, escrow })?;
+    if let Some(table) = &closing {
+        wait_until_closed(client, table.id).await?;
+    }
+    if let Some(table) = &current {
+        if table.bets.is_empty() && table.rules == planned.rules && table.bank <= planned.max_bank {
+            reopen(client, table, game.as_ref(), planned.bank).await?;
+            return Ok(table.id);
+        }
+        execute(client, OperationRequest::CloseTable { table: table.id }).await?;
+        wait_until_closed(client, table.id).await?;
+    }
+    // The bets that played out have changed the host's chips.
+    let Plan { rules, bank, .. } =
+        plan(Funds { free: client.account(own).await?.balance, escrow })?;
+    let open =
+        OperationRequest::OpenTable { name: name.into(), rules: Some(Box::new(rules)), bank };
+    execute(client, open).await?.context("the node did not report the new table")
+}
+
+/// Waits while the house decides a closing table's bets, so that they count for their own night.
+async fn wait_until_closed(client: &Client, table: u32) -> anyhow::Result<()> {
+    let mut round = None;
+    let mut rolled = Instant::now();
+    while let Some(view) = found(client.table(table).await)? {
+        if round.is_none() {
+            aside("Bets of the last night are still up. The house plays them out for that night.");
+        }
+        if round.replace(view.round) != Some(view.round) {
+            rolled = Instant::now();
+        } else if rolled.elapsed() >= CLOSING_TIMEOUT {
+            aside(&format!(
+                "warning: table {table} is not rolling. Its bets will be paid, but will not count \
+                 in the standings"
+            ));
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Refills a table's bank, and lifts an earlier night's pause and last hand.
+async fn reopen(
+    client: &Client,
+    view: &TableView,
+    game: Option<&GameView>,
+    bank: u64,
+) -> anyhow::Result<()> {
+    let table = view.id;
+    if bank > view.bank {
+        execute(client, OperationRequest::Fund { table, amount: bank - view.bank }).await?;
     }
     let game = game.filter(|game| game.table == table);
     if game.is_some_and(|game| game.last_hand) {
@@ -223,7 +311,59 @@ async fn prepare_table(
     if game.is_some_and(|game| game.paused) {
         execute(client, OperationRequest::Resume { table }).await?;
     }
-    Ok(table)
+    Ok(())
+}
+
+/// Frees the seats of those who are not members. Anybody can sit down at a table until its night
+/// has started and has an invitation that needs approval.
+async fn unseat_strangers(client: &Client, game: &GameView) -> anyhow::Result<()> {
+    let table = game.table;
+    let seated = async || -> anyhow::Result<Vec<String>> {
+        let seats = found(client.table(table).await)?.into_iter().flat_map(|view| view.seats);
+        Ok(seats.filter(|seat| !seat.leaving).map(|seat| seat.player).collect())
+    };
+    let mut strangers = seated().await?;
+    // Read after the seats, so that a player who has just been admitted is listed.
+    let members = client.game(&game.host.peer).await?.overall.players;
+    strangers.retain(|key| members.iter().all(|row| row.is_guest || row.player.peer != *key));
+    for player in &strangers {
+        execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
+        // The table unseats nobody while the dice are in the air.
+        let deadline = Instant::now() + CLOSING_TIMEOUT;
+        while seated().await?.contains(player) && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+        }
+        // They can ask to join like anybody else.
+        if Instant::now() < deadline && found(client.table(table).await)?.is_some() {
+            execute(client, OperationRequest::Readmit { table, player: player.clone() }).await?;
+        }
+    }
+    if !strangers.is_empty() {
+        aside("Players whom you have not admitted were seated, and have lost their seats.");
+    }
+    Ok(())
+}
+
+/// Warns of options that did not apply, and of terms under which some players cannot play.
+async fn warn_of_terms(client: &Client, host: &Host, game: &GameView) -> anyhow::Result<()> {
+    let Some(link) = game.invitation.as_ref().filter(|link| !link.revoked) else { return Ok(()) };
+    let chips = host.buy_in.filter(|buy_in| *buy_in != link.buy_in);
+    let players = host.players.filter(|players| *players != link.places);
+    let chips = chips.map(|chips| format!(" --chips {chips}")).unwrap_or_default();
+    let players = players.map(|players| format!(" --players {players}")).unwrap_or_default();
+    if !chips.is_empty() || !players.is_empty() {
+        aside(&format!(
+            "warning: the night continues on its earlier terms; to apply yours to the link, type: \
+             invite{chips}{players}"
+        ));
+    }
+    if let Some(table) = found(client.table(game.table).await)? {
+        let players = u64::from(link.places) + u64::from(host.bots);
+        for obstacle in plan::obstacles(link.buy_in, players, &table.rules, table.bank) {
+            aside(&format!("warning: {obstacle}"));
+        }
+    }
+    Ok(())
 }
 
 /// Executes an operation, and returns the table that it opened, if any.

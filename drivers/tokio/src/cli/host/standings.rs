@@ -1,16 +1,32 @@
 //! `standings`: buy-ins, chips and net winnings of a game, as text, JSON or CSV.
 
+mod stored;
+
+use std::cmp::Reverse;
 use std::io::Write as _;
 
-use bitcraps_host::api::{GameView, StandingsView};
+use anyhow::{Context as _, bail};
+use bitcraps_host::api::{GameView, RankView, StandingsView};
+use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::data_dir::DataDir;
 use ratatui::text::Span;
 use serde::Serialize;
+use serde_json::json;
+use tokio::task::spawn_blocking;
 
 use super::game::find;
+use super::game::text::local_time;
 use crate::cli::args::game::Standings;
-use crate::cli::output::{grouped, signed};
+use crate::cli::exit::Usage;
+use crate::cli::output::{aside, grouped, signed};
 use crate::cli::session::Session;
 
+const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
+                              blocks of earlier nights: run this on the host's computer";
+/// The name of a host who has none. It is reserved, so no player's label equals it.
+const HOST: &str = "host";
+/// The shortest label of an account without a name.
+const KEY_DIGITS: usize = 8;
 const COLUMNS: [&str; 9] =
     ["period", "kind", "rank", "player", "key", "bought_in", "chips", "on_table", "net"];
 
@@ -26,6 +42,7 @@ struct Report<'a> {
     host: &'a str,
     table: u32,
     night: u32,
+    started_ms: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     tonight: Option<&'a StandingsView>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,32 +50,116 @@ struct Report<'a> {
 }
 
 pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Result<()> {
-    let Standings { tonight, overall, csv, game } = arguments;
-    let game = find::game(&session.client, game.host.as_deref()).await?;
+    let Standings { tonight, overall, night, nights, csv, game } = arguments;
+    let game = current(&session.client, game.host).await?;
+    if nights {
+        return print_nights(session, game, csv).await;
+    }
+    if let Some(night) = night {
+        let game = numbered(&session.client, game, night).await?;
+        if csv {
+            return print_csv(&[(format!("night {night}"), &game, Period::Tonight)]);
+        }
+        return session.output.answer(&Report::of(&game, &[Period::Tonight]), || {
+            let rows = lines(&game, Period::Tonight).join("\n");
+            format!("Night {night} ({})\n{rows}", local_time(game.started_ms))
+        });
+    }
     let periods: &[Period] = match (tonight, overall) {
         (true, false) => &[Period::Tonight],
         (false, true) => &[Period::Overall],
         _ => &[Period::Tonight, Period::Overall],
     };
     if csv {
-        let mut out = std::io::stdout().lock();
-        out.write_all(&to_csv(&game, periods)?)?;
-        return Ok(out.flush()?);
+        let section = |period: &Period| (period.name().to_owned(), &game, *period);
+        return print_csv(&periods.iter().map(section).collect::<Vec<_>>());
     }
-    let wanted = |period: Period| periods.contains(&period).then(|| period.of(&game));
-    let report = Report {
-        host: &game.host.peer,
-        table: game.table,
-        night: game.night,
-        tonight: wanted(Period::Tonight),
-        overall: wanted(Period::Overall),
-    };
-    session.output.answer(&report, || {
+    session.output.answer(&Report::of(&game, periods), || {
         let section = |period: &Period| {
             format!("{}\n{}", period.title(&game), lines(&game, *period).join("\n"))
         };
         periods.iter().map(section).collect::<Vec<_>>().join("\n\n")
     })
+}
+
+/// Returns the game from the node or, if that is not running, from its journal.
+async fn current(client: &Client, host: Option<String>) -> anyhow::Result<GameView> {
+    let error = match find::game(client, host.as_deref()).await {
+        Err(error) if matches!(error.downcast_ref(), Some(ClientError::Unreachable { .. })) => {
+            error
+        }
+        result => return result,
+    };
+    let data_dir = DataDir::new(client.data_dir());
+    let game = spawn_blocking(move || stored::game(&data_dir, host.as_deref())).await??;
+    let game = game.ok_or(error)?;
+    aside("note: the node is not running, so these standings are from when it stopped");
+    Ok(game)
+}
+
+/// Returns the game at the end of a night, or now for the current one.
+async fn numbered(client: &Client, game: GameView, night: u32) -> anyhow::Result<GameView> {
+    if night == game.night {
+        return Ok(game);
+    }
+    if !(1..game.night).contains(&night) {
+        bail!(Usage(format!(
+            "there is no night {night}; the latest is night {}. For a list, use --nights",
+            game.night
+        )));
+    }
+    let found = all_nights(client, game).await?.into_iter().find(|game| game.night == night);
+    found.with_context(|| format!("night {night} is not stored here. {MISSING_BLOCKS}"))
+}
+
+async fn all_nights(client: &Client, game: GameView) -> anyhow::Result<Vec<GameView>> {
+    let data_dir = DataDir::new(client.data_dir());
+    let read = move || -> anyhow::Result<_> {
+        let mut nights = stored::earlier_nights(&data_dir, &game)?;
+        nights.push(game);
+        Ok(nights)
+    };
+    spawn_blocking(read).await?.context("cannot read the earlier nights")
+}
+
+async fn print_nights(session: &Session, game: GameView, csv: bool) -> anyhow::Result<()> {
+    let count = game.night as usize;
+    let nights = all_nights(&session.client, game).await?;
+    if nights.len() < count {
+        aside(&format!("note: some nights are missing. {MISSING_BLOCKS}"));
+    }
+    if csv {
+        let sections =
+            nights.iter().map(|game| (format!("night {}", game.night), game, Period::Tonight));
+        return print_csv(&sections.collect::<Vec<_>>());
+    }
+    let reports: Vec<_> = nights.iter().map(|game| Report::of(game, &[Period::Tonight])).collect();
+    session.output.answer(&json!({ "nights": reports }), || {
+        let line = |game: &GameView| {
+            let players = ranking(game, Period::Tonight);
+            let best = players.first().filter(|row| row.net > 0);
+            let best = best.map(|row| format!("{} {}", name(game, row), signed(row.net)));
+            let started = local_time(game.started_ms);
+            let line = format!("{:>5}  {started}  {:>7}", game.night, players.len());
+            best.map_or_else(|| line.clone(), |best| format!("{line}  {best}"))
+        };
+        let header = "night  started           players  top winner".to_owned();
+        [header].into_iter().chain(nights.iter().map(line)).collect::<Vec<_>>().join("\n")
+    })
+}
+
+impl<'a> Report<'a> {
+    fn of(game: &'a GameView, periods: &[Period]) -> Self {
+        let wanted = |period: Period| periods.contains(&period).then(|| period.of(game));
+        Self {
+            host: &game.host.peer,
+            table: game.table,
+            night: game.night,
+            started_ms: game.started_ms,
+            tonight: wanted(Period::Tonight),
+            overall: wanted(Period::Overall),
+        }
+    }
 }
 
 impl Period {
@@ -90,15 +191,23 @@ impl Period {
 pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     let view = period.of(game);
     let mut rows = vec![["#", "player", "buy-ins", "chips", "net", ""].map(str::to_owned)];
-    for row in &view.players {
+    for row in &ranking(game, period) {
+        let name = name(game, row);
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
-            (true, _) => "host",
+            (true, _) if name == HOST => "",
+            (true, _) => HOST,
             (false, true) => "guest",
             (false, false) => "",
         };
-        let (rank, name) = (row.rank.to_string(), row.player.called.clone());
         let (bought_in, chips) = (grouped(row.bought_in), grouped(row.chips));
-        rows.push([rank, name, bought_in, chips, signed(row.net), role.to_owned()]);
+        rows.push([
+            row.rank.to_string(),
+            name.into(),
+            bought_in,
+            chips,
+            signed(row.net),
+            role.to_owned(),
+        ]);
     }
     let mut unranked = |name: &str, chips: &str, net: i128| {
         rows.push(["", name, "", chips, &signed(net), ""].map(str::to_owned));
@@ -121,17 +230,45 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
-fn to_csv(game: &GameView, periods: &[Period]) -> anyhow::Result<Vec<u8>> {
+/// Ranks the players, without a host who has neither bought in nor bet.
+fn ranking(game: &GameView, period: Period) -> Vec<RankView> {
+    let mut rows = period.of(game).players.clone();
+    rows.retain(|row| {
+        row.player.peer != game.host.peer || (row.bought_in, row.on_table, row.net) != (0, 0, 0)
+    });
+    rank(&mut rows);
+    rows
+}
+
+/// Sorts the rows by net winnings and numbers them. Equal winnings share a rank.
+fn rank(rows: &mut [RankView]) {
+    rows.sort_by_key(|row| Reverse(row.net));
+    let mut rank = 1;
+    for tied in rows.chunk_by_mut(|one, other| one.net == other.net) {
+        tied.iter_mut().for_each(|row| row.rank = rank);
+        rank += tied.len() as u64;
+    }
+}
+
+fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
+    let label = &row.player.called;
+    // An account without a name is labelled with the start of its key.
+    let is_unnamed = label.len() >= KEY_DIGITS && row.player.peer.starts_with(label);
+    if is_unnamed && row.player.peer == game.host.peer { HOST } else { label }
+}
+
+/// Prints each section's rows, with its name as their period.
+fn print_csv(sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
     let mut table = csv::Writer::from_writer(Vec::new());
     table.write_record(COLUMNS)?;
-    for period in periods {
-        let (name, view) = (period.name(), period.of(game));
-        for row in &view.players {
+    for (section, game, period) in sections {
+        let view = period.of(game);
+        for row in &ranking(game, *period) {
             table.write_record([
-                name.to_owned(),
+                section.clone(),
                 "player".to_owned(),
                 row.rank.to_string(),
-                bitcraps_host::user_text::cell(&row.player.called),
+                bitcraps_host::user_text::cell(name(game, row)),
                 row.player.peer.clone(),
                 row.bought_in.to_string(),
                 row.chips.to_string(),
@@ -140,9 +277,9 @@ fn to_csv(game: &GameView, periods: &[Period]) -> anyhow::Result<Vec<u8>> {
             ])?;
         }
         let (others, bank) = (view.others_net.to_string(), view.bank_net.to_string());
-        table.write_record([name, "others", "", "", "", "", "", "", &others])?;
+        table.write_record([section.as_str(), "others", "", "", "", "", "", "", &others])?;
         table.write_record([
-            name,
+            section.as_str(),
             "bank",
             "",
             "",
@@ -153,5 +290,50 @@ fn to_csv(game: &GameView, periods: &[Period]) -> anyhow::Result<Vec<u8>> {
             &bank,
         ])?;
     }
-    Ok(table.into_inner()?)
+    let mut out = std::io::stdout().lock();
+    out.write_all(&table.into_inner()?)?;
+    Ok(out.flush()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const UNNAMED_HOST: &str = "87acb39d";
+
+    /// A label, buy-ins and net winnings.
+    type Row = (&'static str, u64, i64);
+
+    pub(super) fn game(tonight: &[Row], overall: &[Row]) -> GameView {
+        let person = |label: &str| json!({"peer": format!("{label}00"), "called": label});
+        let standings = |rows: &[Row]| {
+            let players = rows.iter().zip(1..).map(|((label, bought_in, net), rank)| {
+                json!({"rank": rank, "player": person(label), "bought_in": bought_in, "chips": 7,
+                       "on_table": 0, "net": net, "is_guest": false})
+            });
+            let net: i64 = rows.iter().map(|row| row.2).sum();
+            json!({"players": players.collect::<Vec<_>>(), "others_net": 0, "bank_net": -net,
+                   "bank_chips": 0})
+        };
+        let view = json!({
+            "host": person(UNNAMED_HOST), "table": 1, "table_name": null, "paused": false,
+            "last_hand": false, "closing": false, "removed": [], "muted": [], "night": 2,
+            "started_ms": 0, "buy_in": 500, "invitation": null, "waiting": [], "rebuys": [],
+            "tonight": standings(tonight), "overall": standings(overall),
+        });
+        serde_json::from_value(view).unwrap()
+    }
+
+    #[test]
+    fn host_is_ranked_only_after_playing_and_never_by_its_key() {
+        let rows = |net| [("anna", 500, 5), (UNNAMED_HOST, 0, net), ("ben", 500, -5)];
+        let game = game(&rows(0), &rows(-1));
+        let ranked = |period| {
+            let lines = lines(&game, period);
+            let rows = lines[1..lines.len() - 2].iter();
+            rows.map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect::<Vec<_>>()
+        };
+        assert_eq!(ranked(Period::Tonight), ["1 anna 500 7 +5", "2 ben 500 7 -5"]);
+        assert_eq!(ranked(Period::Overall), ["1 anna 500 7 +5", "2 host 0 7 -1", "3 ben 500 7 -5"]);
+    }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bitcraps_host::Identity;
 use bitcraps_host::api::names::Directory;
-use bitcraps_host::api::{self, PersonView, TrustView};
+use bitcraps_host::api::{self, GroupTerms, PersonView, TrustView};
 use bitcraps_host::launch::successor::{self, Comparison, LastFinal};
 use bitcraps_host::user_file;
 use bitcraps_protocol::chain::{
@@ -163,7 +163,8 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
         let text = format!("{directory} has already joined this successor; run: {start} node");
         return Err(Usage(text).into());
     }
-    let view = examine(old, &succession, trusted(old, &source)?, None)?;
+    let predecessor = trusted(old, &source)?;
+    let view = examine(old, &succession, predecessor, None)?;
     if let Some(objection) = view.objection.as_ref().filter(|_| !force) {
         output.answer(&view, || describe(&view))?;
         return Err(No(format!("{objection}. To join it anyway, add --force")).into());
@@ -189,6 +190,9 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
     }
     let tickets = successor::renew_tickets(old, &new, genesis, key.as_ref())?.into_iter();
     let tickets = tickets.map(|(it, chips)| TicketView { ticket: it.to_string(), chips: chips.0 });
+    if let Some(invitation) = succession.verify(predecessor).map_err(refused)?.invitation(&peer) {
+        GroupTerms::current(old, Some(invitation.terms.into()), 0).store(&new)?;
+    }
     // Written last, so that no node starts from a partial directory.
     new.adopt(genesis)?;
     let data_dir = new.directory().display().to_string();

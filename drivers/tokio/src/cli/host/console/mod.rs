@@ -174,7 +174,7 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
                 network::run(self.data_dir, session, command, change::Consent::Flag).await
             }
             Command::Invite(arguments) => {
-                session.client.invite_group(&invite::group_request(&arguments)).await?;
+                invite::renew(&session.client, &arguments).await?;
                 (self.print_link)().await
             }
             Command::Link => (self.print_link)().await,

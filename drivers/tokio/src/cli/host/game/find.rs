@@ -95,7 +95,8 @@ async fn own_game(client: &Client) -> Result<Option<GameView>, ClientError> {
     }
 }
 
-fn default_host(games: &[GameSummary], own: &str) -> anyhow::Result<String> {
+/// Returns the host of the only game that the account `own` has joined, or else of the only game.
+pub(crate) fn default_host(games: &[GameSummary], own: &str) -> anyhow::Result<String> {
     let mut found: Vec<_> = games.iter().filter(|it| it.is_member && it.host.peer != own).collect();
     if found.is_empty() {
         found = games.iter().collect();

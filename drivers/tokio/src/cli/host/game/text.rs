@@ -93,7 +93,7 @@ fn invitation(view: &GameInvitationView) -> String {
     format!("{places}{approval}, {expires} {time}, {escrow} chips set aside")
 }
 
-fn local_time(unix_ms: u64) -> String {
+pub(crate) fn local_time(unix_ms: u64) -> String {
     let time = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
     let time = time.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
     time.strftime("%F %H:%M").to_string()

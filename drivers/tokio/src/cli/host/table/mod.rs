@@ -11,7 +11,7 @@ use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 
-pub(crate) use self::open::house_rules;
+pub(crate) use self::open::{has_rules_file, house_rules};
 use crate::cli::args::{Change, Table};
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, seat, words};

@@ -4,7 +4,7 @@ use bitcraps_host::api::OperationRequest;
 use bitcraps_protocol::craps::Rules;
 
 use crate::cli::args::{HouseOptions, OpenTable};
-use crate::cli::play::hand::{house, invalid_rules};
+use crate::cli::play::hand::{house, invalid_rules, preset};
 use crate::cli::session::Session;
 
 pub(super) async fn run(session: &Session, arguments: OpenTable) -> anyhow::Result<()> {
@@ -27,4 +27,9 @@ pub(crate) fn house_rules(options: &HouseOptions) -> anyhow::Result<Rules> {
         house.set_window(u64::from(*seconds) * 1000);
     }
     Ok(house.rules("").map_err(|bad| invalid_rules(rules.as_deref(), &bad))?)
+}
+
+/// Whether `--rules` names a file rather than a preset.
+pub(crate) fn has_rules_file(options: &HouseOptions) -> bool {
+    options.rules.as_deref().is_some_and(|named| preset(named).is_none())
 }

@@ -63,12 +63,16 @@ pub(crate) fn rules(named: Option<&Path>) -> anyhow::Result<Rules> {
     Ok(house.rules("").map_err(|bad| invalid_rules(named, &bad))?)
 }
 
+/// Returns the preset that `--rules` names, if it is one.
+pub(crate) fn preset(named: &Path) -> Option<House> {
+    named.to_str().map(House::preset).filter(|house| house.unchecked("").is_ok())
+}
+
 /// Like [`rules`], but not validated yet, so that options can override them.
 pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
     let Some(path) = named else { return Ok(House::default()) };
-    let preset = path.to_str().filter(|name| House::preset(name).unchecked("").is_ok());
-    if let Some(preset) = preset {
-        return Ok(House::preset(preset));
+    if let Some(preset) = preset(path) {
+        return Ok(preset);
     }
     let text = user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| {
         let presets = Rules::PRESETS.join(" or ");

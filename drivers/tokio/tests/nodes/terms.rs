@@ -1,0 +1,355 @@
+//! The terms of a hosted game and its nights, across the host's commands and restarts.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use bitcraps_host::api::{
+    GameView, GroupInvitationRequest, GroupRenewal, GroupTerms, HostLinkRequest, OperationRequest,
+};
+use bitcraps_host::clock::unix_ms;
+use bitcraps_tokio::data_dir::DataDir;
+use proptest::collection::vec;
+use proptest::option;
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::net::TcpStream;
+use tokio::time::sleep;
+
+use crate::cli::{answer, fails, json};
+use crate::cluster::{free_place, until};
+use crate::http::{JSON, exchange};
+use crate::night::{Terminal, roll};
+
+const HOUR: u64 = 60 * 60;
+
+/// A running `host` that keeps its addresses across restarts.
+struct Hosting {
+    terminal: Terminal,
+    directory: TempDir,
+    listen: String,
+    web: String,
+}
+
+impl Hosting {
+    async fn start(flags: &str) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let listen = free_place();
+        let web = free_place();
+        let terminal = run_host(directory.path(), &listen, &web, flags).await;
+        Self { terminal, directory, listen, web }
+    }
+
+    async fn stop(&mut self) {
+        self.terminal.process.kill().await.unwrap();
+    }
+
+    async fn resume(&mut self, flags: &str) {
+        self.terminal = run_host(self.directory.path(), &self.listen, &self.web, flags).await;
+    }
+
+    async fn restart(&mut self, flags: &str) {
+        self.stop().await;
+        self.resume(flags).await;
+    }
+
+    async fn runs(&self, line: &str) -> String {
+        self.terminal.runs(&line.split_whitespace().collect::<Vec<_>>()).await
+    }
+
+    async fn game(&self) -> GameView {
+        self.terminal.client.game(&self.terminal.key().await).await.unwrap()
+    }
+
+    /// Starts a player's node with the current link.
+    async fn guest(&self, name: &'static str) -> Terminal {
+        let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
+        let ticket = self.terminal.client.invite_group(&request).await.unwrap().ticket;
+        Terminal::join(self.directory.path(), name, &ticket, &["--peers", &self.listen])
+    }
+
+    /// Uses one of the host's tools in the page.
+    async fn taps(&self, tool: Value) {
+        let link = self.terminal.client.host_link(&HostLinkRequest::default()).await.unwrap().link;
+        let (_, secret) = link.split_once("#host=").unwrap();
+        let web = &self.web;
+        let body = tool.to_string();
+        let request = format!(
+            "POST /host/tools HTTP/1.1\r\nHost: {web}\r\nOrigin: http://{web}\r\n{JSON}\
+             Authorization: Bearer {secret}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        until("the page's tool is not busy", async || {
+            let stream = TcpStream::connect(web).await.unwrap();
+            let (status, response) = exchange(stream, request.as_bytes()).await;
+            (response["error"]["code"] != "busy").then(|| assert_eq!(status, 200, "{response}"))
+        })
+        .await;
+    }
+}
+
+async fn run_host(directory: &Path, listen: &str, web: &str, flags: &str) -> Terminal {
+    let mut arguments = vec!["host", "--json", "--listen", listen, "--web", web];
+    arguments.extend(flags.split_whitespace());
+    let terminal = Terminal::start(directory, "host", &arguments);
+    terminal.prints("\"hosting\"").await;
+    terminal
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    ConsoleInvite(GroupRenewal),
+    CommandInvite(GroupRenewal),
+    PageRenew { new_link: bool },
+    ConsoleRevoke,
+    PageRevoke,
+    PageLastHand,
+    Restart { named: GroupRenewal, new_night: bool },
+}
+
+fn named_terms() -> impl Strategy<Value = GroupRenewal> {
+    let buy_in = option::weighted(0.2, 100..900_u64);
+    let places = option::weighted(0.2, 2..8_u16);
+    let lifetime = option::weighted(0.2, select(&[2 * HOUR, 50 * HOUR]));
+    let approval = option::weighted(0.2, any::<bool>());
+    (buy_in, places, lifetime, approval, prop::bool::weighted(0.3)).prop_map(|drawn| {
+        let mut named = GroupRenewal::default();
+        (
+            named.buy_in,
+            named.places,
+            named.expires_in_seconds,
+            named.needs_approval,
+            named.new_link,
+        ) = drawn;
+        named
+    })
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        2 => named_terms().prop_map(Step::ConsoleInvite),
+        1 => named_terms().prop_map(Step::CommandInvite),
+        1 => any::<bool>().prop_map(|new_link| Step::PageRenew { new_link }),
+        2 => select(&[Step::ConsoleRevoke, Step::PageRevoke, Step::PageLastHand]),
+        3 => (named_terms(), any::<bool>())
+            .prop_map(|(named, new_night)| Step::Restart { named, new_night }),
+    ]
+}
+
+/// Returns the options for these terms. `host` and `invite` differ in that for the `buy_in`.
+fn flags(named: &GroupRenewal, buy_in: &str) -> String {
+    let flags = [
+        named.buy_in.map(|chips| format!("{buy_in} {chips}")),
+        named.places.map(|places| format!("--players {places}")),
+        named.expires_in_seconds.map(|seconds| format!("--expires {seconds}s")),
+        named.needs_approval.map(|is_on| if is_on { "--approve" } else { "--no-approve" }.into()),
+        named.new_link.then(|| "--new-link".into()),
+    ];
+    flags.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// Takes a step, and returns the terms that it names and that must apply.
+async fn take(host: &mut Hosting, step: Step) -> GroupRenewal {
+    let before = host.game().await;
+    let link = before.invitation.unwrap();
+    let is_open = before.table_name.is_some();
+    let changed = async |host: &Hosting| {
+        let changed = async || {
+            let now = host.game().await.invitation.unwrap();
+            ((now.expires_ms, now.revoked) != (link.expires_ms, link.revoked)).then_some(())
+        };
+        until("the console's command is final", changed).await;
+    };
+    match step {
+        Step::ConsoleInvite(named) => {
+            host.terminal.types(&format!("invite {}", flags(&named, "--chips"))).await;
+            changed(host).await;
+            return named;
+        }
+        Step::CommandInvite(named) => {
+            host.runs(&format!("invite --group {}", flags(&named, "--chips"))).await;
+            return named;
+        }
+        Step::PageRenew { new_link } => {
+            host.taps(json!({"type": "renew", "new_link": new_link})).await;
+        }
+        Step::ConsoleRevoke if !link.revoked => {
+            host.terminal.types("revoke").await;
+            changed(host).await;
+        }
+        Step::PageRevoke if !link.revoked => host.taps(json!({"type": "revoke"})).await,
+        Step::PageLastHand if is_open => host.taps(json!({"type": "last_hand"})).await,
+        Step::ConsoleRevoke | Step::PageRevoke | Step::PageLastHand => {}
+        Step::Restart { mut named, new_night } => {
+            let night = if new_night { "--new-night" } else { "" };
+            host.restart(&format!("{} {night}", flags(&named, "--buy-in"))).await;
+            let is_new = new_night || !is_open;
+            let after = host.game().await;
+            assert_eq!(after.night, before.night + u32::from(is_new));
+            if !is_new && !named.new_link {
+                assert_eq!(after.invitation.unwrap().revoked, link.revoked);
+                (named.buy_in, named.places, named.expires_in_seconds) = (None, None, None);
+            }
+            return named;
+        }
+    }
+    GroupRenewal::default()
+}
+
+/// After each step, a stranger tries the current link, and keeps trying during the next step.
+async fn follow(steps: Vec<Step>) {
+    let mut host = Hosting::start("--approve --buy-in 50 --players 9 --expires 5h").await;
+    let data_dir = DataDir::new(&host.terminal.home);
+    let terms = json!({"buy_in": 50, "places": 9, "expires_in_seconds": 5 * HOUR,
+                       "needs_approval": true});
+    let mut terms: GroupTerms = serde_json::from_value(terms).unwrap();
+    let mut stranger = host.guest("stranger").await;
+    let key = until("the stranger asks", async || host.game().await.waiting.pop()).await.peer;
+    let is_member = |game: &GameView| game.overall.players.iter().any(|row| row.player.peer == key);
+    let mut was_open = false;
+    for step in steps {
+        println!("{step:?}");
+        terms = terms.renewed(&take(&mut host, step).await);
+        let link = host.game().await.invitation.unwrap();
+        assert_eq!(
+            (link.buy_in, link.places, link.needs_approval),
+            (terms.buy_in, terms.places, terms.needs_approval)
+        );
+        let left = (link.expires_ms - unix_ms()) / 1000;
+        assert!(left.abs_diff(terms.expires_in_seconds) < HOUR, "{left} s, not {terms:?}");
+        let is_stored = async || (GroupTerms::current(&data_dir, None, 0) == terms).then_some(());
+        until("the renewal is complete", is_stored).await;
+
+        was_open |= !terms.needs_approval;
+        if !link.revoked && !is_member(&host.game().await) {
+            stranger.process.kill().await.unwrap();
+            stranger = host.guest("stranger").await;
+            until("the stranger's claim is final", async || {
+                let game = host.game().await;
+                (is_member(&game) || !game.waiting.is_empty()).then_some(())
+            })
+            .await;
+        }
+        let has_joined = is_member(&host.game().await);
+        assert!(was_open || !has_joined, "a stranger got in");
+        assert!(terms.needs_approval || link.revoked || has_joined, "an open link admits");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        max_shrink_iters: 8,
+        failure_persistence: None,
+        ..ProptestConfig::with_cases(2)
+    })]
+
+    #[test]
+    fn renewals_keep_their_terms_and_admit_no_stranger(steps in vec(step(), 5..9)) {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        runtime.unwrap().block_on(follow(steps));
+    }
+}
+
+#[tokio::test]
+async fn refused_terms_create_no_network() {
+    let home = tempfile::tempdir().unwrap();
+    let mut arguments = vec!["host", "--buy-in", "100", "--min", "500"];
+    arguments.extend(["--listen", "off", "--web", "off", "--lan", "off"]);
+    assert!(fails(home.path(), &arguments).await.contains("below the minimum bet of 500"));
+    assert!(!DataDir::new(home.path()).has_genesis());
+}
+
+#[tokio::test]
+async fn retry_with_the_same_key_opens_no_places_and_an_expired_link_says_so() {
+    let host = Hosting::start("").await;
+    let invite = "invite --group --players 1 --idempotency-key a";
+    let ticket = host.runs(invite).await;
+    let ben = host.guest("ben").await;
+    ben.prints("you are in the game").await;
+    let full = host.game().await.invitation;
+    assert_eq!(host.runs(invite).await, ticket);
+    assert_eq!(host.game().await.invitation, full);
+
+    // The chain rejects a lifetime that ends before its block.
+    let mut renewal = GroupRenewal::default();
+    let link = until("a short lifetime is accepted", async || {
+        *renewal.expires_in_seconds.get_or_insert(0) += 1;
+        host.terminal.client.renew_group(&renewal).await.ok()
+    })
+    .await;
+    sleep(Duration::from_millis(link.expires_ms.saturating_sub(unix_ms()))).await;
+    host.guest("cleo").await.prints("this link has expired").await;
+}
+
+#[tokio::test]
+async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
+    let mut host = Hosting::start("--buy-in 500 --betting-time 0").await;
+    let ben = host.guest("ben").await;
+    ben.prints("your name is").await;
+    ben.runs(&["sit", "1"]).await;
+    while ben.client.table(1).await.unwrap().point.is_none() {
+        assert!(roll(1, &[&ben]).await);
+    }
+    host.runs("game pause").await;
+    assert!(!host.terminal.client.table(1).await.unwrap().bets.is_empty());
+
+    host.restart("--betting-time 7").await;
+    host.terminal.prints("the table keeps its rules").await;
+    assert_eq!(host.game().await.night, 1);
+
+    host.restart("--new-night").await;
+    host.terminal.prints("standings --night 1").await;
+    let second = host.game().await;
+    assert_eq!((second.night, second.table, second.tonight.bank_net), (2, 2, 0));
+    let row = second.overall.players.iter().find(|row| row.player.called == "ben").unwrap();
+    assert_eq!(i128::from(row.chips), 500 + row.net, "every bet was decided and counted");
+    let first = format!("night 1,player,1,ben,{},500,{},0,{}", row.player.peer, row.chips, row.net);
+    drop(ben);
+
+    // The API can start a night, too.
+    host.runs("game rebuy ben 777").await;
+    let tonight = json(&host.terminal.home, &["standings", "--tonight"]).await;
+    let start = OperationRequest::StartNight { table: 2, buy_in: 500 };
+    host.terminal.client.carry_out(start, |_| {}).await.unwrap();
+    host.terminal.types("quit").await;
+    assert!(host.terminal.process.wait().await.unwrap().success());
+
+    let home = &host.terminal.home;
+    assert_eq!(json(home, &["standings", "--night", "2"]).await, tonight);
+    let csv = host.runs("standings --nights --csv").await;
+    assert_eq!(csv.lines().nth(1), Some(&*first), "{csv}");
+    assert_eq!(host.runs("standings --nights").await.lines().count(), 4);
+    assert!(fails(home, &["standings", "--night", "4"]).await.contains("the latest is night 3"));
+    fs::remove_dir_all(home.join("journal")).unwrap();
+    answer(home, &["game", "restore"]).await;
+    assert_eq!(host.runs("standings --nights --csv").await, csv);
+}
+
+#[tokio::test]
+async fn approval_survives_a_restore_and_unseats_strangers() {
+    let mut host = Hosting::start("").await;
+    let home = host.terminal.home.clone();
+    let ticket = host.runs("invite --chips 100").await;
+    let stranger = Terminal::join(host.directory.path(), "stranger", &ticket, &[]);
+    stranger.prints("your name is").await;
+    stranger.runs(&["sit", "1"]).await;
+    host.terminal.catches_up_with(&stranger).await;
+    drop(stranger);
+    let backups = host.directory.path().join("backups");
+    let backups = backups.to_str().unwrap();
+    answer(&home, &["backup", "create", "--target", backups]).await;
+    host.runs("invite --group --approve").await;
+    host.stop().await;
+
+    fs::remove_dir_all(home.join("journal")).unwrap();
+    // The host may not have made a backup of its own yet.
+    let _ = fs::remove_dir_all(home.join("game-backups"));
+    answer(&home, &["game", "restore", "--target", backups]).await;
+    host.resume("").await;
+    host.terminal.prints("have lost their seats").await;
+    let game = host.game().await;
+    assert!(game.invitation.unwrap().needs_approval && game.removed.is_empty());
+    assert_eq!(host.terminal.client.table(1).await.unwrap().seats, []);
+}
