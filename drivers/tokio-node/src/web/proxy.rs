@@ -5,10 +5,11 @@
 //! rest on headers that anybody can send, so they never grant access, and only a peer that could be
 //! the owner's proxy causes one.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bitcraps_host::config::AddressRange;
+use bitcraps_host::net::forwarded;
 use bitcraps_host::{Links, user_text};
 use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
@@ -56,22 +57,10 @@ impl TrustedProxies {
     /// Returns the client's address, for limits and bans: the nearest hop that is not a trusted
     /// proxy. The client may have made up the entries before that one.
     pub(super) fn client(&self, headers: &HeaderMap, peer: IpAddr) -> IpAddr {
-        let values = headers.get_all(FORWARDED_FOR).iter().rev();
-        let mut hops = values.flat_map(|value| value.to_str().unwrap_or_default().rsplit(','));
-        let mut client = peer;
-        while self.contains(client)
-            && let Some(hop) = hops.next().and_then(hop_address)
-        {
-            client = hop;
-        }
-        client
+        let values = headers.get_all(FORWARDED_FOR).into_iter();
+        let values = values.map(|value| value.to_str().unwrap_or_default());
+        forwarded::client(peer, values, |hop| self.contains(hop))
     }
-}
-
-/// Parses an entry of `X-Forwarded-For`, to which some proxies add the port.
-fn hop_address(hop: &str) -> Option<IpAddr> {
-    let hop = hop.trim();
-    hop.parse().ok().or_else(|| hop.parse::<SocketAddr>().ok().map(|address| address.ip()))
 }
 
 /// Whether a request looks like that of a browser on this machine. `peer` is the address of the
