@@ -20,31 +20,53 @@ use crate::Limits;
 /// on nothing else that the server can set.
 const CONNECTION_HEADER: &str = "x-gateway-connection";
 
+// Nodes (`bitcraps-iroh`) and pages (`relay.js`) recognise "timed out", "too many clients" and
+// "token" in these reasons.
 const TIMED_OUT: &str = "the handshake timed out";
+const FULL: &str = "the gateway has too many clients";
+const ADDRESS_FULL: &str = "the gateway has too many clients from this address";
+const WRONG_TOKEN: &str = "the access token is wrong or missing";
 
 /// Resolves when an admitted client has disconnected.
 pub(crate) type Disconnected = oneshot::Receiver<()>;
 
 pub(crate) struct Admission {
     token: Option<String>,
-    limiter: ConnectionLimiter,
+    total: ConnectionLimiter,
+    per_address: ConnectionLimiter,
     next_id: AtomicU64,
     max_pending: usize,
-    pending: Mutex<BTreeMap<u64, (IpAddr, oneshot::Sender<Disconnected>)>>,
-    clients: Mutex<HashMap<ConnectionId, (ConnectionPermit, oneshot::Sender<()>)>>,
+    pending: Mutex<BTreeMap<u64, Pending>>,
+    clients: Mutex<HashMap<ConnectionId, Admitted>>,
+}
+
+struct Pending {
+    peer: IpAddr,
+    /// The client's own address, which behind a proxy may stay unknown.
+    client: Option<IpAddr>,
+    admit: oneshot::Sender<Disconnected>,
+}
+
+/// What a client holds until it disconnects.
+struct Admitted {
+    _total: ConnectionPermit,
+    _per_address: Option<ConnectionPermit>,
+    _connected: oneshot::Sender<()>,
 }
 
 /// A connection that has not been admitted to the relay yet.
 pub(crate) struct Applicant {
     admission: Arc<Admission>,
     id: u64,
+    pub(crate) peer: IpAddr,
 }
 
 impl Admission {
     pub(crate) fn new(token: Option<String>, limits: &Limits) -> Self {
         Self {
             token,
-            limiter: ConnectionLimiter::new(limits.clients, limits.clients_per_address),
+            total: ConnectionLimiter::new(limits.clients, limits.clients),
+            per_address: ConnectionLimiter::new(limits.clients, limits.clients_per_address),
             next_id: AtomicU64::new(0),
             max_pending: limits.clients * 2,
             pending: Mutex::default(),
@@ -57,24 +79,26 @@ impl Admission {
     /// cannot lock clients out.
     pub(crate) fn register(
         self: &Arc<Self>,
-        source: IpAddr,
+        peer: IpAddr,
     ) -> (Applicant, oneshot::Receiver<Disconnected>) {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (admit, admitted) = oneshot::channel();
         let mut pending = lock(&self.pending);
         if pending.len() >= self.max_pending {
             let mut counts = BTreeMap::<IpAddr, usize>::new();
-            for (source, _) in pending.values() {
-                *counts.entry(network_of(*source)).or_default() += 1;
+            for connection in pending.values() {
+                *counts.entry(network_of(connection.source())).or_default() += 1;
             }
-            let crowded = pending.iter().rev().max_by_key(|(_, it)| counts[&network_of(it.0)]);
-            if let Some((&oldest, (source, _))) = crowded {
+            let sources = pending.iter().rev().map(|(&id, connection)| (id, connection.source()));
+            if let Some((oldest, source)) =
+                sources.max_by_key(|&(_, source)| counts[&network_of(source)])
+            {
                 tracing::warn!(%source, "too many connections; closing the oldest of this source");
                 pending.remove(&oldest);
             }
         }
-        pending.insert(id, (source, admit));
-        (Applicant { admission: self.clone(), id }, admitted)
+        pending.insert(id, Pending { peer, client: None, admit });
+        (Applicant { admission: self.clone(), id, peer }, admitted)
     }
 
     /// A refused connection stays pending until it times out, so that the client gets the reason.
@@ -82,23 +106,36 @@ impl Admission {
         let header = request.headers().get(CONNECTION_HEADER);
         let id: u64 = header.and_then(|id| id.to_str().ok()?.parse().ok()).ok_or(TIMED_OUT)?;
         let mut pending = lock(&self.pending);
-        let source = pending.get(&id).ok_or(TIMED_OUT)?.0;
+        let connection = pending.get(&id).ok_or(TIMED_OUT)?;
+        let source = connection.source();
         if let Some(token) = &self.token {
             let given = request.auth_token().unwrap_or_default();
             if !bool::from(given.as_bytes().ct_eq(token.as_bytes())) {
                 tracing::warn!(%source, "refused a client with a wrong or missing token");
-                return Err("the access token is wrong or missing");
+                return Err(WRONG_TOKEN);
             }
         }
-        let Some(permit) = self.limiter.take(source) else {
-            tracing::warn!(%source, "refused a client: see --clients and --clients-per-address");
-            return Err("the gateway has too many clients");
+        let Some(total) = self.total.take(source) else {
+            tracing::warn!(%source, "refused a client: see --clients");
+            return Err(FULL);
         };
+        let per_address = connection.client.and_then(|client| self.per_address.take(client));
+        if connection.client.is_some() && per_address.is_none() {
+            tracing::warn!(%source, "refused a client: see --clients-per-address");
+            return Err(ADDRESS_FULL);
+        }
         let (connected, disconnected) = oneshot::channel();
-        let (_, admit) = pending.remove(&id).ok_or(TIMED_OUT)?;
+        let Pending { admit, .. } = pending.remove(&id).ok_or(TIMED_OUT)?;
         admit.send(disconnected).map_err(|_| TIMED_OUT)?;
-        lock(&self.clients).insert(request.connection_id(), (permit, connected));
+        let admitted = Admitted { _total: total, _per_address: per_address, _connected: connected };
+        lock(&self.clients).insert(request.connection_id(), admitted);
         Ok(())
+    }
+}
+
+impl Pending {
+    fn source(&self) -> IpAddr {
+        self.client.unwrap_or(self.peer)
     }
 }
 
@@ -131,8 +168,12 @@ impl fmt::Debug for Admission {
 }
 
 impl Applicant {
-    /// Marks a request as this connection's, replacing any value that the client sent.
-    pub(crate) fn mark(&self, headers: &mut HeaderMap) {
+    /// Marks a request as this connection's, replacing any value that the client sent, and notes
+    /// the address of its `client`.
+    pub(crate) fn mark(&self, headers: &mut HeaderMap, client: Option<IpAddr>) {
+        if let Some(connection) = lock(&self.admission.pending).get_mut(&self.id) {
+            connection.client = client;
+        }
         headers.insert(CONNECTION_HEADER, HeaderValue::from(self.id));
     }
 }

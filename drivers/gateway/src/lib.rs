@@ -3,6 +3,7 @@
 //! frames and holds no key of a player or a network.
 
 mod access;
+mod proxy;
 mod serve;
 mod tls;
 
@@ -13,6 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_host::config::AddressRange;
 use bitcraps_host::net::tcp::listen;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -25,6 +27,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use self::access::Admission;
+use self::proxy::Proxies;
 use self::serve::Site;
 use self::tls::Tls;
 
@@ -39,9 +42,12 @@ pub type PageHandler = fn(&Parts) -> hyper::Response<Full<Bytes>>;
 pub struct Config {
     /// The TCP address to listen on.
     pub listen: SocketAddr,
-    /// The source of certificates. Without it, the gateway serves plain HTTP for a reverse proxy:
-    /// it has no address discovery, and no limits per client address.
+    /// The source of certificates. Without it, the gateway serves plain HTTP for a reverse proxy,
+    /// and has no address discovery.
     pub acme: Option<Acme>,
+    /// The reverse proxies whose `X-Forwarded-For` is believed on plain HTTP; this machine if
+    /// empty. There, [`Limits::clients_per_address`] applies only to the addresses that they report.
+    pub trusted_proxies: Vec<AddressRange>,
     /// The token that relay clients must present. Without it, everybody is admitted.
     pub token: Option<String>,
     /// Serves the web page.
@@ -53,7 +59,14 @@ pub struct Config {
 impl Config {
     /// Returns the configuration of an open relay on plain HTTP, without a page.
     pub fn new(listen: SocketAddr) -> Self {
-        Self { listen, acme: None, token: None, page: None, limits: Limits::default() }
+        Self {
+            listen,
+            acme: None,
+            trusted_proxies: Vec::new(),
+            token: None,
+            page: None,
+            limits: Limits::default(),
+        }
     }
 }
 
@@ -70,6 +83,12 @@ pub struct Acme {
     pub email: Option<String>,
     /// The directory for the account key and the certificate.
     pub cache: PathBuf,
+}
+
+impl Acme {
+    fn contact(&self) -> Option<String> {
+        self.email.as_ref().map(|email| format!("mailto:{email}"))
+    }
 }
 
 /// The resource limits of a gateway.
@@ -144,7 +163,7 @@ pub struct Gateway {
 impl Gateway {
     /// Starts to listen, and orders a certificate in the background if there is none.
     pub async fn start(config: Config) -> Result<Self, StartError> {
-        let Config { listen: requested, acme, token, page, mut limits } = config;
+        let Config { listen: requested, acme, trusted_proxies, token, page, limits } = config;
         let failed = |source| StartError::Listen { address: requested, source };
         let listener = listen(requested).and_then(TcpListener::from_std).map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
@@ -154,10 +173,7 @@ impl Gateway {
         let tls = acme.map(|acme| Tls::start(acme, issued, &mut tasks)).transpose()?;
         let discovery = match &tls {
             Some(tls) => Some(start_discovery(address, tls).await?),
-            None => {
-                limits.clients_per_address = limits.clients;
-                None
-            }
+            None => None,
         };
 
         let admission = Arc::new(Admission::new(token, &limits));
@@ -171,7 +187,8 @@ impl Gateway {
             admission.clone(),
             Arc::default(),
         );
-        let site = Site { tls, relay, admission, page, timeout: limits.handshake_timeout };
+        let proxies = Proxies::new(trusted_proxies);
+        let site = Site { tls, proxies, relay, admission, page, timeout: limits.handshake_timeout };
         tasks.spawn(serve::accept(listener, Arc::new(site)));
         Ok(Self { address, has_certificate, _tasks: tasks, _discovery: discovery })
     }
@@ -181,7 +198,8 @@ impl Gateway {
         self.address
     }
 
-    /// Waits until clients can connect: with ACME, until there is a certificate.
+    /// Waits until clients can connect: with ACME, until there is a certificate that has not
+    /// expired.
     pub async fn ready(&mut self) {
         // The sender lives as long as `self`, unless the value was true from the start.
         let _ = self.has_certificate.wait_for(|has| *has).await;

@@ -2,7 +2,7 @@
 
 use std::error::Error;
 use std::io;
-use std::net::Shutdown;
+use std::net::{IpAddr, Shutdown};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use hyper::body::Incoming;
 use hyper::header::{ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue, STRICT_TRANSPORT_SECURITY};
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
-use hyper::{Request, Response, StatusCode};
+use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use iroh_relay::http::{RELAY_PATH, RELAY_PROBE_PATH};
 use iroh_relay::server::RelayService;
@@ -28,6 +28,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::PageHandler;
 use crate::access::{Admission, Applicant, Disconnected};
+use crate::proxy::Proxies;
 use crate::tls::Tls;
 
 /// The maximum lifetime of a connection other than a relay client's: long enough to load the page
@@ -40,6 +41,8 @@ type Failure = Box<dyn Error + Send + Sync>;
 
 pub(crate) struct Site {
     pub(crate) tls: Option<Tls>,
+    /// Used only without TLS.
+    pub(crate) proxies: Proxies,
     pub(crate) relay: RelayService,
     pub(crate) admission: Arc<Admission>,
     pub(crate) page: Option<PageHandler>,
@@ -136,7 +139,8 @@ impl Site {
     ) -> Result<Response<BytesBody>, Failure> {
         let mut response = match (request.uri().path(), self.page) {
             (RELAY_PATH, _) => {
-                applicant.mark(request.headers_mut());
+                let client = self.client(request.headers(), applicant.peer);
+                applicant.mark(request.headers_mut(), client);
                 let relay = RelayServiceWithNotify::new(self.relay.clone(), Arc::default());
                 return relay.call(request).into_inner();
             }
@@ -154,5 +158,13 @@ impl Site {
             response.headers_mut().insert(STRICT_TRANSPORT_SECURITY, one_year);
         }
         Ok(response.map(|body| Box::new(body) as BytesBody))
+    }
+
+    /// Returns the client's own address, if it is known.
+    fn client(&self, headers: &HeaderMap, peer: IpAddr) -> Option<IpAddr> {
+        match self.tls {
+            Some(_) => Some(peer),
+            None => self.proxies.client(headers, peer),
+        }
     }
 }

@@ -1,63 +1,64 @@
 //! TLS with certificates that are ordered and renewed by ACME.
+//!
+//! The ACME library only carries out single orders (`tls/order.rs`). Its own schedule and cache are
+//! not used: it reports an expired certificate as usable, backs off to 18 hours, has no timeouts,
+//! and does not write files atomically.
 
-use std::fs::DirBuilder;
+mod cache;
+mod certificate;
+mod order;
+
 use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
 use iroh_relay::server::streams::MaybeTlsStream;
-use iroh_relay::tls::{CaTlsConfig, default_provider};
+use iroh_relay::tls::default_provider;
+use jiff::Timestamp;
 use rustls::ServerConfig;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject as _;
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use tokio_rustls_acme::caches::DirCache;
-use tokio_rustls_acme::{AcmeAcceptor, AcmeConfig, AcmeState, EventError, EventOk};
+use tokio_rustls_acme::AcmeAcceptor;
 
+use self::cache::Cache;
+use self::certificate::Certificate;
+use self::order::Authority;
 use crate::{Acme, StartError};
 
 /// The delays after consecutive failed orders, in seconds; the last one repeats. Let's Encrypt allows
-/// five failed validations an hour, which the library's own backoff would use up in a minute.
+/// five failed validations an hour.
 const RETRY_SECONDS: [u64; 4] = [10, 60, 300, 900];
+/// The longest sleep before a renewal. Timers follow neither a suspension nor a corrected clock.
+const CLOCK_CHECK: Duration = Duration::from_secs(3600);
 
 pub(crate) struct Tls {
-    acceptor: AcmeAcceptor,
+    /// Answers the challenge of the latest order.
+    acceptor: watch::Receiver<AcmeAcceptor>,
     config: Arc<ServerConfig>,
 }
 
 impl Tls {
-    /// Adds a task that keeps the certificate valid, and sets `issued` once there is one.
+    /// Adds a task that keeps the certificate valid, and sets `is_ready` once there is one that has
+    /// not expired.
     pub(crate) fn start(
         acme: Acme,
-        issued: watch::Sender<bool>,
+        is_ready: watch::Sender<bool>,
         tasks: &mut JoinSet<()>,
     ) -> Result<Self, StartError> {
-        // The ACME library uses the process's default provider. This fails if one is set already.
-        let _ = Arc::unwrap_or_clone(default_provider()).install_default();
-        let roots = acme.roots.as_deref().map(parse_roots).transpose()?.unwrap_or_default();
-        let client = CaTlsConfig::embedded().with_extra_roots(roots);
-        let client = client.client_config(default_provider());
-        let client = client.map_err(|error| StartError::Roots(error.to_string()))?;
-        // The library would create it readable by everybody.
-        let created = DirBuilder::new().recursive(true).mode(0o700).create(&acme.cache);
-        created.map_err(|source| StartError::Cache { path: acme.cache.clone(), source })?;
-        let state = AcmeConfig::new_with_client_tls_config([&acme.domain], Arc::new(client))
-            .directory(&acme.directory)
-            .contact(acme.email.iter().map(|email| format!("mailto:{email}")))
-            .cache(DirCache::new(acme.cache))
-            .state();
+        let cache = Cache::open(&acme)?;
+        let authority = Authority::new(&acme, cache.account_key())?;
+        let (served, resolver) = watch::channel(None);
         let config = ServerConfig::builder_with_provider(default_provider())
             .with_safe_default_protocol_versions()
             .expect("ring supports TLS 1.2 and 1.3")
             .with_no_client_auth()
-            .with_cert_resolver(state.resolver());
-        let tls = Self { acceptor: state.acceptor(), config: Arc::new(config) };
-        tasks.spawn(renew(state, acme.domain, issued));
+            .with_cert_resolver(Arc::new(Resolver(resolver)));
+        let tls = Self { acceptor: authority.acceptor(), config: Arc::new(config) };
+        tasks.spawn(Renewal { domain: acme.domain, authority, cache, served, is_ready }.run());
         Ok(tls)
     }
 
@@ -67,42 +68,84 @@ impl Tls {
 
     /// Performs the handshake. Returns `None` after answering the authority's challenge.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<Option<MaybeTlsStream>> {
-        let Some(handshake) = self.acceptor.accept(stream).await? else { return Ok(None) };
+        let accept = self.acceptor.borrow().accept(stream);
+        let Some(handshake) = accept.await? else { return Ok(None) };
         Ok(Some(MaybeTlsStream::Tls(handshake.into_stream(self.config.clone()).await?)))
     }
 }
 
-fn parse_roots(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, StartError> {
-    match CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>() {
-        Ok(roots) if roots.is_empty() => Err(StartError::Roots("no PEM certificate found".into())),
-        Ok(roots) => Ok(roots),
-        Err(error) => Err(StartError::Roots(error.to_string())),
+/// Presents the latest certificate.
+#[derive(Debug)]
+struct Resolver(watch::Receiver<Option<Certificate>>);
+
+impl ResolvesServerCert for Resolver {
+    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        self.0.borrow().as_ref().map(|certificate| certificate.key.clone())
     }
 }
 
-async fn renew(mut state: AcmeState<io::Error>, domain: String, issued: watch::Sender<bool>) {
-    let mut failures = 0;
-    while let Some(event) = state.next().await {
-        match event {
-            Ok(event @ (EventOk::DeployedCachedCert | EventOk::DeployedNewCert)) => {
-                let is_new = matches!(event, EventOk::DeployedNewCert);
-                tracing::info!(domain, is_new, "using a certificate");
-                failures = 0;
-                issued.send_replace(true);
-            }
-            Ok(EventOk::CertCacheStore | EventOk::AccountCacheStore) => {}
-            Err(error @ (EventError::Order(_) | EventError::NewCertParse(_))) => {
-                let retry_seconds = RETRY_SECONDS[failures.min(RETRY_SECONDS.len() - 1)];
-                failures += 1;
-                tracing::warn!(
-                    %error,
-                    retry_seconds,
-                    "cannot get a certificate: check that {domain} resolves to this machine and \
-                     that TCP port 443 is reachable from the internet"
-                );
-                sleep(Duration::from_secs(retry_seconds)).await;
-            }
-            Err(error) => tracing::warn!(%error, "cannot use the certificate cache"),
+/// The task that orders certificates.
+struct Renewal {
+    domain: String,
+    authority: Authority,
+    cache: Cache,
+    served: watch::Sender<Option<Certificate>>,
+    is_ready: watch::Sender<bool>,
+}
+
+impl Renewal {
+    async fn run(self) {
+        if let Some(certificate) = self.cache.certificate() {
+            self.serve(certificate, false);
         }
+        let mut failures = 0;
+        loop {
+            while let Some(wait) = self.time_to_renewal() {
+                failures = 0;
+                sleep(wait.min(CLOCK_CHECK)).await;
+            }
+            let (error, advice) = match self.authority.order().await {
+                Ok((certificate, pem)) => {
+                    self.cache.store_certificate(&pem);
+                    self.serve(certificate, true);
+                    if self.time_to_renewal().is_some() {
+                        continue;
+                    }
+                    ("the new one is already due for renewal".into(), "check this machine's clock")
+                }
+                Err(error) => (error.to_string(), error.advice()),
+            };
+            let retry_seconds = RETRY_SECONDS[failures.min(RETRY_SECONDS.len() - 1)];
+            failures += 1;
+            let expires = self.served.borrow().as_ref().map(|served| served.expires.to_string());
+            let domain = &self.domain;
+            tracing::warn!(
+                error,
+                retry_seconds,
+                expires,
+                "cannot get a certificate for {domain}: {advice}"
+            );
+            sleep(Duration::from_secs(retry_seconds)).await;
+        }
+    }
+
+    /// An expired certificate is served too: clients can then name the cause, and this machine's
+    /// clock may be wrong.
+    fn serve(&self, certificate: Certificate, is_new: bool) {
+        let domain = &self.domain;
+        let expires = certificate.expires;
+        self.served.send_replace(Some(certificate));
+        if expires > Timestamp::now() {
+            tracing::info!(domain, is_new, %expires, "using a certificate");
+            self.is_ready.send_replace(true);
+        } else {
+            tracing::warn!(%expires, "the certificate for {domain} has expired; ordering a new one");
+        }
+    }
+
+    /// Returns `None` if an order is due.
+    fn time_to_renewal(&self) -> Option<Duration> {
+        let renews = self.served.borrow().as_ref()?.renews;
+        renews.duration_since(Timestamp::now()).try_into().ok()
     }
 }

@@ -2,6 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+// Other systems have only one loopback address.
+#[cfg(target_os = "linux")]
+mod certificates;
+#[cfg(target_os = "linux")]
+mod pebble;
+mod proxies;
+
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use bitcraps_gateway::{Config, Gateway};
@@ -13,6 +21,18 @@ use iroh_relay::protos::relay::{ClientToRelayMsg, RelayToClientMsg};
 use iroh_relay::tls::{CaTlsConfig, default_provider};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+
+/// The timeout of every wait.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+async fn until(mut condition: impl AsyncFnMut() -> bool) {
+    let wait = async {
+        while !condition().await {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, wait).await.unwrap();
+}
 
 async fn start(configure: impl FnOnce(&mut Config)) -> Gateway {
     let mut config = Config::new(([127, 0, 0, 1], 0).into());
@@ -26,7 +46,11 @@ fn key(number: u8) -> SecretKey {
 }
 
 async fn connect(gateway: &Gateway, number: u8, token: &str) -> Result<Client, String> {
-    let url: RelayUrl = format!("http://{}", gateway.local_addr()).parse().unwrap();
+    connect_to(gateway.local_addr(), number, token).await
+}
+
+async fn connect_to(address: SocketAddr, number: u8, token: &str) -> Result<Client, String> {
+    let url: RelayUrl = format!("http://{address}").parse().unwrap();
     let resolver = DnsResolver::builder().disable_fallback().build();
     let tls = CaTlsConfig::embedded().client_config(default_provider()).unwrap();
     let client = ClientBuilder::new(url, key(number), resolver).tls_client_config(tls);
@@ -75,12 +99,7 @@ async fn a_full_gateway_admits_again_after_a_client_leaves() {
     let refusal = connect(&gateway, 3, "secret").await.err().unwrap();
     assert!(refusal.contains("too many clients"), "{refusal}");
     drop(first);
-    let admitted = async {
-        while connect(&gateway, 3, "secret").await.is_err() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), admitted).await.unwrap();
+    until(async || connect(&gateway, 3, "secret").await.is_ok()).await;
 }
 
 #[tokio::test]
@@ -93,7 +112,7 @@ async fn a_client_that_stalls_in_the_relay_handshake_is_disconnected() {
     stream.write_all(upgrade.as_bytes()).await.unwrap();
     let mut received = Vec::new();
     let closed = stream.read_to_end(&mut received);
-    tokio::time::timeout(Duration::from_secs(60), closed).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, closed).await.unwrap().unwrap();
     assert!(received.starts_with(b"HTTP/1.1 101"), "{}", String::from_utf8_lossy(&received));
 }
 
@@ -112,5 +131,5 @@ async fn idle_strangers_neither_lock_out_nor_displace_clients() {
     ping(&mut connect(&gateway, 2, "secret").await.unwrap()).await;
     ping(&mut early).await;
     let closed = strangers[0].read_u8();
-    assert!(tokio::time::timeout(Duration::from_secs(60), closed).await.unwrap().is_err());
+    assert!(tokio::time::timeout(TIMEOUT, closed).await.unwrap().is_err());
 }
