@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use bitcraps_host::config::AddressRange;
 use clap::Args;
 
 /// Appended to the help of `gateway`.
@@ -35,6 +36,11 @@ pub(crate) struct Gateway {
     #[arg(long, value_name = "ADDRESS")]
     #[arg(conflicts_with_all = ["listen", "email", "acme_directory", "acme_roots"])]
     pub(crate) plain_http: Option<SocketAddr>,
+    /// The reverse proxies whose X-Forwarded-For header is believed, comma-separated, each an IP
+    /// address or a range such as 10.0.0.0/8 [default: this machine]
+    #[arg(long, value_name = "RANGE", value_delimiter = ',', requires = "plain_http")]
+    #[arg(value_parser = |text: &str| text.trim().parse::<AddressRange>())]
+    pub(crate) trusted_proxies: Vec<AddressRange>,
     /// A contact address for the certificate authority
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) email: Option<String>,
@@ -44,7 +50,7 @@ pub(crate) struct Gateway {
     /// Root certificates for that authority's own HTTPS, in PEM
     #[arg(long, value_name = "FILE")]
     pub(crate) acme_roots: Option<PathBuf>,
-    /// Replace the access token; links and tickets with the old one stop working
+    /// Replace the access token, while no gateway runs; links and tickets with the old one stop working
     #[arg(long)]
     pub(crate) new_token: bool,
     /// Let anybody use the relay

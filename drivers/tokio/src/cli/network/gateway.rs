@@ -1,18 +1,19 @@
 //! `gateway`: runs a relay and serves the page until it receives a signal.
 
+mod token;
+
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::num::NonZeroU32;
 use std::path::Path;
 
-use anyhow::Context as _;
 use bitcraps_gateway::{Acme, Config, Gateway, LETS_ENCRYPT};
 use bitcraps_host::user_file;
-use bitcraps_tokio::data_dir::write_whole;
 use bitcraps_tokio::web::{fingerprint, page_response};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::Serialize;
 
+use self::token::Token;
 use crate::cli::args::gateway::Gateway as Arguments;
 use crate::cli::exit::Usage;
 use crate::cli::operate::node::Signals;
@@ -21,8 +22,6 @@ use crate::cli::output::{Output, aside};
 
 /// The subdirectory of the data directory for the token and the certificate.
 const DIRECTORY: &str = "gateway";
-/// 80 bits resist online guessing, and keep QR codes small.
-const TOKEN_BYTES: usize = 10;
 const ROOTS_BYTES: usize = 1 << 20;
 
 #[derive(Serialize)]
@@ -47,7 +46,7 @@ pub(crate) async fn run(
     let directory = data_dir.join(DIRECTORY);
     let token = match arguments.no_token {
         true => None,
-        false => Some(token(&directory.join("token"), arguments.new_token)?),
+        false => Some(Token::open(&directory, arguments.new_token)?),
     };
     let listen = arguments.plain_http.or(arguments.listen).unwrap_or_else(all_addresses);
     let address = |listen: SocketAddr| {
@@ -56,18 +55,29 @@ pub(crate) async fn run(
             None => format!("http://{listen}"),
         };
         match &token {
-            Some(token) => format!("{origin}/?token={token}"),
+            Some(token) => format!("{origin}/?token={}", token.value),
             None => origin,
         }
     };
     if arguments.show_address {
+        if let Some(token) = &token {
+            token.commit()?;
+            if token.is_first {
+                aside(&format!(
+                    "note: {} had no access token, so this one is new. For the address of an \
+                     existing gateway, use its --data-dir",
+                    directory.display()
+                ));
+            }
+        }
         let via = address(listen);
         return output.answer(&Address { via: via.clone() }, || via);
     }
 
     let mut config = Config::new(listen);
     config.acme = acme(&arguments, &directory)?;
-    config.token.clone_from(&token);
+    config.token = token.as_ref().map(|token| token.value.clone());
+    config.trusted_proxies.clone_from(&arguments.trusted_proxies);
     config.page = Some(page_response);
     config.limits.clients = arguments.clients.into();
     config.limits.clients_per_address = arguments.clients_per_address.into();
@@ -80,6 +90,8 @@ pub(crate) async fn run(
     let mut signals = Signals::new()?;
     let started = Gateway::start(config).await;
     let mut gateway = started.map_err(|error| Usage(crate::cli::exit::sentence(&error.into())))?;
+    // Only now, so that a failed start does not replace the token.
+    token.iter().try_for_each(Token::commit)?;
     supervisor::notify_ready();
     tokio::select! {
         () = gateway.ready() => {}
@@ -129,29 +141,4 @@ fn acme(arguments: &Arguments, directory: &Path) -> anyhow::Result<Option<Acme>>
         email: arguments.email.clone(),
         cache: directory.join("acme"),
     }))
-}
-
-/// Returns the token stored at `path`, after creating one if there is none or `replace` is set.
-fn token(path: &Path, replace: bool) -> anyhow::Result<String> {
-    let shown = path.display();
-    match std::fs::read_to_string(path) {
-        _ if replace => {}
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => return Err(error).with_context(|| format!("cannot read {shown}")),
-        Ok(text) => {
-            let token = text.trim();
-            if token.len() < TOKEN_BYTES || !token.bytes().all(|byte| byte.is_ascii_alphanumeric())
-            {
-                return Err(
-                    Usage(format!("{shown} is damaged; replace it with --new-token")).into()
-                );
-            }
-            return Ok(token.into());
-        }
-    }
-    let mut random = [0; TOKEN_BYTES];
-    getrandom::fill(&mut random).map_err(|error| anyhow::anyhow!("no randomness: {error}"))?;
-    let token = data_encoding::BASE32_NOPAD.encode(&random).to_ascii_lowercase();
-    write_whole(path, format!("{token}\n").as_bytes())?;
-    Ok(token)
 }
