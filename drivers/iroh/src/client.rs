@@ -1,6 +1,5 @@
-//! Name resolution and TLS for connections to gateways, and the diagnosis of their failures.
+//! Connections to the relays of gateways, with their resolver, proxy and root certificates.
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,25 +8,30 @@ use bitcraps_host::gateway::Gateway;
 use bitcraps_host::user_file;
 use iroh::dns::DnsResolver;
 use iroh::{RelayUrl, SecretKey};
-use iroh_relay::client::{ClientBuilder, ConnectError, DialError};
-use iroh_relay::protos::handshake;
+use iroh_relay::client::ClientBuilder;
 use iroh_relay::tls::{CaTlsConfig, default_provider};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::time::timeout;
+use url::Url;
 
-/// The timeout for connecting to a gateway, including name resolution, TLS and admission.
+use crate::problem::{bad_name, diagnose, no_connection, unresolved};
+use crate::proxy::Proxy;
+use crate::resolver::SystemResolver;
+
+/// The timeout for resolving a name. The system may take 5 s to give up on each name server.
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(12);
+/// The timeout for connecting to a gateway, including TLS and admission.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum length of an error text, in characters. A gateway may have chosen it.
-const REASON_CHARS: usize = 200;
 
-/// The name resolver and the trusted root certificates for gateways. Cheap to clone.
+/// The name resolver, the proxy and the trusted root certificates for gateways. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Client {
     pub(crate) resolver: DnsResolver,
     pub(crate) roots: CaTlsConfig,
     tls: ClientConfig,
+    proxy: Option<Proxy>,
 }
 
 /// An error from reading root certificates.
@@ -44,6 +48,7 @@ pub struct RootsError {
 
 impl Client {
     /// Creates a client that trusts Mozilla's root certificates and those in the PEM file `roots`.
+    /// It follows the environment variables `HTTPS_PROXY` and `NO_PROXY`.
     pub fn new(roots: Option<&Path>) -> Result<Self, RootsError> {
         let extra = roots.map(|path| {
             read_roots(path).map_err(|reason| RootsError { path: path.to_owned(), reason })
@@ -51,9 +56,8 @@ impl Client {
         let roots =
             CaTlsConfig::embedded().with_extra_roots(extra.transpose()?.unwrap_or_default());
         let tls = roots.client_config(default_provider()).expect("the embedded roots are valid");
-        // By default, public name servers are asked when the system's fail.
-        let resolver = DnsResolver::builder().with_system_defaults().disable_fallback().build();
-        Ok(Self { resolver, roots, tls })
+        let proxy = Proxy::from_variables(|name| std::env::var(name).ok());
+        Ok(Self { resolver: DnsResolver::custom(SystemResolver::new()), roots, tls, proxy })
     }
 
     /// Fails if [`new`](Self::new) would with these `roots`.
@@ -72,18 +76,32 @@ impl Client {
         gateway: &Gateway,
         key: SecretKey,
     ) -> Result<iroh_relay::client::Client, GatewayProblem> {
-        let mut builder = ClientBuilder::new(relay_url(gateway)?, key, self.resolver.clone())
-            .tls_client_config(self.tls.clone());
+        let url = relay_url(gateway)?;
+        let proxy = self.proxy_for(gateway);
+        // iroh waits only 3 s for a name, so this fills the cache first.
+        let resolved = self.resolver.resolve_host(proxy.unwrap_or(&url), false, RESOLVE_TIMEOUT);
+        resolved.await.map_err(|_| unresolved(proxy))?;
+        let mut builder =
+            ClientBuilder::new(url, key, self.resolver.clone()).tls_client_config(self.tls.clone());
         if let Some(token) = gateway.token() {
             builder = builder.auth_token(token);
         }
-        let connected = timeout(CONNECT_TIMEOUT, builder.connect()).await;
-        let connected = connected.map_err(|_| no_connection("no answer".into()))?;
-        connected.map_err(|error| {
-            // The name may be about to get its first or another address.
-            self.resolver.clear_cache();
-            diagnose(&error, gateway)
-        })
+        if let Some(proxy) = proxy {
+            builder = builder.proxy_url(proxy.clone());
+        }
+        let problem = match timeout(CONNECT_TIMEOUT, builder.connect()).await {
+            Ok(Ok(relay)) => return Ok(relay),
+            Ok(Err(error)) => diagnose(&error, gateway, proxy),
+            Err(_) => no_connection("no answer", proxy),
+        };
+        // The name may be about to get another address.
+        self.resolver.clear_cache();
+        Err(problem)
+    }
+
+    /// Returns the proxy through which `gateway` is reached, if any.
+    pub(crate) fn proxy_for(&self, gateway: &Gateway) -> Option<&Url> {
+        self.proxy.as_ref()?.url_for(gateway)
     }
 
     /// Checks that `gateway` is reachable and admits this client. Uses a throwaway key, because a
@@ -107,67 +125,4 @@ fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
         (0, _) => Err("the file has no valid certificate".into()),
         _ => Ok(roots),
     }
-}
-
-fn diagnose(error: &ConnectError, gateway: &Gateway) -> GatewayProblem {
-    // Texts from a gateway go to terminals and logs, and could echo the token.
-    let clean = |text: String| -> String {
-        let text = gateway.token().map_or(text.clone(), |token| text.replace(token, "…"));
-        text.chars().filter(|it| matches!(it, ' '..='~' | '…')).take(REASON_CHARS).collect()
-    };
-    match error {
-        ConnectError::Dial { source: DialError::Dns { .. }, .. } => {
-            bad_name("its name does not resolve")
-        }
-        ConnectError::Dial { source: DialError::Io { source, .. }, .. } => {
-            no_connection(match source.kind() {
-                io::ErrorKind::ConnectionRefused => "connection refused".into(),
-                _ => source.to_string(),
-            })
-        }
-        ConnectError::Dial { .. } => no_connection("no answer".into()),
-        ConnectError::Tls { source, .. } => {
-            let reason = clean(source.to_string());
-            match source.get_ref().and_then(|inner| inner.downcast_ref()) {
-                Some(rustls::Error::InvalidCertificate(_)) => GatewayProblem::new(
-                    "certificate",
-                    format!("its certificate is not trusted ({reason})"),
-                    "check the gateway's name and this machine's clock; for a private certificate \
-                     authority, set --via-roots",
-                ),
-                _ => GatewayProblem::new(
-                    "certificate",
-                    format!("the TLS handshake failed ({reason})"),
-                    "check that the gateway serves HTTPS on this port and has its certificate",
-                ),
-            }
-        }
-        ConnectError::Handshake {
-            source: handshake::Error::ServerDeniedAuth { reason, .. },
-            ..
-        } => {
-            let token =
-                if gateway.token().is_some() { "with this token" } else { "without a token" };
-            GatewayProblem::new(
-                "access",
-                format!("it denies access {token} ({})", clean(reason.clone())),
-                "ask its operator for the current token, and set --via 'GATEWAY?token=TOKEN'",
-            )
-        }
-        _ => GatewayProblem::new(
-            "protocol",
-            format!("it does not answer as a gateway ({})", clean(error.to_string())),
-            "check the address, and that any proxy in front of the gateway passes WebSockets",
-        ),
-    }
-}
-
-fn bad_name(reason: &str) -> GatewayProblem {
-    let next = "check the spelling, the name's DNS record and this machine's internet connection";
-    GatewayProblem::new("name", reason.into(), next)
-}
-
-pub(crate) fn no_connection(reason: String) -> GatewayProblem {
-    let next = "check that the gateway is running, and that no firewall blocks its TCP port";
-    GatewayProblem::new("connection", reason, next)
 }

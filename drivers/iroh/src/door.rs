@@ -17,19 +17,21 @@ use bitcraps_host::net::tcp::Limits;
 use futures_util::{SinkExt as _, StreamExt as _};
 use iroh::SecretKey;
 use iroh_relay::client::{ClientSink, ClientStream};
-use iroh_relay::protos::relay::{ClientToRelayMsg, RelayToClientMsg};
+use iroh_relay::protos::relay::{ClientToRelayMsg, RelayToClientMsg, Status};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::pool::{PAGES, Pool};
 use crate::client::Client;
 use crate::keys::relay_key;
+use crate::problem::{retry_delay, throttled};
 
 /// The silence after which the relay is pinged.
 const PING_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for any response to that ping. It bounds the pause after a change of address.
 const PONG_TIMEOUT: Duration = Duration::from_secs(3);
-/// The delay before reconnecting. It doubles up to [`MAX_RETRY_DELAY`].
+/// The delay before reconnecting. It doubles up to [`MAX_RETRY_DELAY`], and further while the
+/// gateway refuses this node.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
 /// The capacity of the queue of frames for the relay, which all pages share.
@@ -63,6 +65,8 @@ pub(crate) async fn serve(
     let door = PageEndpoint::Door { key: relay_key(key.public()), gateway: gateway.clone() };
     links.reachable(door.to_endpoint());
     let (mut delay, mut orphans) = (MIN_RETRY_DELAY, Vec::new());
+    let mut pause = Duration::ZERO;
+    let on_throttled = || links.gateways().degrades(&gateway, throttled(&gateway));
     while !links.are_over() {
         let error = match client.relay(&gateway, key.clone()).await {
             Ok(relay) => {
@@ -74,25 +78,29 @@ pub(crate) async fn serve(
                 // The relay does not tell them if this connection has replaced a dead one.
                 orphans.drain(..).for_each(|page| pool.close(page));
                 let error = tokio::select! {
-                    error = receive(stream, &mut pool) => error,
+                    error = receive(stream, &mut pool, on_throttled) => error,
                     error = send(sink, queued_frames, queued_control, &limits) => error,
                 };
                 orphans.extend(pool.keys());
                 if began.elapsed() > MAX_RETRY_DELAY {
                     delay = MIN_RETRY_DELAY;
                 }
+                pause = delay;
                 error
             }
-            Err(problem) => RelayError::of(problem.reason),
+            Err(problem) => {
+                pause = retry_delay(&problem, &gateway, pause, delay);
+                RelayError::of(problem.reason)
+            }
         };
         tracing::debug!(%gateway, %error, "pages cannot reach this node through a gateway; retrying");
-        sleep(delay).await;
+        sleep(pause).await;
         delay = (2 * delay).min(MAX_RETRY_DELAY);
     }
 }
 
 /// Passes the relay's datagrams to the pool. It never waits for a page, so none can delay another.
-async fn receive(mut stream: ClientStream, pool: &mut Pool) -> RelayError {
+async fn receive(mut stream: ClientStream, pool: &mut Pool, on_throttled: impl Fn()) -> RelayError {
     loop {
         let mut next = timeout(PING_AFTER, stream.next()).await;
         if next.is_err() {
@@ -106,6 +114,10 @@ async fn receive(mut stream: ClientStream, pool: &mut Pool) -> RelayError {
             Ok(Some(Ok(RelayToClientMsg::EndpointGone(key)))) => pool.remove(key),
             Ok(Some(Ok(RelayToClientMsg::Ping(data)))) => {
                 pool.tell_relay(ClientToRelayMsg::Pong(data));
+            }
+            Ok(Some(Ok(RelayToClientMsg::Status(Status::RateLimited)))) => on_throttled(),
+            Ok(Some(Ok(RelayToClientMsg::Status(status)))) => {
+                tracing::debug!(%status, "a gateway reports its state");
             }
             Ok(Some(Ok(_))) => {}
             Ok(Some(Err(error))) => return RelayError::of(error),

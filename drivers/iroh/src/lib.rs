@@ -5,12 +5,16 @@
 //! punching succeeds. `bitcraps-tokio-node` runs a link on it with the framing of TCP. An iroh key
 //! proves nothing about a player: the Noise handshake on the link does.
 //!
-//! The crate contacts only the given gateways, peers met there, and the system's name servers.
+//! The crate contacts only the given gateways, peers met there, the system's resolver, and the
+//! proxy in `HTTPS_PROXY`.
 
 mod client;
 mod door;
 mod keys;
 mod pool;
+mod problem;
+mod proxy;
+mod resolver;
 mod socket;
 mod stream;
 mod supervisor;

@@ -67,6 +67,9 @@ impl Socket {
             .ca_tls_config(client.roots.clone())
             .net_report_config(report)
             .transport_config(transport_config());
+        if let Some(proxy) = client.proxy_for(gateway) {
+            builder = builder.proxy_url(proxy.clone());
+        }
         if is_relay_only {
             builder = builder.clear_ip_transports();
         }

@@ -18,13 +18,15 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::client::{Client, no_connection};
+use crate::client::Client;
+use crate::problem::{no_connection, retry_delay};
 use crate::socket::Socket;
 use crate::transport::Acceptor;
 
 /// The time that iroh gets to connect by itself, before a probe and after a successful one.
 const HEAD_START: Duration = Duration::from_millis(500);
 /// The interval between probes of an unreachable gateway, and of one that answers but is unusable.
+/// It grows while the gateway refuses this node.
 const RETRY_UNREACHABLE: Duration = Duration::from_secs(1);
 const RETRY_UNUSABLE: Duration = Duration::from_secs(5);
 /// The interval for a gateway that has never connected, once that much time has passed. A ticket
@@ -116,6 +118,7 @@ impl Supervisor {
         sleep(HEAD_START).await;
         // A new socket has no backoff to wait out, and a second one would only displace it.
         let mut head_start = if slows_at.is_some() { ONLINE_TIMEOUT } else { HEAD_START };
+        let mut retry = Duration::ZERO;
         loop {
             let problem = match self.reconnect(replace(&mut head_start, HEAD_START)).await {
                 Ok(socket) => return socket,
@@ -124,7 +127,8 @@ impl Supervisor {
             self.uplink.send_modify(|uplink| uplink.is_down = true);
             self.links.gateways().fails(&self.gateway, &problem);
             let is_unreachable = matches!(problem.kind.as_str(), "name" | "connection");
-            let retry = if is_unreachable { RETRY_UNREACHABLE } else { RETRY_UNUSABLE };
+            let usual = if is_unreachable { RETRY_UNREACHABLE } else { RETRY_UNUSABLE };
+            retry = retry_delay(&problem, &self.gateway, retry, usual);
             let is_slow = slows_at.is_some_and(|at| at <= Instant::now());
             sleep(if is_slow { RETRY_UNPROVEN } else { retry }).await;
         }
@@ -135,7 +139,7 @@ impl Supervisor {
         sleep(head_start).await;
         let socket =
             Socket::bind(&self.client, &self.gateway, self.key.clone(), self.is_relay_only);
-        let socket = socket.await.map_err(|error| no_connection(error.to_string()))?;
+        let socket = socket.await.map_err(|error| no_connection(&error.to_string(), None))?;
         timeout(ONLINE_TIMEOUT, socket.until_online(true)).await.map_err(|_| {
             let next = "check that any proxy in front of the gateway passes /ping and /relay";
             GatewayProblem::new(

@@ -3,18 +3,24 @@
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bitcraps_host::Links;
+use bitcraps_host::config::{Flags, load};
 use bitcraps_host::gateway::{Gateway, IrohEndpoint};
 use bitcraps_host::inbox::Inbox;
+use bitcraps_host::net::tcp::Limits;
 use bitcraps_iroh::{Client, Iroh, IrohConfig, Keys, Stream, connect};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
-use iroh_relay::server::{Access, AccessControl, ClientRequest, RelayConfig, Server, ServerConfig};
+use iroh::defaults::prod::{EU_RELAY_HOSTNAME, NA_EAST_RELAY_HOSTNAME};
+use iroh_relay::server::{
+    Access, AccessControl, ClientRateLimit, ClientRequest, RelayConfig, Server, ServerConfig,
+};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -35,6 +41,16 @@ impl AccessControl for Admission {
     }
 }
 
+/// Denies everybody, with this reason.
+#[derive(Debug)]
+struct Denial(&'static str);
+
+impl AccessControl for Denial {
+    async fn on_connect(&self, _: &ClientRequest) -> Access {
+        Access::Deny { reason: Some(self.0.into()) }
+    }
+}
+
 struct Relay {
     server: Server,
     at: SocketAddr,
@@ -43,9 +59,14 @@ struct Relay {
 
 impl Relay {
     async fn start() -> Self {
+        Self::with(|_| {}).await
+    }
+
+    async fn with(configure: impl FnOnce(&mut RelayConfig)) -> Self {
         let is_open = Arc::new(AtomicBool::new(true));
         let mut relay = RelayConfig::new((Ipv4Addr::LOCALHOST, 0));
         relay.access = Arc::new(Admission(is_open.clone()));
+        configure(&mut relay);
         let mut config = ServerConfig::default();
         config.relay = Some(relay);
         let server = Server::spawn(config).await.unwrap();
@@ -67,9 +88,14 @@ struct Node {
 impl Node {
     /// Starts a node without UDP that admits one stranger.
     async fn start(seed: u8, gateways: &[Gateway]) -> Self {
+        Self::with_pages(seed, gateways, None).await
+    }
+
+    async fn with_pages(seed: u8, gateways: &[Gateway], pages: Option<Limits>) -> Self {
         let keys = Keys::derive(&Keypair::from_seed([seed; 32]), Hash([0; 32]));
         let mut config = IrohConfig::new(Client::new(None).unwrap(), keys, gateways.to_vec());
         (config.is_relay_only, config.max_strangers) = (true, 1);
+        config.pages = pages;
         let inbox = Inbox::new();
         let links = Links::of(&inbox);
         let (iroh, streams) = Iroh::start(links.clone(), config).await.unwrap();
@@ -131,6 +157,43 @@ async fn wrong_token_is_reported_but_not_shown() {
     let problem = until(|| node.links.gateways().views().remove(0).problem).await;
     assert_eq!(problem.kind, "access");
     assert_eq!(problem.reason, "it denies access with this token (…)");
+}
+
+#[tokio::test]
+async fn advice_follows_the_reason_of_a_refusal() {
+    for (reason, kind, advice) in [
+        ("the access token is wrong or missing", "access", "for the current token"),
+        ("the gateway has too many clients", "access", "raise --clients"),
+        ("the handshake timed out", "connection", "try again"),
+        ("not authorized", "access", "ask its operator why"),
+    ] {
+        let relay = Relay::with(|relay| relay.access = Arc::new(Denial(reason))).await;
+        let problem = Client::new(None).unwrap().check(&relay.gateway("right")).await.unwrap_err();
+        assert_eq!(problem.kind, kind);
+        assert!(problem.reason.contains(reason) && problem.next.contains(advice), "{problem:?}");
+    }
+}
+
+#[tokio::test]
+async fn throttling_of_the_pages_connection_is_reported() {
+    // The handshake and the pings exceed this.
+    let mut limit = ClientRateLimit::new(NonZeroU32::new(1000).unwrap());
+    limit.max_burst_bytes = NonZeroU32::new(10);
+    let relay = Relay::with(|relay| relay.limits.client_rx = Some(limit)).await;
+    let node = Node::with_pages(1, &[relay.gateway("right")], Some(Limits::default())).await;
+    let problem = || node.links.gateways().views().remove(0).problem;
+    until(|| problem().filter(|problem| problem.reason.contains("throttled"))).await;
+}
+
+/// The settings cannot depend on iroh, so they repeat these names. Nothing is contacted.
+#[test]
+fn public_relays_are_among_irohs_defaults() {
+    let home = tempfile::tempdir().unwrap();
+    let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+    flags.layer.via = Some(vec!["public".into()]);
+    let public = load(flags, []).unwrap().config.via.value.unwrap();
+    let names: Vec<_> = public.iter().map(|gateway| format!("{}.", gateway.host())).collect();
+    assert_eq!(names, [NA_EAST_RELAY_HOSTNAME, EU_RELAY_HOSTNAME]);
 }
 
 #[tokio::test]

@@ -2,12 +2,16 @@
 //! and whether each link is direct. The transport writes it, and the status and metrics read it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
 use bitcraps_api::{GatewayProblem, GatewayView};
 use bitcraps_protocol::event::LinkId;
 
 use crate::sys::sync::{Mutex, lock};
+
+/// The time for which a passing problem is shown. A relay does not report the end of throttling.
+const DEGRADED_FOR: Duration = Duration::from_secs(600);
 
 /// A node's gateways and the routes of its iroh links. Empty if it has no gateway.
 #[derive(Debug, Default)]
@@ -17,6 +21,7 @@ pub struct Gateways(Mutex<State>);
 struct State {
     keys: Option<NodeKeys>,
     gateways: Vec<(Gateway, GatewayView)>,
+    degraded: BTreeMap<Gateway, (GatewayProblem, Instant)>,
     routes: BTreeMap<LinkId, Route>,
     validators: BTreeSet<RelayKey>,
     refused: u64,
@@ -29,6 +34,13 @@ pub struct Route {
     pub endpoint: IrohEndpoint,
     /// Whether packets bypass the gateway.
     pub is_direct: bool,
+}
+
+impl State {
+    fn degradation(&self, gateway: &Gateway) -> Option<&GatewayProblem> {
+        let (problem, since) = self.degraded.get(gateway)?;
+        (since.elapsed() < DEGRADED_FOR).then_some(problem)
+    }
 }
 
 impl Gateways {
@@ -55,7 +67,13 @@ impl Gateways {
 
     /// Returns the state of each gateway.
     pub fn views(&self) -> Vec<GatewayView> {
-        lock(&self.0).gateways.iter().map(|(_, view)| view.clone()).collect()
+        let state = lock(&self.0);
+        let view = |(gateway, view): &(Gateway, GatewayView)| {
+            let mut view = view.clone();
+            view.problem = view.problem.or_else(|| state.degradation(gateway).cloned());
+            view
+        };
+        state.gateways.iter().map(view).collect()
     }
 
     /// Records whether the node is connected to `gateway`, and clears its problem.
@@ -72,6 +90,19 @@ impl Gateways {
         if before.is_none_or(|before| before.kind != problem.kind) {
             let (reason, next) = (problem.reason.as_str(), problem.next.as_str());
             tracing::warn!(%gateway, reason, next, "cannot use a gateway; retrying");
+        }
+    }
+
+    /// Records a problem of `gateway` that leaves the node connected, such as throttling. It is
+    /// logged once, and shown for ten minutes.
+    pub fn degrades(&self, gateway: &Gateway, problem: GatewayProblem) {
+        let mut state = lock(&self.0);
+        let is_new = state.degradation(gateway).is_none();
+        state.degraded.insert(gateway.clone(), (problem.clone(), Instant::now()));
+        drop(state);
+        if is_new {
+            let GatewayProblem { reason, next, .. } = problem;
+            tracing::warn!(%gateway, reason, next, "a gateway is degraded");
         }
     }
 

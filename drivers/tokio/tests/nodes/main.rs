@@ -26,6 +26,8 @@ mod export;
 mod fault;
 mod first_minute;
 mod game;
+#[cfg(feature = "internet")]
+mod gateway;
 mod group;
 mod hands;
 mod history;
