@@ -26,8 +26,9 @@ pub(crate) struct NodeFlags {
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', alias = "peer")]
     pub(crate) peers: Option<Vec<String>>,
     /// Play across the internet through these gateways, comma-separated, each such as example.org
-    /// or 'example.org?token=TOKEN'. `public` selects the public relays of iroh's makers, and `off`
-    /// none. Remembered for later starts [env: BITCRAPS_VIA=] [default: those of the ticket]
+    /// or 'example.org?token=TOKEN'. `public` selects the public relays of iroh's makers, which are
+    /// for hobby use, rate-limited, and may refuse old versions. `off` selects none. Remembered for
+    /// later starts [env: BITCRAPS_VIA=] [default: those of the ticket]
     #[arg(long, value_name = "GATEWAY|public|off", value_delimiter = ',')]
     pub(crate) via: Option<Vec<String>>,
     /// Also trust the root certificates in this PEM file for gateways. Remembered for later starts
