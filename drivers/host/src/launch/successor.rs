@@ -19,6 +19,8 @@ pub use bitcraps_store::history::LastFinal;
 use bitcraps_store::history::{self, HistoryError};
 use bitcraps_store::{files, journal};
 
+use crate::net::via;
+
 /// The old directory's list of joined successors, one id per line.
 const JOINED: &str = "successors";
 const INVITATIONS: &str = "invitations";
@@ -93,7 +95,8 @@ pub fn compare(data_dir: &DataDir, succession: &Succession) -> Result<Comparison
     Ok(Comparison { position, header, inheritance })
 }
 
-/// Copies the key of `peer` and the portable files from `old` into the empty directory `new`.
+/// Copies the key of `peer`, the portable files and the gateways from `old` into the empty
+/// directory `new`.
 ///
 /// Only the predecessor's directory records which successors its key has joined. So only the first
 /// copy from there gets a fresh journal; any other counts as lost, because the key may have voted.
@@ -108,7 +111,7 @@ pub fn copy_key(
         genesis.inheritance().map(|it| it.network) == Some(old.genesis()?.network());
     let is_first = is_predecessor && joined.lines().all(|line| line != network);
     files::create_private_directory(new.directory()).map_err(failed(new.directory()))?;
-    for name in PORTABLE {
+    for name in PORTABLE.into_iter().chain(via::FILES) {
         if let Some(bytes) = read(&old.directory().join(name))? {
             write_whole(&new.directory().join(name), &bytes)?;
         }
@@ -119,6 +122,11 @@ pub fn copy_key(
         journal::prepare_for(&journal, peer).map_err(failed(&journal))?;
     }
     Ok(())
+}
+
+/// Returns whether the directory remembers a gateway.
+pub fn has_gateways(data_dir: &DataDir) -> Result<bool, DataDirError> {
+    via::is_remembered(data_dir)
 }
 
 /// Returns whether the journal of a directory that has not run yet counts as lost.

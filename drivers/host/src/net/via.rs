@@ -15,6 +15,8 @@ const ROOTS: &str = "via-roots";
 /// The file with the gateways of the accepted ticket.
 const INVITED: &str = "ticket-gateways";
 const OFF: &str = "off";
+/// All of these files. None depends on the network.
+pub(crate) const FILES: [&str; 3] = [GIVEN, ROOTS, INVITED];
 
 /// A node's gateways, from the settings, earlier runs and the accepted ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -95,6 +97,12 @@ impl Via {
         }
         data_dir.write(INVITED, lines(gateways).as_bytes())
     }
+}
+
+/// Returns whether a node without the setting `via` would use a gateway.
+pub(crate) fn is_remembered(data_dir: &DataDir) -> Result<bool, DataDirError> {
+    let Some(given) = read(data_dir, GIVEN)? else { return Ok(false) };
+    Ok(!given.is_empty() || !read(data_dir, INVITED)?.unwrap_or_default().is_empty())
 }
 
 /// Reads a list of gateways, which is empty if the file is missing; `None` for `off`.

@@ -113,8 +113,16 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     let again = ["network", "successor", "join", file, "--into", refused.to_str().unwrap()];
     let said = fails(&homes[1], &[&again[..], &["--network", &old]].concat()).await;
     assert!(said.contains("already joined") && !refused.exists(), "{said}");
+    let gateways =
+        [("via", "a.test?token=A\n"), ("via-roots", "/a.pem"), ("ticket-gateways", "b.test\n")];
+    for (name, text) in gateways {
+        fs::write(homes[1].with_extension("old").join(name), text).unwrap();
+    }
     let said = answer(&homes[1].with_extension("old"), &again).await;
-    assert!(said.contains("--accept-lost-journal"), "{said}");
+    assert!(said.contains("--accept-lost-journal") && said.contains("KEY@GATEWAY"), "{said}");
+    for (name, text) in gateways {
+        assert_eq!(fs::read_to_string(refused.join(name)).unwrap(), text);
+    }
     let [renewed] = &tickets[..] else { panic!("{tickets:?}") };
     let renewed: Ticket = renewed["ticket"].as_str().unwrap().parse().unwrap();
     assert_eq!((renewed.network, renewed.voucher), (honest.genesis.network(), Some(voucher)));

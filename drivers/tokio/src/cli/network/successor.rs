@@ -195,6 +195,7 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
     }
     // Written last, so that no node starts from a partial directory.
     new.adopt(genesis)?;
+    let has_gateways = successor::has_gateways(&new)?;
     let data_dir = new.directory().display().to_string();
     let joined = Joined { view, data_dir, journal_lost, tickets: tickets.collect() };
     output.answer(&joined, || {
@@ -211,6 +212,13 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
         }
         let start = shell::start(Some(new.directory()));
         lines.push(format!("joined. Stop your old node, then run: {start} node --peers HOST:PORT"));
+        if has_gateways {
+            lines.push(
+                "Your gateways were copied. To reach a validator through one, use --peers \
+                 KEY@GATEWAY from its `status` in the successor, where every node has a new KEY"
+                    .into(),
+            );
+        }
         if joined.view.account.as_ref().is_some_and(|it| it.was_host) {
             lines.push(
                 "You hosted a game, and its link no longer works. Run `host` in place of `node`, \
