@@ -75,3 +75,40 @@ test('links to an idle network stay', (context) => {
 test('stalled links stay if there is no other node', (context) => {
   assert.deepEqual(run(context, [stalled, stalled]), { linked: [0, 1], dials: 2 });
 });
+
+test('a gateway’s reason decides whether its refusal is final, and how often it is dialled', (context) => {
+  const DENIED = 3;
+  let now = 0;
+  /** @type {Socket[]} */
+  const dialled = [];
+  class Socket {
+    /** @type {((event: {data: number[]}) => void) | null} */
+    onmessage = null;
+
+    constructor() {
+      dialled.push(this);
+    }
+
+    close() {}
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  const outcome = (/** @type {string} */ reason) => {
+    const routes = new Routes({ read: () => null, write() {} }, null);
+    routes.addTicket({ gateways: [{ url: 'https://gateway.test/', token: 'T' }], nodes: [{ link: '00', door: '00' }] });
+    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0 });
+    links.want(true);
+    let dials = 0;
+    for (const end = now + 300_000; now < end; now += STEP_MS) {
+      context.mock.timers.tick(STEP_MS);
+      dials += dialled.length;
+      dialled.pop()?.onmessage?.({ data: [DENIED, reason.length, ...new TextEncoder().encode(reason)] });
+    }
+    links.want(false);
+    return { isRefused: links.areRefused, isFull: links.areFull, isEager: dials > 30 };
+  };
+  assert.deepEqual(outcome('the access token is wrong or missing'), { isRefused: true, isFull: false, isEager: false });
+  assert.deepEqual(outcome('the gateway has too many clients'), { isRefused: false, isFull: true, isEager: true });
+  assert.deepEqual(outcome('the handshake timed out'), { isRefused: false, isFull: false, isEager: true });
+});

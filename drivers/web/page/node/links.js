@@ -41,7 +41,7 @@ const [MAX_CONNECTIONS, MAX_FOR_HEARSAY] = [8, 6];
 const HEAD_START_MS = 1000;
 /** The timeout for connecting and the handshake. */
 const DIAL_TIMEOUT_MS = 10_000;
-/** The delay before a route is dialled again. It doubles up to a limit, which is lower while no link is up. */
+/** The delay before a route is dialled again. It doubles up to a limit, which is lower while no link is up, unless access is denied. */
 const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
@@ -63,8 +63,8 @@ export class Links {
   #isWanted = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
-  /** The URLs of the gateways that have denied access. @type {Set<string>} */
-  #refusing = new Set();
+  /** The latest refusal of each gateway that has not admitted the page since, by URL. @type {Map<string, import('./relay.js').Refusal>} */
+  #refusals = new Map();
   /** The newest block's time, when that changed, and its lowest lag. @type {{time: number, at: number, lag: number} | null} */
   #progress = null;
   /** How often each route was in use without progress. @type {WeakMap<Route, number>} */
@@ -80,7 +80,12 @@ export class Links {
 
   /** Whether every route leads through a gateway that has denied access. */
   get areRefused() {
-    return this.#routes.all.every(({ url }) => this.#refusing.has(url));
+    return this.#routes.all.every(({ url }) => this.#refusals.get(url) === 'denied');
+  }
+
+  /** Whether every gateway refuses the page, but at least one only because it is full. */
+  get areFull() {
+    return !this.areRefused && this.#routes.all.every(({ url }) => this.#refusals.has(url));
   }
 
   /** Starts dialling, or closes all links without reporting them. @param {boolean} isWanted */
@@ -146,7 +151,8 @@ export class Links {
     const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
     const dueAt = (/** @type {Route} */ route) => {
       const { count, at } = this.#failures.get(route) ?? { count: 0, at: -Infinity };
-      return at + Math.min(RETRY_MS * 2 ** (count - 1), up.length ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+      const canWait = up.length > 0 || this.#refusals.get(route.url) === 'denied';
+      return at + Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
     };
     const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
@@ -194,15 +200,15 @@ export class Links {
     /** @type {import('./relay.js').Listener} */
     const listener = {
       opened: (mtu) => {
-        this.#refusing.delete(url);
+        this.#refusals.delete(url);
         this.#owner.opened(number, url + (door ?? ''), mtu);
       },
       received: (frame) => {
         this.#owner.received(number, frame);
         if (!link.isUp && this.#links.has(number)) this.#identify(number, link);
       },
-      closed: (isRefused) => {
-        if (isRefused) this.#refusing.add(url);
+      closed: (refusal) => {
+        if (refusal) this.#refusals.set(url, refusal);
         this.#drop(number);
       },
     };

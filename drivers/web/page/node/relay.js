@@ -14,8 +14,10 @@ import { hex, random, unhex } from './core.js';
  * @typedef {object} Listener
  * @property {(mtu: number) => void} opened
  * @property {(frame: Uint8Array) => void} received
- * @property {(isRefused?: boolean) => void} closed `isRefused` says that the gateway denied access.
+ * @property {(refusal?: Refusal) => void} closed
  */
+
+/** Why a gateway refuses the page: it is full, which passes, or it denies access. @typedef {'full' | 'denied'} Refusal */
 
 /** @typedef {{send: (frame: Uint8Array) => void, close: () => void}} Connection */
 
@@ -52,6 +54,18 @@ function openSocket(url, protocols, listener) {
   };
 }
 
+/**
+ * Classifies a denial by the phrases of `drivers/gateway/src/access.rs`. A timeout is an ordinary failure.
+ *
+ * @param {Uint8Array} body The reason's length and text.
+ * @returns {Refusal | undefined}
+ */
+function refusalIn(body) {
+  const reason = new TextDecoder().decode(body);
+  if (reason.includes('too many clients')) return 'full';
+  return reason.includes('timed out') ? undefined : 'denied';
+}
+
 /** Connects to a node that serves the page at `url`. @param {string} url @param {Listener} listener */
 export const connectDirectly = (url, listener) => openSocket(`${url}link`, [], listener);
 
@@ -78,8 +92,10 @@ export function connectByRelay({ url, token, door }, prove, listener) {
     } else if (type === ADMITTED && !isOpen) {
       isOpen = true;
       listener.opened(RELAYED_MTU);
-    } else if (type === DENIED || (type === GONE && isOfNode)) {
-      listener.closed(type === DENIED);
+    } else if (type === DENIED) {
+      listener.closed(refusalIn(body));
+    } else if (type === GONE && isOfNode) {
+      listener.closed();
     } else if (type === RECEIVED && isOfNode) {
       const isFrame = message[DATAGRAM_AT] === FRAME && message.length > FRAME_AT;
       // A gap means that a full relay has dropped a datagram. The core would blame the node for it.
