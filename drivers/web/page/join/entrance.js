@@ -115,7 +115,10 @@ async function offerKey(node, seed) {
 
 /** Explains a private network to a page without its key, and a gateway's refusal. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
 function watchPrivacy(node, screen) {
+  let wasFull = false;
   const timer = setInterval(() => {
+    if (node.isGatewayFull !== wasFull) screen.error(wasFull ? '' : words.gatewayFull);
+    wasFull = node.isGatewayFull;
     const { trust, online, halted, lacks_network_key: isShutOut } = node.condition;
     if (isShutOut) screen.stop(words.privateTitle, words.private);
     else if (node.isRefused) screen.stop(words.failedTitle, words.denied);
@@ -191,7 +194,7 @@ class Entrance {
   /** Reads the invitation's state and acts on it. Returns `null` to start over. @returns {Promise<Entry | null>} */
   async #step() {
     const { node, screen } = this;
-    const slow = setTimeout(() => screen.error(node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
+    const slow = setTimeout(() => screen.error(node.isGatewayFull ? words.gatewayFull : node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
     const [offer, own] = await Promise.all([retry(() => node.offer()), describe(node, node.key.peer)]);
     clearTimeout(slow);
     screen.error('');

@@ -167,6 +167,11 @@ export class PageNode extends EventTarget {
     return this.#links.areRefused;
   }
 
+  /** Whether the page is waiting for room at a full gateway. */
+  get isGatewayFull() {
+    return this.#links.areFull;
+  }
+
   /** The page's key. @returns {Key} */
   get key() {
     const { address, peer } = this.#core.call('condition');
