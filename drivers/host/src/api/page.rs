@@ -71,8 +71,9 @@ pub(super) enum KeyRequest {
     Deposit { message: String },
     /// Lists the players with this name who have a copy.
     Find { name: String },
-    /// Asks for the key of `player`, encrypted to `to`.
-    Return { player: String, to: String, since: Option<u64> },
+    /// Asks for the key of `player`, encrypted to `to`. `since` and `token` are those of the
+    /// previous response.
+    Return { player: String, to: String, since: Option<u64>, token: Option<String> },
 }
 
 /// Everything that the host link allows. The table is always the game's, and the amount its buy-in.

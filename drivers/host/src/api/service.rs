@@ -5,6 +5,7 @@ mod group;
 mod guests;
 mod host_tools;
 mod keys;
+mod relayed_keys;
 mod spending;
 
 use std::path::Path;

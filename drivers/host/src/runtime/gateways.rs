@@ -2,13 +2,16 @@
 //! and whether each link is direct. The transport writes it, and the status and metrics read it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
+use std::sync::Weak;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
 use bitcraps_api::{GatewayProblem, GatewayView};
 use bitcraps_protocol::event::LinkId;
+use bytes::Bytes;
 
-use crate::sys::sync::{Mutex, lock};
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The time for which a passing problem is shown. A relay does not report the end of throttling.
 const DEGRADED_FOR: Duration = Duration::from_secs(600);
@@ -25,6 +28,22 @@ struct State {
     routes: BTreeMap<LinkId, Route>,
     validators: BTreeSet<RelayKey>,
     refused: u64,
+    /// Weak, because the service holds the node's handle.
+    key_service: Option<Weak<dyn KeyService>>,
+}
+
+/// The API's side of a page's session for spare keys, which a transport carries through a gateway.
+pub trait KeyService: Send + Sync {
+    /// Signs a session's one-time keys with the node's identity. Returns `None` if the node keeps
+    /// no spare keys.
+    fn sign_session(&self, page: &[u8; 32], node: &[u8; 32]) -> Option<[u8; 64]>;
+
+    /// Returns the JSON response to a request of the page with the relay key `page`.
+    fn respond<'a>(
+        &'a self,
+        page: RelayKey,
+        request: &'a [u8],
+    ) -> Pin<Box<dyn Future<Output = Bytes> + Send + 'a>>;
 }
 
 /// The route of an iroh link.
@@ -126,6 +145,15 @@ impl Gateways {
 
     pub(crate) fn set_validators(&self, keys: BTreeSet<RelayKey>) {
         lock(&self.0).validators = keys;
+    }
+
+    /// Returns the service for pages' spare keys, if the node keeps any.
+    pub fn key_service(&self) -> Option<StdArc<dyn KeyService>> {
+        lock(&self.0).key_service.as_ref()?.upgrade()
+    }
+
+    pub(crate) fn set_key_service(&self, service: Weak<dyn KeyService>) {
+        lock(&self.0).key_service = Some(service);
     }
 
     /// Counts an inbound connection that was refused because of a limit.

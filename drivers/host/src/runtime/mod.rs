@@ -28,7 +28,7 @@ mod trail;
 mod workers;
 
 pub use contacts::{Away, Unreachable};
-pub use gateways::{Gateways, Route};
+pub use gateways::{Gateways, KeyService, Route};
 pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
 pub(crate) use host::check_light_key;
 pub use host::{Exit, FailureKind, Host, StartError};

@@ -7,6 +7,7 @@
 
 mod code;
 mod file;
+mod limit;
 #[cfg(test)]
 mod tests;
 
@@ -20,9 +21,12 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Hash;
 use bitcraps_store::data_dir::write_whole;
 use serde::Serialize;
+use subtle::ConstantTimeEq as _;
 
 pub(super) use self::code::ReturnCode;
 use self::file::CopyFile;
+use self::limit::GuessLimit;
+pub(super) use self::limit::Source;
 use super::{Code, Failure, hex};
 
 /// While this file exists in the data directory, no new copies are stored.
@@ -52,6 +56,7 @@ pub(super) struct KeyCopies {
     /// The time of the latest request for each copy.
     waiting: BTreeMap<PeerId, u64>,
     approvals: BTreeMap<PeerId, Approval>,
+    guesses: GuessLimit,
 }
 
 struct Approval {
@@ -79,12 +84,22 @@ pub(super) struct Terms {
     challenge: String,
 }
 
+/// A page's request for the key of `player`.
+pub(super) struct ReturnRequest {
+    pub(super) player: PeerId,
+    /// The page's one-time key.
+    pub(super) to: [u8; 32],
+    pub(super) since: Option<u64>,
+    /// Proves that the page already has its code, so that the request is not a guess.
+    pub(super) token: Option<String>,
+}
+
 /// The response to a page that asks for a key.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub(super) enum Return {
-    /// The page shows `code`, and repeats its request with `since`.
-    Waiting { code: String, since: u64 },
+    /// The page shows `code`, and repeats its request with `since` and `token`.
+    Waiting { code: String, since: u64, token: String },
     /// The key, encrypted to the page.
     Approved { message: String },
 }
@@ -105,6 +120,7 @@ impl KeyCopies {
             used: BTreeSet::new(),
             waiting: BTreeMap::new(),
             approvals: BTreeMap::new(),
+            guesses: GuessLimit::default(),
         }
     }
 
@@ -195,18 +211,29 @@ impl KeyCopies {
         Err(Failure::new(Code::Refused, message))
     }
 
-    /// Handles the request of the page with the one-time key `to` for the key of `player`.
+    /// Counts a guess, or refuses it.
+    pub(super) fn admit(&mut self, source: Source, now: u64) -> Result<(), Failure> {
+        self.guesses.admit(source, now)
+    }
+
+    /// Handles a page's request for a key. Only one that yields a new code is rate-limited, so a
+    /// flood cannot keep a waiting page from collecting its key.
     pub(super) fn request(
         &mut self,
-        player: PeerId,
-        to: [u8; 32],
-        since: Option<u64>,
+        source: Source,
+        request: &ReturnRequest,
         now: u64,
     ) -> Result<Return, Failure> {
-        let no_copy = || Failure::new(Code::NotFound, "the host has no copy of this player's key");
-        let stored = self.file.get(player).ok_or_else(no_copy)?;
+        let ReturnRequest { player, to, since, token: ref given } = *request;
         let since =
             since.filter(|since| *since <= now && now - since < CODE_SECONDS).unwrap_or(now);
+        let token = Hash::of("bitcraps 2026 return token", &(self.code_secret, player, to, since));
+        let token = token.to_string();
+        if !given.as_ref().is_some_and(|given| given.as_bytes().ct_eq(token.as_bytes()).into()) {
+            self.admit(source, now)?;
+        }
+        let no_copy = || Failure::new(Code::NotFound, "the host has no copy of this player's key");
+        let stored = self.file.get(player).ok_or_else(no_copy)?;
         let code = ReturnCode::new(&self.code_secret, player, &to, since);
         let approval = self.approvals.get_mut(&player).filter(|it| {
             let is_free = it.collector.is_none_or(|collector| collector == to);
@@ -214,7 +241,7 @@ impl KeyCopies {
         });
         let Some(approval) = approval else {
             self.waiting.insert(player, now);
-            return Ok(Return::Waiting { code: code.to_string(), since });
+            return Ok(Return::Waiting { code: code.to_string(), since, token });
         };
         let seed = self.recipient.open_deposit(stored).ok_or_else(unreadable)?.seed;
         let message = seal_return(&seed, &to, self.rng.bytes32()).ok_or_else(unreadable)?;

@@ -26,9 +26,13 @@ fn store(copies: &mut KeyCopies, seed: [u8; 32], standing: Standing) -> Result<(
     copies.deposit(&message, standing).map_err(|failure| failure.code)
 }
 
+fn request(to: [u8; 32], token: Option<String>) -> ReturnRequest {
+    ReturnRequest { player: peer(MAYA), to, since: Some(0), token }
+}
+
 /// Returns Maya's key if `page` gets it, or else the page's code.
 fn ask(copies: &mut KeyCopies, page: &Recipient, now: u64) -> Result<[u8; 32], ReturnCode> {
-    match copies.request(peer(MAYA), page.public(), Some(0), now).unwrap() {
+    match copies.request(Source::Other, &request(page.public(), None), now).unwrap() {
         Return::Approved { message } => Ok(*page.open_return(&unhex(&message).unwrap()).unwrap()),
         Return::Waiting { code, .. } => Err(code.parse().unwrap()),
     }
@@ -51,15 +55,40 @@ fn key_returns_after_a_restart_only_to_the_approved_page_despite_a_flood() {
     // Eve shows the host her code as if it were for her own chips.
     assert!(!copies.approve(peer(EVE), stolen, 0));
     assert!(copies.approve(peer(MAYA), code, 1));
-    for number in 0..5000_u32 {
-        let to = Hash::of("a test", &number).0;
-        assert!(matches!(copies.request(peer(MAYA), to, Some(0), 1), Ok(Return::Waiting { .. })));
+    for number in 0..1000 {
+        let guess = request(Hash::of("a test", &number).0, None);
+        let response = copies.request(Source::Network(number), &guess, 1);
+        assert!(matches!(response, Ok(Return::Waiting { .. })));
     }
-    assert_eq!(ask(copies, &eve, 1), Err(stolen));
-    assert_eq!(ask(copies, &maya, 2), Ok(MAYA));
-    assert_eq!(ask(copies, &maya, 3), Ok(MAYA));
+    assert_eq!(ask(copies, &eve, 5), Err(stolen));
+    assert_eq!(ask(copies, &maya, 6), Ok(MAYA));
+    assert_eq!(ask(copies, &maya, 7), Ok(MAYA));
     assert_eq!(ask(copies, &maya, 2 + APPROVAL_SECONDS), Err(code));
     assert_ne!(ask(copies, &maya, CODE_SECONDS), Err(code));
+}
+
+#[test]
+fn guesser_at_the_same_address_cannot_stop_a_waiting_page_or_use_its_token() {
+    let home = tempfile::tempdir().unwrap();
+    let copies = &mut load(home.path(), 1);
+    store(copies, MAYA, Standing::Account).unwrap();
+    let (source, to) = (Source::Network(1), Recipient::new([2; 32]).public());
+    let Ok(Return::Waiting { code, token, .. }) = copies.request(source, &request(to, None), 0)
+    else {
+        panic!("the first request gets a code")
+    };
+    let guesses = |copies: &mut KeyCopies, now| {
+        let guess = |number: u32| request(Hash::of("a test", &number).0, Some(token.clone()));
+        (0..100).filter(|number| copies.request(source, &guess(*number), now).is_ok()).count()
+    };
+    let poll = request(to, Some(token.clone()));
+    assert_eq!(guesses(copies, 0), 19);
+    assert!(copies.approve(peer(MAYA), code.parse().unwrap(), 0));
+    assert!(matches!(copies.request(source, &poll, 0), Ok(Return::Approved { .. })));
+    // An expired token would otherwise yield a new code every second.
+    assert_eq!(guesses(copies, CODE_SECONDS), 20);
+    let late = copies.request(source, &poll, CODE_SECONDS);
+    assert_eq!(late.map_err(|failure| failure.code), Err(Code::Busy));
 }
 
 #[test]

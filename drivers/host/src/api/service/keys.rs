@@ -1,5 +1,6 @@
 //! Key copies: the requests of web pages, `/v1/key-copies` and `/v1/key-returns`.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Instant;
 
@@ -9,9 +10,10 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 
+use super::relayed_keys::SessionSigner;
 use super::{Answer, Code, Failure, Service, parse};
 use crate::api::elsewhere::elsewhere;
-use crate::api::key_copies::{KeyCopies, ReturnCode, Standing};
+use crate::api::key_copies::{KeyCopies, ReturnCode, ReturnRequest, Source, Standing};
 use crate::api::page::KeyRequest;
 use crate::api::{KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, peer, unhex};
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -25,6 +27,7 @@ const MAX_SEARCH_BYTES: usize = 256;
 /// The key copies of a node that serves the page.
 pub(super) struct Keys {
     copies: StdArc<Mutex<KeyCopies>>,
+    pub(super) signer: SessionSigner,
     started: Instant,
     /// The holders at a height, so that searches do not occupy the node's thread.
     holders: Mutex<Option<(Height, StdArc<Vec<Holder>>)>>,
@@ -130,14 +133,35 @@ impl Service {
             tracing::warn!("{problem}");
         }
         let copies = StdArc::new(Mutex::new(copies));
+        let signer = SessionSigner::new(keypair, self.handle.status().network);
+        let keys = Keys { copies, signer, started: Instant::now(), holders: Mutex::default() };
         // It is set once, before the first request.
-        let _ = self.keys.set(Keys { copies, started: Instant::now(), holders: Mutex::default() });
+        let _ = self.keys.set(keys);
     }
 
-    /// Handles a web page's request about key copies. `admit` is called before one that may write
-    /// to disk, and can refuse it.
+    /// Like [`answer_page_from`](Self::answer_page_from), with one rate limit for all senders.
     pub async fn answer_page(
         &self,
+        body: &[u8],
+        admit: impl FnOnce() -> Result<(), Failure> + Send,
+    ) -> Result<Answer, Failure> {
+        self.answer_key_request(Source::Other, body, admit).await
+    }
+
+    /// Handles the request about key copies of a web page at `address`, and rate-limits guesses.
+    /// `admit` is called before a request that may write to disk, and can refuse it.
+    pub async fn answer_page_from(
+        &self,
+        address: IpAddr,
+        body: &[u8],
+        admit: impl FnOnce() -> Result<(), Failure> + Send,
+    ) -> Result<Answer, Failure> {
+        self.answer_key_request(address.into(), body, admit).await
+    }
+
+    pub(super) async fn answer_key_request(
+        &self,
+        source: Source,
         body: &[u8],
         admit: impl FnOnce() -> Result<(), Failure> + Send,
     ) -> Result<Answer, Failure> {
@@ -151,15 +175,23 @@ impl Service {
             }
             KeyRequest::Find { name } => {
                 let search = Search::new(&name)?;
+                self.admit_key_request(source)?;
                 let holders = self.holders().await?;
                 let found = search.all(&holders).into_iter().take(MAX_FOUND);
                 Answer::of(&found.map(|it| &it.person).collect::<Vec<_>>())
             }
-            KeyRequest::Return { player, to, since } => {
+            KeyRequest::Return { player, to, since, token } => {
                 let to = unhex(&to).and_then(|to| to.try_into().ok()).ok_or_else(invalid)?;
-                Answer::of(&lock(&keys.copies).request(peer(&player)?, to, since, keys.now())?)
+                let request = ReturnRequest { player: peer(&player)?, to, since, token };
+                Answer::of(&lock(&keys.copies).request(source, &request, keys.now())?)
             }
         })
+    }
+
+    /// Counts a request against the rate limit for guesses.
+    pub(super) fn admit_key_request(&self, source: Source) -> Result<(), Failure> {
+        let keys = self.keys()?;
+        lock(&keys.copies).admit(source, keys.now())
     }
 
     async fn deposit(&self, message: Vec<u8>) -> Result<(), Failure> {
