@@ -3,9 +3,10 @@
 //!
 //! This file keeps the connection to the relay. `datagram.rs` has the format, `pool.rs` limits the
 //! pages, and `page.rs` runs one of them as a link. As on TCP, the node itself authenticates the
-//! page and enforces the handshake timeout.
+//! page and enforces the handshake timeout. `keys.rs` runs a session for spare keys instead.
 
 mod datagram;
+mod keys;
 mod page;
 mod pool;
 

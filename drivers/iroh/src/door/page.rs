@@ -14,6 +14,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use super::datagram::{Datagram, MTU};
+use super::keys;
 
 /// The limits of the queue of received frames. A page cannot be slowed down without stalling the
 /// others on the same connection, so one that exceeds them is closed.
@@ -22,7 +23,7 @@ const QUEUED_BYTES: usize = 128 * 1024;
 /// The number of frames that a page sends in its handshake.
 const HANDSHAKE_FRAMES: u32 = 2;
 
-type Queued = (Bytes, OwnedSemaphorePermit);
+pub(super) type Queued = (Bytes, OwnedSemaphorePermit);
 
 /// An open link to a page. Dropping it takes the link down.
 pub(super) struct Page {
@@ -59,6 +60,25 @@ impl Page {
                 () = sleep(limits.lifetime(Direction::Inbound)) => {}
             }
             drop(link);
+            // Fails only if the relay is gone, which closes the page too.
+            let _ = relay.send(Datagram::Close.addressed_to(key)).await;
+        });
+        Self { since: now, expected: 0, queue, room: Arc::new(Semaphore::new(QUEUED_BYTES)), task }
+    }
+
+    /// Opens a session for spare keys instead of a link. It ends at once if the node keeps none.
+    pub(super) fn open_key_session(
+        now: Instant,
+        key: EndpointId,
+        links: &Links,
+        relay: mpsc::Sender<ClientToRelayMsg>,
+    ) -> Self {
+        let service = links.gateways().key_service();
+        let (queue, received) = mpsc::channel(QUEUED_FRAMES);
+        let task = tokio::spawn(async move {
+            if let Some(service) = service {
+                keys::serve(key, service, received, &relay).await;
+            }
             // Fails only if the relay is gone, which closes the page too.
             let _ = relay.send(Datagram::Close.addressed_to(key)).await;
         });

@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::datagram::Datagram;
+use super::keys::HELLO;
 use super::page::Page;
 
 /// The maximum number of pages at one gateway. As many may connect at once.
@@ -53,7 +54,11 @@ impl Pool {
             None => return self.close(key),
         };
         if sequence == 0 && !self.pages.contains_key(&key) && self.admit(now, key) {
-            let page = Page::open(now, key, &self.links, self.limits.clone(), self.frames.clone());
+            let page = if frame.starts_with(HELLO) {
+                Page::open_key_session(now, key, &self.links, self.frames.clone())
+            } else {
+                Page::open(now, key, &self.links, self.limits.clone(), self.frames.clone())
+            };
             self.pages.insert(key, page);
         }
         if !self.pages.get_mut(&key).is_some_and(|page| page.receive(sequence, frame)) {
