@@ -38,6 +38,7 @@ impl WebServer {
         let Some(at) = config.web.value else { return Ok(None) };
         let addresses = Addresses::of(config, &launched.home)?;
         service.keeps_key_copies(launched.home.directory(), &launched.keypair);
+        service.serves_key_copies_at_gateways();
         let own = config.web_url.value.clone();
         let is_proxied = own.is_some();
         let can_move = !is_proxied && addresses.page_follows_machine(at);

@@ -103,7 +103,8 @@ impl Routes {
         };
         match route {
             PageRoute::Keys => {
-                self.service.answer_page(&read_body(body).await?, || admit(&self.guests)).await
+                let body = read_body(body).await?;
+                self.service.answer_page_from(source, &body, || admit(&self.guests)).await
             }
             PageRoute::HostState => {
                 authorize()?;
