@@ -12,6 +12,9 @@ use crate::cli::session::Session;
 pub(crate) const REPAIR: &str = "stop the node, and restore the file or delete its damaged lines; \
                                  players who still have their key can store it again from the menu";
 
+/// The number of requests for keys that are listed. Anybody can make one.
+const MAX_LISTED: usize = 5;
+
 pub(super) async fn return_key(
     session: &Session,
     player: String,
@@ -72,6 +75,9 @@ pub(crate) async fn status(client: &Client) -> String {
 
 fn notices(copies: &KeyCopiesView) -> String {
     let requests = copies.waiting.iter().map(|player| request(player, "run: bitcraps game"));
+    let more = copies.waiting.len().saturating_sub(MAX_LISTED);
+    let more = (more > 0).then(|| format!("further requests for players' chips: {more}"));
+    let requests = requests.take(MAX_LISTED).chain(more);
     let problem = copies.problem.iter().map(|problem| format!("{problem}; {REPAIR}"));
     requests.chain(problem).map(|line| line + "\n").collect()
 }
