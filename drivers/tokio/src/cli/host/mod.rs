@@ -7,6 +7,7 @@ mod console;
 pub(super) mod game;
 mod halt;
 pub(super) mod invite;
+mod key_requests;
 pub(super) mod moving;
 mod news;
 mod night;

@@ -1,13 +1,14 @@
 //! Tells the host about arrivals, requests and the end of the night.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{GameView, PersonView};
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::game::page::{self, word};
+use super::game::page::word;
+use super::key_requests::KeyRequests;
 use super::standings::{self, Period};
 use crate::cli::dev::Humans;
 use crate::cli::output::labels;
@@ -21,7 +22,7 @@ const NAME_POLLS: u32 = 20;
 /// Prints the changes of the game of `host`. Returns only if printing fails.
 pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> anyhow::Result<()> {
     let mut before = None;
-    let mut asking = Vec::new();
+    let mut asking = KeyRequests::default();
     let mut unnamed = Unnamed::default();
     loop {
         // A node that stops ends the command; any other failure is temporary.
@@ -30,9 +31,7 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
             unnamed.hold_back(&mut game, before.as_ref());
             let mut lines = changes(before.as_ref(), &game);
             if let Ok(copies) = session.client.key_copies().await {
-                let new = copies.waiting.iter().filter(|player| !asking.contains(*player));
-                lines.extend(new.map(|player| page::request(player, "type:")));
-                asking = copies.waiting;
+                lines.extend(asking.news(copies.waiting, Instant::now()));
             }
             if !lines.is_empty() {
                 session.output.answer(&json!({ "news": lines }), || lines.join("\n"))?;
