@@ -18,7 +18,8 @@ import { h } from '../ui/dom.js';
 import { checkName, execute } from '../ui/forms.js';
 import { lasting, setScope } from '../ui/stored.js';
 import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
-import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
+import { inheritedKeys } from './inherited.js';
+import { askToPersist, chooseHost, consentOf, copyState, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
 import { isGameRestored, watchRestore } from './restored.js';
 import { Welcome } from './welcome.js';
@@ -159,6 +160,7 @@ class Entrance {
   /** Resolves the current step with the player's choice. @type {(choice: string) => void} */
   #choose = () => {};
   #isRestored = false;
+  #hasOfferedInherited = false;
 
   /** @param {PageNode} node @param {Welcome} screen */
   constructor(node, screen) {
@@ -204,7 +206,9 @@ class Entrance {
     if (isIn && (own.isNamed || this.#isRestored || state === 'none')) return { table, greeting: words.welcomeBack };
     if (state === 'taken_before' && own.exists) return { table, greeting: this.#isRestored ? words.welcomeBack : words.refused.taken_before ?? '' };
 
-    const [isCopied] = await Promise.all([this.#willCopy(), this.#describe(offer)]);
+    await this.#describe(offer);
+    if (!own.exists && (await this.#usesInheritedKey())) return null;
+    const isCopied = await this.#willCopy(own.exists);
     const { validators, insecure_dealer: isDealt, trust } = node.condition;
     const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
     if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
@@ -231,18 +235,36 @@ class Entrance {
     }
   }
 
-  /** Whether joining leaves a copy of the key with the server. */
-  async #willCopy() {
-    if (!['new', 'wanted'].includes(consentOf(this.node) ?? '')) return false;
+  /** Offers the key that the player had in an earlier game, once. Returns whether the page now plays with it. */
+  async #usesInheritedKey() {
+    const { node } = this;
+    const [key] = this.#hasOfferedInherited ? [] : inheritedKeys(node);
+    if (!key) return false;
+    this.#hasOfferedInherited = true;
+    const step = { status: say(words.inherited, key), button: words.useInherited, others: [this.#other('new', words.startAfresh)] };
+    if ((await this.#ask({ ...step, notes: [h('p', {}, say(words.inheritedNote, key))] })) !== 'go') return false;
+    await switchKey(node, key.seed);
+    inheritConsent(node, key.scope);
+    this.#isRestored = true;
+    return true;
+  }
+
+  /** Whether joining leaves a copy of the key with the host. @param {boolean} hasAccount */
+  async #willCopy(hasAccount) {
+    const consent = consentOf(this.node);
+    // At a gateway or static host, any player's invitation opens with this key, and must not get its chips.
+    if (consent !== 'wanted' && (consent !== 'new' || (hasAccount && this.node.isStandalone))) return false;
     const state = await copyState(this.node).catch(() => null);
     return Boolean(state?.enabled && !wasCopyRemoved(this.node, state));
   }
 
   /** Shows who invites to which table, and who plays there. @param {Offer} offer */
-  async #describe({ host, table }) {
+  async #describe({ host, table: invitedTo }) {
     const { node } = this;
+    const table = invitedTo ?? arrival.table;
     const scene = table ? await retry(() => node.scene(table)).catch(() => null) : null;
     const owner = host ?? scene?.host.key;
+    chooseHost(node, owner);
     const inviter = owner ? await describe(node, owner) : null;
     const lead = hostLink.isHeld ? words.hosting : inviter?.isNamed ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name }) : words.invited;
     this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene?.players.filter(({ seated }) => seated) });

@@ -1,14 +1,18 @@
 // @ts-check
 /**
- * The safekeeping of the player's key: its copy on the serving node, the return link, and the keys that
+ * The safekeeping of the player's key: its copy on the host's node, the return link, and the keys that
  * this browser used before. It draws nothing.
  *
  * A key is uploaded only after the player was told: by joining with a key that this page has created, or
  * from the menu. Any other key may be the identity of an installed node.
  *
+ * A node that serves the page is trusted, as its code could take the key anyway. At a gateway or static host, any
+ * player can be the host of a table, so consent is for one host: a keeper.
+ *
  * @module
  */
 
+import { KeySession } from '../node/key-session.js';
 import { Refused } from '../node/node.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
 import { doorText } from '../text/join.js';
@@ -21,24 +25,59 @@ import { pageUrl } from './address.js';
 
 const RETRIES = 20;
 const POLL_MS = 700;
-/** The number of stored copies that the browser remembers. */
+/** The number of stored copies, and of keepers, that the browser remembers. */
 const MAX_SEEN = 32;
 
 /** The consent to a copy, for browsers without storage. @type {string | null} */
 let consent = null;
+/** The keeper, for browsers without storage. */
+let keeper = '';
+/** The session with the host, if no node serves the page. @type {KeySession | null} */
+let session = null;
 
 const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+
+/**
+ * Chooses the host that a page at a gateway or static host deals with.
+ *
+ * @param {PageNode} node
+ * @param {string | null | undefined} host From a ticket or a proof. Without one, the choice stays.
+ */
+export function chooseHost(node, host) {
+  if (node.isStandalone && host && host !== session?.host) session = new KeySession(node.condition.network, host, () => node.doorsOf(host));
+}
+
+/** @param {object} body */
+const ask = (body) => (session ? session.request(body) : post('keys', body));
+
+/** The keepers, each as the player's key and the host's. */
+const keepers = () => [ofGame.get('keepers'), keeper].join(' ').split(' ').filter(Boolean);
+
+/** Whether the player has trusted the host with the key. Any other must not even get a removal, which contains it. @param {PageNode} node */
+export const isKeeper = (node) => !node.isStandalone || keepers().includes(`${node.key.peer}@${session?.host}`);
 
 /** @param {PageNode} node @param {Consent} value */
 export function setConsent(node, value) {
   consent = `${node.key.peer} ${value}`;
   ofGame.set('copy', consent);
+  if (value !== 'wanted' || !session) return;
+  keeper = `${node.key.peer}@${session.host}`;
+  ofGame.set('keepers', [...new Set(keepers())].slice(-MAX_SEEN).join(' '));
 }
 
-/** Returns `null` for a key of unknown origin. @param {PageNode} node */
+/** Returns `null` for a key of unknown origin, or a host that the player has not agreed to. @param {PageNode} node */
 export function consentOf(node) {
   const [peer, value] = (consent ?? ofGame.get('copy') ?? '').split(' ');
-  return peer === node.key.peer ? /** @type {Consent} */ (value) : null;
+  return peer === node.key.peer && (value !== 'wanted' || isKeeper(node)) ? /** @type {Consent} */ (value) : null;
+}
+
+/** Takes over the player's choices about the current key from another network. @param {PageNode} node @param {string} scope */
+export function inheritConsent(node, scope) {
+  for (const name of ['keepers', 'copies-seen']) ofGame.set(name, [lasting.get(scope + name), ofGame.get(name)].join(' ').trim());
+  // The key is not new here, so no host gets it by joining.
+  const earlier = lasting.get(`${scope}copy`);
+  consent = [`${node.key.peer} wanted`, `${node.key.peer} unwanted`].find((choice) => choice === earlier) ?? null;
+  ofGame.set('copy', consent);
 }
 
 /** The copies that this browser has seen stored, each as the player's key and the server's. */
@@ -60,7 +99,7 @@ export const wasCopyRemoved = (node, state) => !state.is_stored && seenCopies().
 
 /** @param {string} player */
 async function fetchTerms(player) {
-  const state = await post('keys', { type: 'terms', player });
+  const state = await ask({ type: 'terms', player });
   if (state.is_stored) rememberCopy(player, state.to);
   return state;
 }
@@ -80,17 +119,19 @@ export function copyState(node) {
 export async function setCopy(node, isWanted) {
   setConsent(node, isWanted ? 'wanted' : 'unwanted');
   await retry(async () => {
+    // The host may have changed since the last attempt.
+    if (!isKeeper(node)) throw new Refused('failed', doorText.key.otherHost);
     const state = await fetchTerms(node.key.peer);
     if (state.is_stored === isWanted) return;
     const { to, challenge } = state;
     const message = node.tool({ tool: 'deposit', seed: seedOf(node), is_wanted: isWanted, to, challenge, entropy: random() });
-    await post('keys', { type: 'deposit', message });
+    await ask({ type: 'deposit', message });
     if (isWanted) rememberCopy(node.key.peer, to);
   }, RETRIES);
 }
 
 /** Lists the players with this name or key who have a copy. @param {string} name @returns {Promise<Holder[]>} */
-export const findHolders = (name) => retry(() => post('keys', { type: 'find', name }), RETRIES);
+export const findHolders = (name) => retry(() => ask({ type: 'find', name }), RETRIES);
 
 /**
  * Asks for a player's key until the host approves.
@@ -104,16 +145,16 @@ export const findHolders = (name) => retry(() => post('keys', { type: 'find', na
 export async function requestKey(node, player, show, isWanted) {
   const secret = random();
   const to = node.tool({ tool: 'recipient', secret });
-  for (let since = null; isWanted(); await sleep(POLL_MS)) {
+  for (let since = null, token; isWanted(); await sleep(POLL_MS)) {
     /** @type {any} */
-    const answer = await post('keys', { type: 'return', player, to, since }).catch((error) => (hasCode(error, 'busy', 'unreachable') ? null : Promise.reject(error)));
+    const answer = await ask({ type: 'return', player, to, since, token }).catch((error) => (hasCode(error, 'busy', 'unreachable', 'timed_out') ? null : Promise.reject(error)));
     if (!answer || !isWanted()) continue;
     if (answer.state === 'approved') {
       const seed = node.tool({ tool: 'open', secret, message: answer.message });
       if (peerOf(node, seed) !== player) throw new Refused('failed', doorText.recovery.wrongKey);
       return seed;
     }
-    since = answer.since;
+    ({ since, token } = answer);
     show(answer.code);
   }
   return null;
@@ -134,7 +175,7 @@ export function returnLink(node, table) {
 }
 
 /** @param {string} text */
-const isSeed = (text) => /^[\da-f]{64}$/.test(text);
+export const isSeed = (text) => /^[\da-f]{64}$/.test(text);
 
 /** The seeds of the keys that this browser used before. @returns {string[]} */
 const formerKeys = () => (ofGame.get('former') ?? '').split(' ').filter(isSeed);

@@ -15,7 +15,7 @@ import { h, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
 import { parseLink } from './address.js';
-import { findHolders, peerOf, requestKey, setConsent, switchKey } from './keys.js';
+import { findHolders, inheritConsent, peerOf, requestKey, setConsent, switchKey } from './keys.js';
 
 /** @typedef {import('./keys.js').Holder} Holder */
 /** @typedef {import('../node/node.js').PageNode} PageNode */
@@ -59,15 +59,16 @@ export class Recovery {
   open(name = '') {
     const [sheet, { isStandalone }] = [this.#sheet, this.node];
     const find = async (/** @type {Record<string, string>} */ { former = '' }) => {
-      const holders = await findHolders(former).catch((error) => (hasCode(error, 'unsupported') ? [] : Promise.reject(error)));
+      const holders = await findHolders(former).catch((error) => (hasCode(error, 'unsupported') ? null : Promise.reject(error)));
+      if (!holders) throw new Refused('unsupported', isStandalone ? words.standalone : say(words.unknown, { name: former }));
       if (!holders[0]) throw new Refused('not_found', say(words.unknown, { name: former }));
       if (holders.length > 1) await this.offer(holders);
       else void this.#ask(holders[0]);
     };
     this.#show(
-      h('p', {}, isStandalone ? words.standalone : words.how),
-      !isStandalone && form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
-      h('details', { open: isStandalone }, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
+      h('p', {}, words.how),
+      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
+      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
         field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }), h('p', { class: 'quiet' }, words.installed))),
     );
   }
@@ -99,7 +100,7 @@ export class Recovery {
    * which anybody can send.
    *
    * @param {string} seed
-   * @param {'player' | 'host' | 'link'} [source]
+   * @param {'player' | 'host' | 'link' | {scope: string}} [source] A scope is that of another network's key.
    */
   async use(seed, source = 'player') {
     const { node } = this;
@@ -107,6 +108,7 @@ export class Recovery {
     const finish = async () => {
       await switchKey(node, seed);
       if (source === 'host') setConsent(node, 'wanted');
+      if (typeof source === 'object') inheritConsent(node, source.scope);
       this.#sheet.close();
       this.onRestored();
     };

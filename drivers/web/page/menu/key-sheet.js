@@ -6,7 +6,8 @@
  * @module
  */
 
-import { consentOf, copyState, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
+import { inheritedKeys, sharedWith } from '../join/inherited.js';
+import { chooseHost, consentOf, copyState, isKeeper, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
 import { Recovery, describe } from '../join/recovery.js';
 import { chips, say, sentence } from '../text/format.js';
 import { doorText } from '../text/join.js';
@@ -35,11 +36,13 @@ export class KeySheet {
   /** Stores a wanted copy that this server has never had. Resolves with advice for a player whose chips have none. */
   async check() {
     const { node } = this.game;
+    while (node.isStandalone && !this.#chooseHost()) await new Promise((resolve) => this.game.addEventListener('change', resolve, { once: true }));
     const consent = consentOf(node);
     if (consent === 'unwanted') return '';
     const state = await copyState(node);
     if (!state?.enabled || state.is_stored || !(await describe(node, node.key.peer)).exists) return '';
-    if (consent !== 'wanted') return words.advice;
+    // Do not steer a key that has chips elsewhere towards a new host.
+    if (consent !== 'wanted') return sharedWith(node) === undefined ? words.advice : '';
     if (wasCopyRemoved(node, state)) {
       setConsent(node, 'unwanted');
       return words.copyGone;
@@ -74,7 +77,15 @@ export class KeySheet {
   /** Opens the recovery sheet. */
   restore() {
     this.#sheet.close();
+    this.#chooseHost();
     this.#recovery().open();
+  }
+
+  /** Deals with the owner of the current table from now on, and returns them. */
+  #chooseHost() {
+    const { node, scene } = this.game;
+    chooseHost(node, scene?.host.key);
+    return scene?.host;
   }
 
   #recovery() {
@@ -93,24 +104,37 @@ export class KeySheet {
 
   async #drawCopy() {
     const { node } = this.game;
+    const host = this.#chooseHost();
+    if (node.isStandalone && !host) return put(this.#copy, h('p', { id: 'copy-state' }, words.noTable));
     const state = await copyState(node);
     const isStored = Boolean(state?.is_stored);
+    if (isStored && !isKeeper(node)) return put(this.#copy, h('p', { id: 'copy-state' }, words.reported));
+    const game = sharedWith(node);
     const toggle = async () => {
+      chooseHost(node, host?.key);
       await setCopy(node, !isStored);
       await this.#drawCopy();
       this.#copy.querySelector('button')?.focus();
     };
     put(this.#copy,
       h('p', { id: 'copy-state', role: 'status' }, isStored ? words.copied : state?.enabled ? words.uncopied : node.isStandalone ? words.standalone : words.noCopies),
+      !isStored && state?.enabled && node.isStandalone && h('p', {}, say(words.hostIs, { name: host?.name ?? '' })),
+      !isStored && state?.enabled && game !== undefined && h('p', { class: 'warning' }, say(words.shared, { game })),
       (isStored || state?.enabled) && action(this.#sheet, isStored ? words.removeCopy : words.addCopy, toggle, { id: 'copy-toggle', class: isStored ? null : 'primary' }));
   }
 
   async #drawFormer() {
     const { node } = this.game;
     const buttons = [];
-    for (const seed of otherKeys(node)) {
+    const others = otherKeys(node);
+    for (const seed of others) {
       const { exists, name, balance } = await describe(node, peerOf(node, seed));
       if (exists) buttons.push(action(this.#sheet, say(words.switchTo, { name, n: chips(balance) }), () => this.#recovery().use(seed)));
+    }
+    // Their accounts are not fetched, which would tell the nodes whose browser this is.
+    for (const key of inheritedKeys(node).filter(({ seed }) => !others.includes(seed))) {
+      const label = say(words.inherited, { game: key.game, id: peerOf(node, key.seed).slice(0, 6) });
+      buttons.push(action(this.#sheet, label, () => this.#recovery().use(key.seed, key)));
     }
     put(this.#former, buttons.length > 0 && h('h3', {}, words.former), ...buttons);
   }

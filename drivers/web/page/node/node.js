@@ -12,6 +12,7 @@ import { Core, Refused, encode, load, random, unhex } from './core.js';
 import { Links } from './links.js';
 import { ROOT, findServer } from './origin.js';
 import { OF_NETWORK, Profile } from './profile.js';
+import { connectByRelay } from './relay.js';
 import { Routes } from './routes.js';
 import { Scenes } from './scene.js';
 
@@ -170,6 +171,12 @@ export class PageNode extends EventTarget {
   /** Whether the page is waiting for room at a full gateway. */
   get isGatewayFull() {
     return this.#links.areFull;
+  }
+
+  /** Returns a way to connect to each door at which a node may be. @param {string} peer @returns {import('./key-session.js').Dial[]} */
+  doorsOf(peer) {
+    const prove = (/** @type {string} */ seed, /** @type {string} */ challenge) => this.tool({ tool: 'relay_proof', seed, challenge });
+    return this.#routes.doorsOf(peer).map((route) => (listener) => connectByRelay({ url: route.url, door: route.door ?? '', token: this.#routes.tokenFor(route) }, prove, listener));
   }
 
   /** The page's key. @returns {Key} */

@@ -23,6 +23,8 @@
 /** The limits of a ticket. */
 const [MAX_GATEWAYS, TICKET_NODES] = [4, 3];
 const MAX_ROUTES = 48;
+/** The number of doors at which one node is looked for. */
+const MAX_DOORS = 6;
 /** The number of routes that are safe from eviction by hearsay, of each kind: proved ones, and those of tickets. */
 const PROTECTED_ROUTES = 16;
 
@@ -109,6 +111,14 @@ export class Routes {
     this.#gateways = this.#gateways.map((it) => (it.url === route.url ? { url: it.url, token: this.tokenFor(it), isProved: true } : it));
     if (this.#others.includes(route)) this.#others = [route, ...this.#others.filter((other) => other !== route)];
     this.#save();
+  }
+
+  /** The doors at which a node may be, most likely first. Hearsay cannot displace those of a ticket. @param {string} peer */
+  doorsOf(peer) {
+    const known = (/** @type {Route} */ { door }) => this.#others.find((route) => route.door === door && route.isProved)?.peer;
+    const doors = this.#others.filter((route) => route.door && (known(route) ?? peer) === peer);
+    const ranked = [...doors.filter(known), ...doors.filter(({ link }) => link), ...doors.filter((route) => route.peer === peer)];
+    return [...new Set(ranked)].slice(0, MAX_DOORS);
   }
 
   /** The arguments of the core's `ticket` tool. */

@@ -23,6 +23,15 @@ const guarded = (storage, prefix = () => '') => ({
       return null;
     }
   },
+  /** Lists the names that have a value. */
+  names() {
+    const start = `bitcraps.${prefix()}`;
+    try {
+      return Object.keys(storage()).filter((name) => name.startsWith(start)).map((name) => name.slice(start.length));
+    } catch {
+      return [];
+    }
+  },
   /** @param {string} name @param {string | null} value @returns {boolean} Whether it was stored. */
   set(name, value) {
     try {
