@@ -97,7 +97,7 @@ async function succeed(game, name, isSameHost = true) {
 /** Opens a successor's link, takes the inherited key, and joins. @param {Page} page @param {Night} game @param {boolean} leavesKey */
 async function moveTo(page, game, leavesKey) {
   await page.goto(linkTo(game));
-  await page.getByText('This game lists your account from “Kitchen”.').waitFor();
+  await page.getByText('This game lists your account from the earlier game “Kitchen”.').waitFor();
   await look(page, 'inherited');
   await button(page, 'Continue with my chips').tap();
   await page.locator('#join-go', { hasText: 'Join with 500 chips' }).waitFor();

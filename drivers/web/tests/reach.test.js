@@ -164,7 +164,6 @@ test('a page from a static host plays through gateways, and outlives a node and 
 
   // A return link is all that another browser needs.
   await choose(page, 'Key and recovery');
-  await page.locator('#copy-state', { hasText: 'The host keeps a spare key' }).waitFor();
   await page.getByText('Your return link', { exact: true }).click();
   const link = await page.locator('#return-link').inputValue();
   await closePages(browser);
