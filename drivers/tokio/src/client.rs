@@ -12,10 +12,10 @@ use bitcraps_host::api::{
     EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
     HeaderView, HealthView, HistoryCursor, HistoryPageView, HistoryQuery, HistoryView,
     HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
-    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView,
-    OddsView, OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RotationRequest,
-    RotationView, SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary,
-    TableView, TransactionRequest, TransactionState, TransactionView,
+    InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView,
+    NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
+    ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath, SnapshotView, StatusView,
+    SupplyView, TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable, LABEL_KEYS,
@@ -301,6 +301,14 @@ impl Client {
         renewal: &GroupRenewal,
     ) -> Result<GroupInvitationView, ClientError> {
         self.post("/v1/group-invitations", renewal).await
+    }
+
+    /// Returns the current group invitation with its short code. If the node's game has never had
+    /// one, this creates it with the default terms.
+    pub async fn current_invitation(&self) -> Result<InvitationWithCode, ClientError> {
+        let mut request = GroupRenewal::default();
+        request.keep_current = true;
+        self.post("/v1/group-invitations", &request).await
     }
 
     /// Proposes a new key for a private network, or approves another validator's proposal.

@@ -191,6 +191,8 @@ export class Night {
   link = '';
   /** The private link that has the host's tools. */
   hostLink = '';
+  /** The short forms of the group link. */
+  shortCode = { address: '', code: '', link: '', qr_link: '' };
 
   /** @param {string} folder @param {string[]} flags */
   constructor(folder, flags) {
@@ -221,7 +223,8 @@ export class Night {
     this.#running = await start(node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags), '"hosting"');
     if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port);
     this.origin = `http://127.0.0.1:${this.#front?.port ?? port}/`;
-    const { link, host_link: hostLink } = JSON.parse(this.#running.line);
+    const { link, host_link: hostLink, short_code: shortCode } = JSON.parse(this.#running.line);
+    this.shortCode = shortCode;
     [this.link, this.hostLink] = [this.here(link ?? ''), this.here(hostLink ?? '')];
   }
 

@@ -116,7 +116,7 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await rita.context().close();
 
   const phone = await arrive(browser, night.origin, PHONE);
-  await phone.getByRole('heading', { name: 'This game is private' }).waitFor();
+  await phone.getByText('This game is private').waitFor();
   await phone.goto(link);
   await phone.getByText(LINK_WARNING).waitFor();
   await button(phone, 'Play as Rita with 300 chips').tap();

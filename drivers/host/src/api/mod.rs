@@ -40,6 +40,7 @@ mod receipt;
 mod rotation;
 pub mod route;
 mod service;
+mod short_code;
 mod stream;
 mod submitter;
 mod table_name;
@@ -91,6 +92,7 @@ pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, K
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use route::Route;
 pub use service::{SOCKET_NAME, Service};
+pub use short_code::{InvitationWithCode, ShortCodeView};
 pub use stream::EventStream;
 pub use table_name::table_named;
 

@@ -259,7 +259,7 @@ fn describe_membership(api: &mut Description) {
     )
     .idempotent()
     .body::<super::GroupInvitationRequest>()
-    .returns::<super::GroupInvitationView>(200, "The invitation, once it is final.");
+    .returns::<super::InvitationWithCode>(200, "The invitation, once it is final.");
     let keys = json!({ "anyOf": [api.schema::<NewKeyView>(), api.schema::<RotationView>()] });
     api.post("/v1/rotations", "rotateKey", "Propose or approve a new key for a private network")
         .body::<rotation::Request>()

@@ -6,6 +6,7 @@ mod guests;
 mod host_tools;
 mod keys;
 mod relayed_keys;
+mod short_codes;
 mod spending;
 
 use std::path::Path;
@@ -53,6 +54,7 @@ pub struct Service {
     hub: StdArc<Hub>,
     inviter: Inviter,
     group_link: GroupLink,
+    short_codes: short_codes::ShortCodes,
     submitter: Submitter,
     renewals: Renewals,
     labeller: Labeller,
@@ -87,6 +89,7 @@ impl Service {
             hub,
             inviter: Inviter::new(data_dir, hints),
             group_link: GroupLink::new(data_dir),
+            short_codes: short_codes::ShortCodes::default(),
             auditor,
             odds: StdArc::default(),
             application: StdArc::new(Mutex::new(Application::load(DataDir::new(data_dir)))),
@@ -344,7 +347,9 @@ impl Service {
             }
             Route::Invite => self.invite(parse(body)?, key, timeout).await?,
             Route::InviteGroup => {
-                Answer::of(&self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?)
+                let invitation =
+                    self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?;
+                Answer::of(&self.with_short_code(invitation))
             }
             Route::KeyCopies => Answer::of(&self.key_copies().await?),
             Route::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),

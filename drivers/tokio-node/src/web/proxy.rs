@@ -13,7 +13,7 @@ use bitcraps_host::net::forwarded;
 use bitcraps_host::{Links, user_text};
 use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
-use super::guard::{is_nearby, is_same_origin, single_header};
+use super::guard::{is_local, is_nearby, is_same_origin, single_header};
 use crate::api::is_loopback;
 
 const SERVICE: &str = "proxy";
@@ -71,6 +71,12 @@ fn looks_local(headers: &HeaderMap, peer: IpAddr) -> bool {
         && !is_forwarded(headers)
         && is_loopback(host)
         && is_same_origin(headers, host)
+}
+
+/// Whether a request for `host` looks like that of a browser on the local network. A forwarded port
+/// or a tunnel shows in the `peer`'s address, in `host` or in a proxy's header.
+pub(super) fn looks_nearby(headers: &HeaderMap, host: &str, peer: IpAddr) -> bool {
+    is_nearby(peer) && is_local(host) && !is_forwarded(headers)
 }
 
 /// Whether a request from the page at `web_url` came through a proxy on this machine that adds no

@@ -22,7 +22,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
 use super::guard::{AllowedHosts, may_link, single_header};
-use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader};
+use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader, looks_nearby};
 use super::routes::{PageRoute, Routes, Sender};
 use super::{Client, link};
 use crate::tcp::until;
@@ -73,6 +73,10 @@ impl Site {
             work_bits: genesis.proof_of_work_bits,
         });
         let network = network.expect("names are plain data").into();
+        // A proxy may expose the page to the internet, where anybody could use up the guesses.
+        if let (TrustedProxies::None, Some(routes)) = (&proxies, &routes) {
+            routes.offer_short_codes();
+        }
         let limiter = ConnectionLimiter::new(limits.inbound, limits.inbound_per_source);
         let (monitor, limits) = (ProxyMonitor::new(links.clone()), Arc::new(limits));
         Self { links, hosts, proxies, monitor, limits, limiter, network, routes }
@@ -98,6 +102,7 @@ impl Site {
                 source: self.proxies.client(headers, peer),
                 is_own_page: self.hosts.is_own_page(headers, &host),
                 is_local: self.monitor.is_local(headers, peer),
+                is_nearby: looks_nearby(headers, &host, peer),
             };
             let answer = routes.answer(route, request, sender).await;
             return json_response(answer.unwrap_or_else(Answer::from));
@@ -108,6 +113,9 @@ impl Site {
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
         if let Some(page) = bitcraps_host::link::redirect(target) {
             return redirect(&page);
+        }
+        if let Some(code) = short_code(path).filter(|_| looks_nearby(headers, &host, peer)) {
+            return redirect(&format!("/#code={code}"));
         }
         let mut answer = match path {
             LINK => return self.link(request, &host, client),
@@ -191,6 +199,15 @@ impl Site {
     }
 }
 
+/// Returns the code in the path of a short link, even a mistyped one, for which the page has advice.
+/// Only the page's `POST` checks a code, because any site can cause a `GET`.
+fn short_code(path: &str) -> Option<String> {
+    let typed = path.trim_matches('/').trim_end_matches(['.', ',', ')']).replace("%20", "-");
+    let code = typed.replace('-', "");
+    let is_code = matches!(code.len(), 8 | 16) || typed.contains('-') && code.len() <= 10;
+    (is_code && code.bytes().all(|byte| byte.is_ascii_alphanumeric())).then_some(typed)
+}
+
 /// Redirects to `location`, which contains a ticket and must not be cached.
 pub(super) fn redirect(location: &str) -> HttpResponse {
     let Ok(location) = HeaderValue::from_str(location) else {
@@ -272,6 +289,22 @@ pub(super) fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn short_links_are_told_from_other_paths() {
+        for path in ["/k7hm-3xpd", "/k7hm%203xpd/", "/k7hm-3xpd."] {
+            assert_eq!(short_code(path).as_deref(), Some("k7hm-3xpd"), "{path}");
+        }
+        assert!(
+            ["/K7HM3XPD", "/K7HM3XPDK7HM3XPD", "/K7HM-3XP"]
+                .map(short_code)
+                .iter()
+                .all(Option::is_some)
+        );
+        for path in ["/", LINK, NETWORK, "/icon.svg", "/metrics", "/a-b/c", "/abcd&key"] {
+            assert_eq!(short_code(path), None, "{path}");
+        }
+    }
 
     #[test]
     fn markup_has_the_same_policy_as_the_header() {

@@ -1,5 +1,6 @@
-//! The page's JSON routes: key copies for everybody, and the host's tools for the holder of a host
-//! link. They accept only `POST` requests from the page's own origin.
+//! The page's JSON routes: key copies for everybody, the short code for the local network, and the
+//! host's tools for the holder of a host link. They accept only `POST` requests from the page's own
+//! origin.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,7 +17,7 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::guard::single_header;
+use super::guard::{self, single_header};
 use crate::api::read_body;
 
 /// The sender of a request.
@@ -28,6 +29,8 @@ pub(super) struct Sender {
     pub(super) is_own_page: bool,
     /// Whether the browser is on this machine, with no proxy between.
     pub(super) is_local: bool,
+    /// Whether the browser is on the local network, with no proxy between.
+    pub(super) is_nearby: bool,
 }
 
 /// The maximum delay of a response to `/host/state` while nothing changes.
@@ -42,6 +45,7 @@ const MAX_SOURCES: usize = 1024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PageRoute {
+    ShortCode,
     Keys,
     HostState,
     HostTools,
@@ -50,6 +54,7 @@ pub(super) enum PageRoute {
 impl PageRoute {
     pub(super) fn of(path: &str) -> Option<Self> {
         match path {
+            "/code" => Some(Self::ShortCode),
             "/keys" => Some(Self::Keys),
             "/host/state" => Some(Self::HostState),
             "/host/tools" => Some(Self::HostTools),
@@ -63,6 +68,8 @@ pub(super) struct Routes {
     guests: Mutex<RateLimit>,
     /// Separate, so that a guest at the host's address cannot lock the host out.
     hosts: Mutex<RateLimit>,
+    /// Separate, so that guessing codes does not delay the key deposits of joining players.
+    codes: Mutex<RateLimit>,
     /// Held while a tool runs.
     tool: tokio::sync::Mutex<()>,
 }
@@ -77,7 +84,18 @@ struct StateRequest {
 impl Routes {
     pub(super) fn new(service: Arc<Service>) -> Self {
         let limit = || Mutex::new(RateLimit::new(Instant::now()));
-        Self { service, guests: limit(), hosts: limit(), tool: tokio::sync::Mutex::new(()) }
+        Self {
+            service,
+            guests: limit(),
+            hosts: limit(),
+            codes: limit(),
+            tool: tokio::sync::Mutex::new(()),
+        }
+    }
+
+    /// Offers the short code while the page has a local address.
+    pub(super) fn offer_short_codes(&self) {
+        self.service.offers_short_codes(guard::is_local);
     }
 
     /// Handles a `POST` request.
@@ -85,7 +103,7 @@ impl Routes {
         &self,
         route: PageRoute,
         request: Request<Incoming>,
-        Sender { source, is_own_page, is_local }: Sender,
+        Sender { source, is_own_page, is_local, is_nearby }: Sender,
     ) -> Result<Answer, Failure> {
         let (head, body) = request.into_parts();
         check_headers(&head.headers, is_own_page)?;
@@ -102,6 +120,14 @@ impl Routes {
             Err(Failure::new(Code::Unauthorized, message))
         };
         match route {
+            PageRoute::ShortCode if !is_nearby => {
+                let message = "codes work only on the host's local network: ask for the link";
+                Err(Failure::new(Code::NotFound, message))
+            }
+            PageRoute::ShortCode => {
+                admit(&self.codes)?;
+                self.service.answer_short_code(&read_body(body).await?, source).await
+            }
             PageRoute::Keys => {
                 let body = read_body(body).await?;
                 self.service.answer_page_from(source, &body, || admit(&self.guests)).await
@@ -204,7 +230,7 @@ mod tests {
     #[test]
     fn requests_need_the_same_origin_and_json() {
         let check = |pairs: &[_]| {
-            let is_own_page = super::super::guard::is_same_origin(&headers(pairs), "192.0.2.1:1");
+            let is_own_page = guard::is_same_origin(&headers(pairs), "192.0.2.1:1");
             check_headers(&headers(pairs), is_own_page).map_err(|it| it.code)
         };
         let (own, json) = (("origin", "http://192.0.2.1:1"), ("content-type", "application/json"));

@@ -53,6 +53,7 @@ mod requests;
 mod rescue;
 mod restored;
 mod seat;
+mod short_code;
 mod smol;
 mod successor;
 mod support;

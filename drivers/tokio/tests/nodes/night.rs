@@ -180,7 +180,8 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     let mut host = Terminal::start(directory, "hanna", &arguments);
     let link = host.link().await;
     host.prints("a leaked link costs at most 2,500 chips").await;
-    host.prints("the only validator, can know the dice").await;
+    host.types("help").await;
+    host.prints("the only validator, it can know the dice").await;
     let names = ["anna", "ben", "cleo", "dan", "eve"];
     let [anna, ben, cleo, dan, mut eve] = names.map(|it| Terminal::join(directory, it, &link, &[]));
     for friend in [&anna, &ben, &cleo, &dan, &eve] {

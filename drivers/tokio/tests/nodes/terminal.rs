@@ -18,12 +18,12 @@ use crate::support::has;
 const ROLLS: usize = 40;
 
 /// A terminal of 80 columns and 24 lines with a shell in it.
-struct Terminal {
+pub(crate) struct Terminal {
     socket: String,
 }
 
 impl Terminal {
-    async fn open(directory: &Path) -> Self {
+    pub(crate) async fn open(directory: &Path) -> Self {
         let terminal = Self { socket: directory.join("tmux").display().to_string() };
         let shell = "env -i PS1='ready> ' LANG=C.UTF-8 TERM=screen PATH=/usr/bin:/bin sh";
         terminal
@@ -33,19 +33,19 @@ impl Terminal {
         terminal
     }
 
-    async fn tmux(&self, arguments: &[&str]) -> String {
+    pub(crate) async fn tmux(&self, arguments: &[&str]) -> String {
         let mut tmux = Command::new("tmux");
         let output = tmux.args(["-u", "-S", &self.socket]).args(arguments).output().await.unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     }
 
-    async fn press(&self, keys: &[&str]) {
+    pub(crate) async fn press(&self, keys: &[&str]) {
         self.tmux(&[&["send-keys"], keys].concat()).await;
     }
 
     /// What the terminal shows.
-    async fn picture(&self) -> String {
+    pub(crate) async fn picture(&self) -> String {
         self.tmux(&["capture-pane", "-p"]).await
     }
 
@@ -62,7 +62,7 @@ impl Terminal {
         }
     }
 
-    async fn wait_for(&self, text: &str) -> String {
+    pub(crate) async fn wait_for(&self, text: &str) -> String {
         self.wait_for_any(&[text]).await
     }
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { shareable } from '../menu/invite.js';
+import { shareable, shortCode } from '../menu/invite.js';
 import { chips, say } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { h, put, redraw } from '../ui/dom.js';
@@ -137,7 +137,7 @@ export class HostTools extends EventTarget {
     const terms = !isValid || !invitation ? words.revoked : invitation.expired ? words.expired : free === 0 ? words.full
       : say(invitation.needs_approval ? words.termsApproved : words.terms, { free, places: invitation.places, n: chips(invitation.buy_in), until });
     return [
-      h('h3', {}, words.link), h('p', { id: 'link-terms' }, terms), ...(isValid ? shareable(this.game.node, 'group-link', `${page}#${ticket}`) : []),
+      h('h3', {}, words.link), h('p', { id: 'link-terms' }, terms), ...(isValid ? [shortCode(ticket), ...shareable(this.game.node, 'group-link', `${page}#${ticket}`)] : []),
       h('div', { class: 'row' }, ...(isValid ? [this.#tool('renew'), this.#confirmed('replace'), this.#confirmed('revoke')] : [this.#tool('replace')])),
     ];
   }

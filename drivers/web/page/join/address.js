@@ -34,6 +34,8 @@ export function parseLink(link) {
   const value = (/** @type {string} */ name) => joined.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
   return {
     ticket: parts.find((part) => /ticket\d/i.test(part)) ?? null,
+    /** The code of a short link. */
+    code: value('code'),
     table: Number(value('table')) || null,
     /** The id of a network that this browser has joined, where one address serves many. */
     game: value('game'),

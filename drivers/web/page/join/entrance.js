@@ -18,6 +18,7 @@ import { h } from '../ui/dom.js';
 import { checkName, execute } from '../ui/forms.js';
 import { lasting, setScope } from '../ui/stored.js';
 import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
+import { CodeEntry } from './code.js';
 import { inheritedKeys } from './inherited.js';
 import { askToPersist, chooseHost, consentOf, copyState, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
@@ -70,23 +71,27 @@ export async function enter(isSpectator) {
   /** @type {PageNode | undefined} */
   let node;
   window.addEventListener('hashchange', () => {
-    const { ticket: invitation, host, seed, game } = parseLink(location.hash);
+    const { ticket: invitation, host, seed, game, code } = parseLink(location.hash);
     if (game && node?.isStandalone && game !== node.condition.network) return location.reload();
     // A spectator's key is temporary, so leaving the TV view needs the player's.
-    if (isSpectator ? wantsTv() : !invitation && !host && !seed) return;
+    if (isSpectator ? wantsTv() : !invitation && !host && !seed && !code) return;
     if (!node || isSpectator) location.reload();
     // A reload would lose a key that is not stored. A page that is still outside the network needs the link's ticket.
     else if (seed !== null && !node.key.isKept && node.condition.trust) void offerKey(node, seed);
     else reloadWithKey(node);
   });
-  if (!isSpectator && (arrival.ticket || arrival.host || arrival.seed)) {
+  if (!isSpectator && (arrival.ticket || arrival.code || arrival.host || arrival.seed)) {
     const asksName = !hadKey && !arrival.seed;
     screen.show({ asksName, button: words.connecting });
   }
   try {
     // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
     if (window.top !== window) throw new Error(words.framed);
+    const code = new CodeEntry(screen, !isSpectator && !hostLink.isHeld);
+    await code.beforeOpening();
+    ticket = arrival.ticket;
     node = await openNode(isSpectator);
+    await code.afterOpening(node);
     watchPrivacy(node, screen);
     const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
     // A link that is copied from the address bar must not carry the ticket on.

@@ -8,10 +8,10 @@
 
 import { isLoopback, pageUrl } from '../join/address.js';
 import { ticketFor } from '../join/keys.js';
-import { retry } from '../node/server.js';
+import { post, retry } from '../node/server.js';
 import { doorText } from '../text/join.js';
 import { copyable } from '../ui/device.js';
-import { h, s } from '../ui/dom.js';
+import { h, put, s } from '../ui/dom.js';
 import { ofGame } from '../ui/stored.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
@@ -41,6 +41,17 @@ export async function joinCode(node) {
   return { link, code: qrCode(node, link, words.code) };
 }
 
+/** Returns a paragraph that shows the group link's short code, once the server has told it. @param {string} link */
+export function shortCode(link) {
+  const paragraph = h('p', { class: 'short-code', hidden: true });
+  const [open, type] = doorText.code.spoken;
+  post('code', { type: 'show', ticket: link }).then(({ address, code }) => {
+    put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
+    paragraph.hidden = false;
+  }, () => {});
+  return paragraph;
+}
+
 /** Draws a link as a QR code that fills its container. @param {PageNode} node @param {string} link @param {string} label */
 export function qrCode(node, link, label) {
   /** @type {string[]} */
@@ -64,7 +75,7 @@ export function shareable(node, id, link) {
 /** Returns the contents of the menu's invitation sheet. @param {PageNode} node @param {number | null} table */
 export async function invitation(node, table) {
   const group = await joinCode(node);
-  if (group) return [h('p', {}, words.group), ...shareable(node, 'invite-link', group.link)];
+  if (group) return [h('p', {}, words.group), shortCode(group.link), ...shareable(node, 'invite-link', group.link)];
   if (node.privateTicket()) return [h('p', {}, words.private)];
   const fragment = [table !== null && `table=${table}`, ticketFor(node)].filter(Boolean).join('&');
   return [h('p', {}, words.watch), ...shareable(node, 'invite-link', pageUrl() + (fragment && `#${fragment}`))];

@@ -7,7 +7,7 @@
  */
 
 import { askForTv } from '../join/address.js';
-import { joinCode } from '../menu/invite.js';
+import { joinCode, shortCode } from '../menu/invite.js';
 import { words } from '../text/table.js';
 import { byId, h, put } from '../ui/dom.js';
 
@@ -36,7 +36,7 @@ export class Tv {
     const { tv } = words;
     put(byId('tv'), this.#code, h('div', { id: 'tv-standings' }, h('h2', {}, tv.standings), this.standings.element));
     const join = await joinCode(this.node).catch(() => null);
-    put(this.#code, ...(join ? [h('h2', {}, tv.scan), join.code, h('p', {}, tv.note)] : [h('p', {}, tv.noLink)]));
+    put(this.#code, ...(join ? [h('h2', {}, tv.scan), join.code, shortCode(join.link), h('p', {}, tv.note)] : [h('p', {}, tv.noLink)]));
   }
 
   /** Keeps the screen on, where the browser allows it. Hiding the page releases the lock. */

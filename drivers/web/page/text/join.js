@@ -83,6 +83,14 @@ export const doorText = {
     failedTitle: 'The table can’t be opened',
   },
 
+  code: {
+    lead: 'Join a game of craps',
+    label: 'Code',
+    go: 'Continue',
+    where: 'The code is on the host’s screen. You can also paste an invitation link.',
+    spoken: ['Or open', 'and type'],
+  },
+
   name: {
     label: 'Your name',
     missing: 'Type a name, so that the others know who you are.',

@@ -1,19 +1,36 @@
-//! Prints the invitation of `host`, with its terms.
+//! Prints the invitation of `host`, with its terms and the next step.
 
+mod layout;
+
+use anyhow::ensure;
 use bitcraps_host::api::{
-    Code, GroupInvitationRequest, GroupInvitationView, HostLinkRequest, TrustView,
+    Code, GameView, GroupInvitationView, HostLinkRequest, HostLinkView, ShortCodeView, TrustView,
 };
-use bitcraps_tokio::client::ClientError;
+use bitcraps_tokio::client::{Client, ClientError};
 use bitcraps_tokio::runtime::Running;
 use serde::Serialize;
 
+use self::layout::{INDENT, Layout};
 use super::{game, invite, night, reach};
-use crate::cli::network::validators;
-use crate::cli::output::{aside, grouped, plain, qr};
+use crate::cli::output::qr::Qr;
+use crate::cli::output::{aside, grouped, plain};
 use crate::cli::session::Session;
+
+/// The background that the console's `help` prints after the commands.
+pub(super) const ABOUT_HOSTING: &str = "\
+Dice      While this computer is the only validator, it can know the dice in
+          advance, and play stops when it is off. A friend with a laptop shares
+          that role with `join LINK --validate`. Type status to see who
+          validates.
+Distance  Without a gateway, guests must be on your local network. For players
+          elsewhere, restart with --via GATEWAY.
+Keys      This computer stores your key, and spare keys for players in browsers.
+          Unless you set a passphrase with `key seal`, anyone who can read its
+          files can spend those chips.";
 
 const NO_LOCAL_LINK: &str = "For a private link to the host's tools, run this where no guest can \
                              see it: bitcraps game host-link --remote";
+const PLAY_IN_TERMINAL: &str = "To play in another terminal, run: bitcraps play";
 
 /// The JSON form of the announcement.
 #[derive(Serialize)]
@@ -24,6 +41,8 @@ struct Announcement {
     link: Option<String>,
     /// Whether the link works only on the local network.
     local_only: bool,
+    /// The link's short forms, if it leads to this node's page on the local network.
+    short_code: Option<ShortCodeView>,
     /// The private link to the host's tools, if the page is served on a loopback address.
     host_link: Option<String>,
     #[serde(flatten)]
@@ -31,8 +50,8 @@ struct Announcement {
     trust: Option<TrustView>,
 }
 
-/// Prints the current link with its terms, and the network's trust assumptions. Returns the host
-/// link, if the page is served on a loopback address.
+/// Prints the current invitation. Returns the host link, if the page is served on a loopback
+/// address.
 pub(super) async fn announce(
     session: &Session,
     running: &Running,
@@ -44,15 +63,16 @@ pub(super) async fn announce(
     let page = page.as_deref();
     let status = client.status().await?;
     let game = client.game(&status.peer).await?;
-    let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
-    let invitation = night::found(client.invite_group(&request).await)?;
-    let link = invitation.as_ref().map(|it| match page {
-        Some(page) => format!("{page}#{}", it.ticket),
-        None => it.ticket.clone(),
+    // The request below would create one, without the terms that the start is about to set.
+    ensure!(game.invitation.is_some(), "there is no link yet, because the night has not started");
+    let current = night::found(client.current_invitation().await)?;
+    let short_code = current.as_ref().and_then(|current| current.short_code.clone());
+    let invitation = current.map(|current| current.invitation);
+    let ticket = invitation.as_ref().map(|invitation| invitation.ticket.clone());
+    let link = ticket.as_ref().map(|ticket| match page {
+        Some(page) => format!("{page}#{ticket}"),
+        None => ticket.clone(),
     });
-    if let Some(invitation) = invitation.as_ref().filter(|_| with_qr && !session.output.json) {
-        aside(&qr::code(page, &invitation.ticket).unwrap_or_else(|it| format!("warning: {it}")));
-    }
     let (hosting, trust) = (plain(&status.name), status.trust());
     let private = match running.page_url() {
         Some(_) => match client.host_link(&HostLinkRequest::default()).await {
@@ -61,48 +81,114 @@ pub(super) async fn announce(
         },
         None => None,
     };
-    let host_link = private.as_ref().map(|it| it.link.clone());
-    let limit = invitation.as_ref().and_then(|it| reach::limit(page, &it.ticket));
-    let local_only = limit.is_some();
-    let view =
-        Announcement { hosting, night: game.night, link, local_only, host_link, invitation, trust };
-    session.output.answer(&view, || {
-        let mut lines = vec![format!(
-            "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
-            view.hosting,
-            game.night,
-            if is_new { "begins" } else { "continues" },
-            game.table,
-            grouped(game.tonight.bank_chips)
-        )];
-        if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
-            lines.push(format!("Send this link to the whole group:\n\n  {link}\n"));
-            lines.push(invite::terms(invitation));
-            lines.extend(
-                limit
-                    .filter(|_| !reach::is_loopback_link(running))
-                    .map(|limit| format!("note: {limit}")),
-            );
-            lines.extend(reach::notes(running));
-        }
-        let obstacle = game.invitation.as_ref().and_then(|it| match it {
-            _ if view.link.is_none() => Some("was revoked"),
-            it if it.expired => Some("has expired"),
-            it => (it.taken >= it.places).then_some("is full"),
-        });
-        lines.extend(
-            obstacle.map(|it| format!("The link {it}. To admit new players, type: invite")),
-        );
-        lines.extend(view.trust.as_ref().map(validators::sentences));
-        lines
-            .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
-        lines.extend(private.as_ref().map(game::page::describe_link));
-        if running.page_url().is_some() && private.is_none() {
-            lines.push(NO_LOCAL_LINK.into());
-        }
-        lines.push("To play in another terminal, run: bitcraps play".into());
-        lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
-        lines.join("\n")
-    })?;
+    let limit = ticket.as_ref().and_then(|ticket| reach::limit(page, ticket));
+    let view = Announcement {
+        hosting,
+        night: game.night,
+        link,
+        local_only: limit.is_some(),
+        short_code,
+        host_link: private.as_ref().map(|private| private.link.clone()),
+        invitation,
+        trust,
+    };
+    if session.output.json {
+        session.output.answer(&view, String::new)?;
+        return Ok(view.host_link);
+    }
+
+    // The text for a short code names the local network itself. With gateways, the note is news.
+    let has_gateways = !running.handle().gateways().with_tokens().is_empty();
+    let limit = limit.filter(|_| view.short_code.is_none() || has_gateways);
+    let limit = limit.filter(|_| !reach::is_loopback_link(running));
+    let notes =
+        limit.map(|limit| format!("note: {limit}")).into_iter().chain(reach::notes(running));
+
+    let has_expired = game.invitation.as_ref().is_some_and(|invitation| invitation.expired);
+    let qr = ticket.filter(|_| with_qr && !has_expired).map(|ticket| match &view.short_code {
+        Some(short) => Qr::of(&short.qr_link.to_uppercase()),
+        None => Qr::of_ticket(page, &ticket),
+    });
+    let qr = qr.and_then(|qr| qr.inspect_err(|error| aside(&format!("warning: {error}"))).ok());
+    let mut layout = Layout {
+        details: details(&view, &game, is_new, private.as_ref(), running.page_url().is_some()),
+        invitation: how_to_join(&view, qr.is_some()),
+        qr,
+        status: terms_line(&view, &game).into_iter().chain(notes).collect(),
+        next_steps: vec![
+            "Type help for the host's commands.".into(),
+            "Ctrl-C stops; all chips are kept.".into(),
+        ],
+    };
+    match private {
+        Some(_) => layout.next_steps.insert(0, "To play in your browser, type: host-link".into()),
+        None => layout.status.push(PLAY_IN_TERMINAL.into()),
+    }
+    layout.print(session.output)?;
     Ok(view.host_link)
+}
+
+/// Returns the short code of the invitation that this node is known to have, if there is one.
+pub(super) async fn short_code(client: &Client) -> Option<ShortCodeView> {
+    client.current_invitation().await.ok()?.short_code
+}
+
+/// Returns the text above the QR code. The private link comes early, so that it has scrolled away
+/// when guests look at the screen.
+fn details(
+    view: &Announcement,
+    game: &GameView,
+    is_new: bool,
+    private: Option<&HostLinkView>,
+    serves_page: bool,
+) -> Vec<String> {
+    let mut lines = vec![format!(
+        "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
+        view.hosting,
+        game.night,
+        if is_new { "begins" } else { "continues" },
+        game.table,
+        grouped(game.tonight.bank_chips)
+    )];
+    match private {
+        Some(private) => {
+            lines.extend([game::page::describe_link(private), PLAY_IN_TERMINAL.into()])
+        }
+        None => lines.extend(serves_page.then(|| NO_LOCAL_LINK.into())),
+    }
+    if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
+        lines.push(invite::terms(invitation));
+        lines.push(format!("Send this link to the whole group:\n\n{INDENT}{link}\n"));
+    }
+    lines
+}
+
+fn how_to_join(view: &Announcement, has_qr: bool) -> Vec<String> {
+    let Some(ShortCodeView { address, code, .. }) = &view.short_code else { return Vec::new() };
+    let verb = if has_qr { "scan the QR code, or open" } else { "open" };
+    vec![format!(
+        "Join \"{}\"\n\nOn the same Wi-Fi, {verb} this address in a browser and type the code:\n\n\
+         {INDENT}Address  {address}\n{INDENT}Code     {code}\n",
+        view.hosting
+    )]
+}
+
+/// Returns the invitation's terms in one line, or why it admits nobody.
+fn terms_line(view: &Announcement, game: &GameView) -> Option<String> {
+    let invitation = game.invitation.as_ref()?;
+    let obstacle = match invitation.places.saturating_sub(invitation.taken) {
+        _ if view.link.is_none() => "was revoked",
+        _ if invitation.expired => "has expired",
+        0 => "is full",
+        free => {
+            return Some(format!(
+                "{free} {} left, {} chips each, until {}{}",
+                if free == 1 { "place" } else { "places" },
+                grouped(invitation.buy_in),
+                game::text::local_time(invitation.expires_ms),
+                if invitation.needs_approval { ", with approval" } else { "" }
+            ));
+        }
+    };
+    Some(format!("The link {obstacle}. To admit new players, type: invite"))
 }

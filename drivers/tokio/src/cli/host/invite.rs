@@ -10,7 +10,8 @@ use super::night::{self, plan};
 use super::reach;
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
-use crate::cli::output::{aside, grouped, qr};
+use crate::cli::output::qr::Qr;
+use crate::cli::output::{aside, grouped};
 use crate::cli::session::Session;
 
 /// The number of retries while another renewal is in progress.
@@ -33,6 +34,9 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     if invite.group {
         let invitation = renew(&session.client, &invite).await?;
         aside(&terms(&invitation));
+        if link && let Some(short) = super::announce::short_code(&session.client).await {
+            aside(&format!("on the same Wi-Fi, open {} and type {}", short.address, short.code));
+        }
         return print(session, &invitation, &invitation.ticket, page, qr);
     }
     let chips = chips.unwrap_or(0);
@@ -122,7 +126,7 @@ fn print(
     with_qr: bool,
 ) -> anyhow::Result<()> {
     if with_qr {
-        aside(&qr::code(page.as_deref(), ticket)?);
+        Qr::of_ticket(page.as_deref(), ticket)?.show();
     }
     let limit = reach::limit(page.as_deref(), ticket);
     limit.iter().for_each(|limit| aside(&format!("note: {limit}")));

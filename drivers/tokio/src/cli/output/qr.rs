@@ -1,39 +1,104 @@
-//! Renders a ticket as a QR code of half-block characters.
+//! Renders a link or ticket as a QR code of half-block characters.
+
+use std::env;
+use std::io::{self, IsTerminal as _, Write as _};
 
 use anyhow::Context as _;
-use qrcode::render::unicode::Dense1x2;
-use qrcode::{EcLevel, QrCode};
+use qrcode::{Color, EcLevel, QrCode};
 
-/// Renders a ticket, or a link to `page` with it, light on dark at two modules per character. Upper
-/// case encodes most compactly; tickets and host names are case-insensitive, but paths are not.
-pub(crate) fn code(page: Option<&str>, ticket: &str) -> anyhow::Result<String> {
-    let mut text = ticket.to_uppercase();
-    if let Some(page) = page {
-        let has_path = page.matches('/').count() > 3;
-        let page = if has_path { page.to_owned() } else { page.to_uppercase() };
-        text = format!("{page}#{text}");
+/// The light border that scanners need, in modules.
+const QUIET_ZONE: usize = 4;
+/// White on black from the 256-colour cube, which colour schemes leave unchanged.
+const COLOURS: &str = "\u{1b}[38;5;231;48;5;16m";
+const RESET: &str = "\u{1b}[0m";
+
+/// A QR code with its quiet zone, at two modules per character.
+pub(crate) struct Qr(QrCode);
+
+impl Qr {
+    /// Encodes a ticket, or a link to `page` with it. Upper case encodes most compactly; tickets
+    /// and host names are case-insensitive, but paths are not.
+    pub(crate) fn of_ticket(page: Option<&str>, ticket: &str) -> anyhow::Result<Self> {
+        let ticket = ticket.to_uppercase();
+        Self::of(&match page {
+            Some(page) if page.matches('/').count() > 3 => format!("{page}#{ticket}"),
+            Some(page) => format!("{}#{ticket}", page.to_uppercase()),
+            None => ticket,
+        })
     }
-    let code = QrCode::with_error_correction_level(text, EcLevel::L);
-    let code = code.context("the ticket is too long for a QR code")?;
-    let mut image = code.render::<Dense1x2>();
-    Ok(image.dark_color(Dense1x2::Light).light_color(Dense1x2::Dark).build())
+
+    pub(crate) fn of(text: &str) -> anyhow::Result<Self> {
+        let code = QrCode::with_error_correction_level(text, EcLevel::L);
+        Ok(Self(code.context("the ticket is too long for a QR code")?))
+    }
+
+    pub(crate) fn columns(&self) -> usize {
+        self.0.width() + 2 * QUIET_ZONE
+    }
+
+    /// Returns the lines. The characters draw the light modules, so without colours the code
+    /// needs a dark terminal.
+    pub(crate) fn lines(&self, is_coloured: bool) -> Vec<String> {
+        let inside = |at: usize| at.checked_sub(QUIET_ZONE).filter(|at| *at < self.0.width());
+        let is_dark = |x, y| inside(x).zip(inside(y)).is_some_and(|at| self.0[at] == Color::Dark);
+        let line = |y| {
+            let cell = |x| match [y, y + 1].map(|y| !is_dark(x, y)) {
+                [true, true] => '█',
+                [true, false] => '▀',
+                [false, true] => '▄',
+                [false, false] => ' ',
+            };
+            let cells: String = (0..self.columns()).map(cell).collect();
+            if is_coloured { format!("{COLOURS}{cells}{RESET}") } else { cells }
+        };
+        (0..self.columns()).step_by(2).map(line).collect()
+    }
+
+    /// Prints the code to standard error.
+    pub(crate) fn show(&self) {
+        let lines = self.lines(io::stderr().is_terminal() && allows_colour());
+        // There is nowhere to report a failure to write to standard error.
+        let _ = writeln!(io::stderr().lock(), "{}", lines.join("\n"));
+    }
+}
+
+/// Returns whether the environment allows colours in a terminal.
+pub(crate) fn allows_colour() -> bool {
+    env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        && env::var_os("TERM").is_none_or(|name| name != "dumb")
 }
 
 #[cfg(test)]
 mod tests {
+    use qrcode::render::unicode::Dense1x2;
+
     use super::*;
 
     #[test]
     fn long_ticket_fits_72_columns_and_36_lines() {
-        let ticket = format!("ticket1{}", "a7".repeat(150));
-        let code = code(None, &ticket).unwrap();
-        let lines: Vec<_> = code.lines().collect();
-        assert!(lines.len() <= 36 && lines.iter().all(|line| line.chars().count() <= 72));
-        assert!(lines.iter().any(|line| line.contains('▀')));
+        let code = Qr::of_ticket(None, &format!("ticket1{}", "a7".repeat(150))).unwrap();
+        assert!(code.columns() <= 72 && code.lines(false).len() <= 36);
+    }
+
+    #[test]
+    fn longest_short_link_fits_33_columns_and_17_lines() {
+        let code = Qr::of("HTTP://192.168.178.123:65535/K7HM3XPDK7HM3XPD").unwrap();
+        assert_eq!((code.columns(), code.lines(true).len()), (33, 17));
+    }
+
+    #[test]
+    fn code_without_colours_is_light_on_dark_plain_text() {
+        let code = Qr::of("TICKET").unwrap();
+        let mut image = code.0.render::<Dense1x2>();
+        let expected = image.dark_color(Dense1x2::Light).light_color(Dense1x2::Dark).build();
+        // The library leaves the lower half of the last line dark.
+        let (expected, _) = expected.rsplit_once('\n').unwrap();
+        let border = "█".repeat(code.columns());
+        assert_eq!(code.lines(false).join("\n"), format!("{expected}\n{border}"));
     }
 
     #[test]
     fn oversized_ticket_is_an_error() {
-        assert!(code(None, &"a".repeat(5_000)).is_err());
+        assert!(Qr::of_ticket(None, &"a".repeat(5_000)).is_err());
     }
 }

@@ -17,6 +17,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
+use super::announce::ABOUT_HOSTING;
 use super::{game, invite, standings};
 use crate::cli::args::game::{Game, Standings};
 use crate::cli::args::{Confirm, Invite, Network};
@@ -33,7 +34,8 @@ const COMMAND_WAIT: Duration = Duration::from_secs(2);
 const MAX_PENDING: usize = 16;
 
 #[derive(Debug, Parser)]
-#[command(name = "", no_binary_name = true, help_template = "{subcommands}", max_term_width = 100)]
+#[command(name = "", no_binary_name = true, max_term_width = 100)]
+#[command(help_template = "{subcommands}{after-help}", after_help = ABOUT_HOSTING)]
 struct Line {
     /// Print JSON instead of text
     #[arg(long, global = true)]

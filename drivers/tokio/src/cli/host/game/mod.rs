@@ -7,7 +7,7 @@ pub(crate) mod text;
 use std::time::Duration;
 
 use anyhow::bail;
-use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView, peer};
+use bitcraps_host::api::{GameView, OperationRequest, TransactionState, TransactionView, peer};
 use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::client::Client;
 use tokio::time::timeout;
@@ -28,7 +28,11 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         Game::Show(chosen) => {
             let own = client.status().await?.peer;
             let game = find::game(client, chosen.host.as_deref()).await?;
-            return session.output.answer(&game, || text::game(&game, game.host.peer == own));
+            let is_host = game.host.peer == own;
+            let code =
+                if is_host && !session.output.json { code_line(client, &game).await } else { None };
+            let words = || text::game(&game, is_host) + &code.unwrap_or_default();
+            return session.output.answer(&game, words);
         }
         Game::Return { player, code } => return page::return_key(session, player, code).await,
         Game::KeyCopies { switch } => return page::key_copies(session, switch).await,
@@ -130,6 +134,13 @@ pub(crate) async fn pending_requests(client: &Client, own: &str) -> String {
         Ok(Ok(game)) => text::requests(&game, true),
         Ok(Err(_)) | Err(_) => String::new(),
     }
+}
+
+/// Returns the line of `game show` with the short code of this node's own game.
+async fn code_line(client: &Client, game: &GameView) -> Option<String> {
+    game.invitation.as_ref().filter(|invitation| !invitation.revoked)?;
+    let short = super::announce::short_code(client).await?;
+    Some(text::line("code", &format!("{} at {}", short.code, short.address)))
 }
 
 async fn admit_all(session: &Session, change: Change) -> anyhow::Result<()> {

@@ -5,7 +5,8 @@ use bitcraps_host::api::{
 };
 use bitcraps_tokio::client::Client;
 
-use crate::cli::output::{aside, labels, qr};
+use crate::cli::output::labels;
+use crate::cli::output::qr::Qr;
 use crate::cli::session::Session;
 
 /// The next step if the file of key copies is damaged.
@@ -50,7 +51,7 @@ pub(super) async fn host_link(session: &Session, new: bool, remote: bool) -> any
     if let Some((page, secret)) =
         view.link.split_once('#').filter(|_| remote && !session.output.json)
     {
-        aside(&qr::code(Some(page), secret)?);
+        Qr::of_ticket(Some(page), secret)?.show();
     }
     session.output.answer(&view, || describe_link(&view))
 }

@@ -104,6 +104,6 @@ fn list<'a>(labels: impl Iterator<Item = &'a String>) -> String {
 }
 
 /// Formats a labelled line, or nothing if `value` is empty.
-fn line(label: &str, value: &str) -> String {
+pub(super) fn line(label: &str, value: &str) -> String {
     if value.is_empty() { String::new() } else { format!("{label:<9} {value}\n") }
 }

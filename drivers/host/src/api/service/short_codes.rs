@@ -1,0 +1,117 @@
+//! Offers the group link's short code, and exchanges it for the ticket.
+
+use std::net::IpAddr;
+use std::sync::OnceLock;
+use std::time::Instant;
+
+use bitcraps_api::ticket::{GroupPass, RoutedTicket};
+use bitcraps_protocol::node::Node;
+use serde::Deserialize;
+use serde_json::json;
+use subtle::ConstantTimeEq as _;
+
+use super::{Answer, Code, Failure, Service, parse};
+use crate::api::short_code::{GuessLimit, ShortCode};
+use crate::api::{GroupInvitationView, InvitationWithCode, ShortCodeView, ask};
+use crate::sys::clock::unix_ms;
+use crate::sys::sync::{Mutex, lock};
+
+const NO_CODE: &str = "no code is valid here: ask the host for a new code or a link";
+
+#[derive(Default)]
+pub(super) struct ShortCodes {
+    /// Tells whether `HOST:PORT` is on the local network. Unset if no codes are offered.
+    is_local: OnceLock<fn(&str) -> bool>,
+    guesses: Mutex<GuessLimit>,
+}
+
+/// A page's request.
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
+enum CodeRequest {
+    /// Succeeds if there is a code to ask the guest for, and tells whether the network is private.
+    Probe {},
+    /// Returns the ticket for a code.
+    Redeem { code: String },
+    /// Returns the code to a holder of the ticket.
+    Show { ticket: String },
+}
+
+impl Service {
+    /// Offers a short code whenever links lead to this node's page, and `is_local` accepts the
+    /// page's `HOST:PORT`.
+    pub fn offers_short_codes(&self, is_local: fn(&str) -> bool) {
+        // It is set once, before the first request.
+        let _ = self.short_codes.is_local.set(is_local);
+    }
+
+    /// Handles a page's request about the short code. The caller must check that it comes directly
+    /// from `source`, on the local network.
+    pub async fn answer_short_code(&self, body: &[u8], source: IpAddr) -> Result<Answer, Failure> {
+        let (request, no_code) = (parse(body)?, || Failure::new(Code::NotFound, NO_CODE));
+        let address = self.short_address().ok_or_else(no_code)?;
+        let read = |node: &Node| node.state().game(&node.address().peer)?.invitation.clone();
+        let current = ask::query(&self.handle, read).await?.ok_or_else(no_code)?;
+        let pass = self.group_link.current_pass(self.handle.status().peer, Some(&current));
+        let pass = pass.ok_or_else(no_code)?;
+        let has_expired = self.has_expired(current.terms.expires.as_millis());
+        match request {
+            CodeRequest::Probe {} => {
+                let is_private = |node: &Node| node.network_key().is_some();
+                Ok(Answer::of(&json!({ "private": ask::query(&self.handle, is_private).await? })))
+            }
+            CodeRequest::Redeem { code } => {
+                self.check_code(&code.parse()?, &pass, source)?;
+                if has_expired {
+                    let message = "this code has expired: ask the host to renew the invitation";
+                    return Err(Failure::new(Code::Refused, message));
+                }
+                let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
+                let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
+                Ok(Answer::of(&json!({ "ticket": ticket })))
+            }
+            CodeRequest::Show { ticket } => {
+                let is_current = |held: GroupPass| held.secret.ct_eq(&pass.secret).into();
+                if has_expired || !pass_of(&ticket).is_some_and(is_current) {
+                    return Err(no_code());
+                }
+                Ok(Answer::of(&ShortCodeView::new(&address, &pass)))
+            }
+        }
+    }
+
+    /// Adds the short code to an invitation, if it has one.
+    pub(super) fn with_short_code(&self, invitation: GroupInvitationView) -> InvitationWithCode {
+        let address = self.short_address().filter(|_| !self.has_expired(invitation.expires_ms));
+        let short_code = address.zip(pass_of(&invitation.ticket));
+        let short_code = short_code.map(|(address, pass)| ShortCodeView::new(&address, &pass));
+        InvitationWithCode { invitation, short_code }
+    }
+
+    /// Returns the page's address, if codes are offered. They are not if links lead to another
+    /// page, because a browser has a separate key at each origin.
+    fn short_address(&self) -> Option<String> {
+        let is_local =
+            self.short_codes.is_local.get().filter(|_| self.link_page.get().is_none())?;
+        let page = self.current_link_page()?;
+        let address = page.strip_prefix("http://")?.trim_end_matches('/');
+        is_local(address).then(|| address.to_owned())
+    }
+
+    fn has_expired(&self, expires_ms: u64) -> bool {
+        unix_ms().max(self.handle.status().time.as_millis()) >= expires_ms
+    }
+
+    fn check_code(&self, code: &ShortCode, pass: &GroupPass, from: IpAddr) -> Result<(), Failure> {
+        let is_right = code.is_for(pass);
+        if code.is_spoken() {
+            lock(&self.short_codes.guesses).admit(from.to_canonical(), is_right, Instant::now())?;
+        }
+        let message = "this code is wrong or out of date: check it with the host";
+        if is_right { Ok(()) } else { Err(Failure::new(Code::Forbidden, message)) }
+    }
+}
+
+fn pass_of(ticket: &str) -> Option<GroupPass> {
+    ticket.parse::<RoutedTicket>().ok()?.pass
+}
