@@ -1,10 +1,15 @@
 //! The console of `host`: names, bots, and its behaviour while play has stopped.
 
 use bitcraps_host::api::OperationRequest;
+use bitcraps_tokio::client::Client;
 use rustix::process::{Pid, Signal, kill_process};
+use tokio::time::timeout;
 
-use crate::cluster::{free_place, until};
+use crate::cli::BITCRAPS;
+use crate::cluster::{TIMEOUT, free_place, until};
 use crate::night::Terminal;
+use crate::support::has;
+use crate::terminal;
 
 async fn interrupt(terminal: &mut Terminal) {
     let pid = Pid::from_raw(terminal.process.id().unwrap().cast_signed()).unwrap();
@@ -93,4 +98,31 @@ async fn bots_wait_for_a_person_and_everybody_has_a_name() {
     assert!(warning.contains("anna") && warning.contains("bot-1"), "{warning}");
     let output = host.take_output();
     assert!(!output.contains(&key[..8]) && !output.contains("is now"), "{output}");
+}
+
+#[tokio::test]
+async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
+    if !has("tmux") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path().join("host");
+    let terminal = terminal::Terminal::open(directory.path()).await;
+    let options = "--listen 127.0.0.1:0 --lan off --web off --no-qr";
+    let command = format!("{BITCRAPS} --data-dir {} host {options}", home.display());
+    terminal.press(&[&command, "Enter"]).await;
+    terminal.wait_for("Type help").await;
+
+    terminal.press(&["C-z"]).await;
+    terminal.wait_for("Stopped").await;
+    terminal.press(&["clear; bg", "Enter", "echo $((6 * 7))nd line", "Enter"]).await;
+    terminal.wait_for("42nd line").await;
+    let client = Client::new(&home);
+    let pause = client.carry_out(OperationRequest::Pause { table: 1 }, |_| {});
+    timeout(TIMEOUT, pause).await.expect("the job is suspended").unwrap();
+
+    terminal.press(&["clear; echo $((6 * 9))th line; fg", "Enter"]).await;
+    terminal.wait_for("54th line").await;
+    terminal.press(&["resume", "Enter"]).await;
+    terminal.wait_for("resumed table 1").await;
 }
