@@ -110,7 +110,7 @@ pub struct GatewayView {
     pub endpoint: String,
     /// Whether the node is connected to the gateway.
     pub connected: bool,
-    /// The reason why it is not, once known.
+    /// The reason why it is not, once known, or else a recent problem such as throttling.
     pub problem: Option<GatewayProblem>,
 }
 
