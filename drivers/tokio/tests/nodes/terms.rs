@@ -253,6 +253,24 @@ proptest! {
 }
 
 #[tokio::test]
+async fn replacing_a_link_never_opens_the_old_one() {
+    let mut host = Hosting::start("--approve").await;
+    let stranger = host.guest("stranger").await;
+    until("the stranger asks", async || host.game().await.waiting.pop()).await;
+    drop(stranger);
+    let old = host.game().await.invitation.unwrap();
+    let home = host.terminal.home.clone();
+    host.stop().await;
+
+    // This start fails after the step that changes the approval.
+    let mut arguments = vec!["host", "--no-approve", "--new-link", "--new-night"];
+    arguments.extend(["--bank", "999999999", "--listen", "off", "--web", "off", "--lan", "off"]);
+    assert!(fails(&home, &arguments).await.contains("lower --buy-in"));
+    host.resume("").await;
+    assert_eq!(host.game().await.invitation, Some(old));
+}
+
+#[tokio::test]
 async fn refused_terms_create_no_network() {
     let home = tempfile::tempdir().unwrap();
     let mut arguments = vec!["host", "--buy-in", "100", "--min", "500"];
@@ -299,9 +317,11 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     host.terminal.prints("the table keeps its rules").await;
     assert_eq!(host.game().await.night, 1);
 
+    host.runs("game mute ben").await;
     host.restart("--new-night").await;
     host.terminal.prints("standings --night 1").await;
     let second = host.game().await;
+    assert_eq!(second.muted.len(), 1, "the new table keeps the old one's bans");
     assert_eq!((second.night, second.table, second.tonight.bank_net), (2, 2, 0));
     let row = second.overall.players.iter().find(|row| row.player.called == "ben").unwrap();
     assert_eq!(i128::from(row.chips), 500 + row.net, "every bet was decided and counted");

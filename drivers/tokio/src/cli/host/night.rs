@@ -65,8 +65,10 @@ impl Night {
         let kept = GroupTerms::current(&data_dir, previous.map(GroupTerms::from), usual);
         let renewal = named_terms(host);
         let link = kept.renewed(&renewal);
-        // This comes first, because the link is already in use.
+        // This comes first, because the link is already in use. One that is about to be replaced
+        // may have leaked, and must not be opened.
         if let Some(previous) = previous
+            && (link.needs_approval || !host.new_link)
             && [previous.needs_approval, kept.needs_approval] != [link.needs_approval; 2]
         {
             set_approval(client, link.needs_approval, previous.revoked).await?;
@@ -78,7 +80,7 @@ impl Night {
         };
         if is_new {
             let rules = match &current {
-                Some(table) if host.house == HouseOptions::default() => table.rules.clone(),
+                Some(table) if host.house == HouseOptions::default() => plan::inherit(&table.rules),
                 Some(_) | None => rules,
             };
             let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
@@ -91,7 +93,11 @@ impl Night {
                 ));
             }
         }
-        if is_new || host.new_link || previous.is_none() {
+        // The start of this night may have been interrupted before the renewal.
+        let is_outdated = previous.zip(game).is_none_or(|(previous, game)| {
+            !previous.revoked && previous.expires_ms <= game.started_ms
+        });
+        if is_new || host.new_link || is_outdated {
             client.renew_group(&renewal).await.context("cannot create the link")?;
         }
         let game = client.game(&own).await?;
@@ -184,7 +190,7 @@ async fn current_table(
     }
 }
 
-/// Changes only whether the invitation needs approval, which also decides who may sit.
+/// Renews the invitation with or without approval, which also decides who may sit.
 async fn set_approval(client: &Client, is_needed: bool, is_revoked: bool) -> anyhow::Result<()> {
     let mut renewal = GroupRenewal::default();
     renewal.needs_approval = Some(is_needed);
@@ -268,7 +274,17 @@ async fn prepare_table(
         plan(Funds { free: client.account(own).await?.balance, escrow })?;
     let open =
         OperationRequest::OpenTable { name: name.into(), rules: Some(Box::new(rules)), bank };
-    execute(client, open).await?.context("the node did not report the new table")
+    let table = execute(client, open).await?.context("the node did not report the new table")?;
+    // The host has not closed the old table, and expects its bans to last.
+    if let Some(game) = game.filter(|game| current.is_some_and(|old| old.id == game.table)) {
+        for player in game.removed {
+            execute(client, OperationRequest::Remove { table, player: player.peer }).await?;
+        }
+        for player in game.muted {
+            execute(client, OperationRequest::Mute { table, player: player.peer }).await?;
+        }
+    }
+    Ok(table)
 }
 
 /// Waits while the house decides a closing table's bets, so that they count for their own night.
