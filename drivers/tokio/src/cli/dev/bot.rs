@@ -72,7 +72,8 @@ impl Bot {
             return Ok(());
         }
         let round = view.round;
-        if view.shooter.as_ref() == Some(&turn.own) && self.humans.want_the_dice(&view) {
+        // This also notes who is the shooter now.
+        if self.humans.want_the_dice(&view) && view.shooter.as_ref() == Some(&turn.own) {
             self.attempt(OperationRequest::PassDice { table, round }).await?;
             return Ok(());
         }
