@@ -55,7 +55,7 @@ async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
     host.types("resume").await;
     host.types("quit").await;
     host.prints("a command has not finished").await;
-    assert!(host.process.wait().await.unwrap().success());
+    assert_eq!(host.process.wait().await.unwrap().code(), Some(1));
 
     let mut host = Terminal::start(directory, "host", &hosting);
     host.types("link").await;
@@ -69,7 +69,9 @@ async fn bots_wait_for_a_person_and_everybody_has_a_name() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     let listen = free_place();
-    let hosting = ["host", "--bots", "1", "--listen", &listen, "--web", "off", "--no-qr"];
+    // The house does not roll within the test's timeouts.
+    let mut hosting = vec!["host", "--bots", "1", "--betting-time", "300"];
+    hosting.extend(["--listen", &listen, "--web", "off", "--no-qr"]);
     let mut host = Terminal::start(directory, "host", &hosting);
     let link = host.prints("ticket3").await.trim().to_owned();
     let table = async || host.client.table(1).await.unwrap();
@@ -90,6 +92,18 @@ async fn bots_wait_for_a_person_and_everybody_has_a_name() {
     .await;
     let bet = OperationRequest::Bet { table: 1, round: 1, bet: "pass".into(), amount: 5 };
     anna.client.carry_out(bet, |_| {}).await.unwrap();
+    // The bot keeps the dice once she has had them.
+    let pass = OperationRequest::PassDice { table: 1, round: 1 };
+    for operation in [pass, OperationRequest::Ready { table: 1, round: 1 }] {
+        anna.client.carry_out(operation, |_| {}).await.unwrap();
+    }
+    until("the bot rolls and bets again", async || {
+        let table = table().await;
+        (table.round == 2 && table.bets.iter().any(|bet| bet.player != key)).then_some(())
+    })
+    .await;
+    anna.catches_up_with(&host).await;
+    anna.runs(&["bet", "1", "field", "5"]).await;
     let own = host.key().await;
     assert_eq!(host.client.game(&own).await.unwrap().host.called, "Game host");
 
@@ -102,7 +116,7 @@ async fn bots_wait_for_a_person_and_everybody_has_a_name() {
 
 #[tokio::test]
 async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
-    if !has("tmux") {
+    if !has("tmux", "the test of job control") {
         return;
     }
     let directory = tempfile::tempdir().unwrap();

@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::cli::output::absence;
+use crate::cli::output::{absence, aside};
 use crate::cli::session::Session;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -20,9 +20,17 @@ const POLLS_WITHOUT_BLOCK: u32 = 45;
 /// Keeps `is_halted` current, and prints its changes. Returns only if printing fails.
 pub(super) async fn report(
     session: &Session,
+    has_started: &watch::Sender<bool>,
     is_halted: &watch::Sender<bool>,
 ) -> anyhow::Result<()> {
-    let say = |line: String| session.output.answer(&json!({ "news": [&line] }), || line);
+    let say = |line: String| {
+        // Programs expect the invitation first on standard output.
+        if !*has_started.borrow() {
+            aside(&line);
+            return Ok(());
+        }
+        session.output.answer(&json!({ "news": [&line] }), || line)
+    };
     let mut height = None;
     let mut polls = 0;
     let mut polls_without_quorum = 0;

@@ -118,8 +118,8 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         };
         tokio::select! {
             ended = night => ended,
-            ended = halt::report(session, &is_halted) => ended,
-            () = console.run() => Ok(()),
+            ended = halt::report(session, &has_started, &is_halted) => ended,
+            ended = console.run() => ended,
         }
     };
     let accepts_loss = host.accept_lost_journal || is_loss_accepted(&data_dir);

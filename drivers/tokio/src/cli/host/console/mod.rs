@@ -10,6 +10,7 @@ use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Duration;
 
+use anyhow::{anyhow, ensure};
 use bitcraps_tokio::data_dir::DataDir;
 use clap::{Parser, Subcommand};
 use futures_util::StreamExt as _;
@@ -32,6 +33,8 @@ use crate::cli::session::Session;
 const COMMAND_WAIT: Duration = Duration::from_secs(2);
 /// The maximum number of commands that wait for the network.
 const MAX_PENDING: usize = 16;
+const UNFINISHED: &str = "a command has not finished. What it has sent may still take effect, also \
+                          after the next start";
 
 #[derive(Debug, Parser)]
 #[command(name = "", no_binary_name = true, max_term_width = 100)]
@@ -86,12 +89,12 @@ pub(super) struct Console<'a, F> {
 
 impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
     /// Executes lines from standard input until `quit`. Without input, it never returns.
-    pub(super) async fn run(&self) {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
         let mut lines = input::read_lines();
         let mut pending = FuturesUnordered::new();
         tokio::select! {
             () = until_set(&self.has_started) => {}
-            () = self.wait_limit() => {}
+            () = self.wait_limit(false) => {}
         }
         for number in 0u64.. {
             let line = loop {
@@ -107,16 +110,16 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
             }
             if pending.len() >= MAX_PENDING && !command.is_local() {
                 let text = "too many commands are waiting for the network; type status to see why";
-                exit::report(&anyhow::anyhow!(text), output);
+                exit::report(&anyhow!(text), output);
                 continue;
             }
+            let mut limit = pin!(self.wait_limit(command.is_local()));
             pending.push(async move {
                 if let Err(error) = self.execute(command, output).await {
                     exit::report(&error, output);
                 }
                 number
             });
-            let mut limit = pin!(self.wait_limit());
             loop {
                 tokio::select! {
                     done = pending.next() => if done == Some(number) { break },
@@ -128,19 +131,21 @@ impl<F: AsyncFn() -> anyhow::Result<()>> Console<'_, F> {
             }
         }
         if !pending.is_empty() {
-            aside(
-                "warning: a command has not finished. What it has sent may still take effect, also \
-                 after the next start",
-            );
+            // A script must learn that its commands were not all executed.
+            ensure!(io::stdin().is_terminal(), UNFINISHED);
+            aside(&format!("warning: {UNFINISHED}"));
         }
+        Ok(())
     }
 
     /// Waits as long as one command may hold back the next. A script relies on their order, so its
-    /// commands overlap only while play has stopped.
-    async fn wait_limit(&self) {
+    /// commands overlap only if they need a block while play has stopped.
+    async fn wait_limit(&self, is_local: bool) {
         sleep(COMMAND_WAIT).await;
-        if !io::stdin().is_terminal() {
-            until_set(&self.is_halted).await;
+        match (io::stdin().is_terminal(), is_local) {
+            (true, _) => {}
+            (false, true) => std::future::pending().await,
+            (false, false) => until_set(&self.is_halted).await,
         }
     }
 
