@@ -40,7 +40,7 @@ function run(context, nodes) {
   context.mock.timers.enable({ apis: ['setTimeout'] });
   context.mock.method(performance, 'now', () => now);
   const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
-  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime });
+  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime, lacksKey: () => false });
   const directory = nodes.map((_, node) => ({ peer: `node ${node}`, address: `127.0.0.1:${node + 1}` }));
   routes.addDirectory(directory.slice(0, 2));
   links.want(true);
@@ -97,7 +97,7 @@ test('a gateway’s reason decides whether its refusal is final, and how often i
   const outcome = (/** @type {string} */ reason) => {
     const routes = new Routes({ read: () => null, write() {} }, null);
     routes.addTicket({ gateways: [{ url: 'https://gateway.test/', token: 'T' }], nodes: [{ link: '00', door: '00' }] });
-    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0 });
+    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, lacksKey: () => false });
     links.want(true);
     let dials = 0;
     for (const end = now + 300_000; now < end; now += STEP_MS) {
@@ -111,4 +111,62 @@ test('a gateway’s reason decides whether its refusal is final, and how often i
   assert.deepEqual(outcome('the access token is wrong or missing'), { isRefused: true, isFull: false, isEager: false });
   assert.deepEqual(outcome('the gateway has too many clients'), { isRefused: false, isFull: true, isEager: true });
   assert.deepEqual(outcome('the handshake timed out'), { isRefused: false, isFull: false, isEager: true });
+});
+
+/**
+ * Runs a page for 400 seconds. Node 0 serves it and has a second address, and it disconnects the page after each
+ * handshake. Node 1 is down. Returns the seconds at which each was dialled.
+ *
+ * @param {import('node:test').TestContext} context
+ * @param {(now: number) => boolean} lacksKey
+ */
+function runShutOut(context, lacksKey) {
+  let now = 0;
+  /** @type {[number[], number[]]} */
+  const dials = [[], []];
+  /** @type {Socket[]} */
+  const sockets = [];
+  class Socket {
+    /** @type {((event: {data: number[]}) => void) | null} */
+    onmessage = null;
+    /** @type {(() => void) | null} */
+    onclose = null;
+
+    /** @param {string} url */
+    constructor(url) {
+      this.isUp = new URL(url).port !== '2';
+      dials[this.isUp ? 0 : 1].push(Math.floor(now / 1000));
+      sockets.push(this);
+    }
+
+    close() {}
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
+  routes.addDirectory([{ peer: 'node 1', address: '127.0.0.1:2' }, { peer: 'node 0', address: '127.0.0.1:3' }]);
+  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => 'node 0', prove: () => '', blockTime: () => 0, lacksKey: () => lacksKey(now) });
+  links.want(true);
+  for (; now < 400_000; now += STEP_MS) {
+    context.mock.timers.tick(STEP_MS);
+    for (const socket of sockets.splice(0)) {
+      if (socket.isUp) socket.onmessage?.({ data: [] });
+      socket.onclose?.();
+    }
+    // The player switches to another app and back.
+    if (now === 20_000) links.hurry();
+  }
+  return dials;
+}
+
+test('a page without the network key redials a node only after its penalty has decayed', (context) => {
+  const [penalising, down] = runShutOut(context, () => true);
+  assert.deepEqual(penalising, [0, 150, 300]);
+  assert.ok(down.length > 50, 'one node’s claim must not delay the dials to others');
+});
+
+test('a page redials within seconds once it no longer lacks the network key', (context) => {
+  const [[first, second = Infinity]] = runShutOut(context, (now) => now < 30_000);
+  assert.ok(first === 0 && second >= 30 && second <= 35, `dialled at ${first} and ${second}`);
 });

@@ -38,7 +38,7 @@ export class CodeEntry {
 
   /**
    * Redeems the code of a short link, or asks a browser that has never been in the network. This comes first,
-   * because a private network bans a page that keeps connecting without its key.
+   * because a private network penalises a page that connects without its key.
    */
   async beforeOpening() {
     if (arrival.code !== null) {

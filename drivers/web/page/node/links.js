@@ -23,6 +23,7 @@ import { STALL_MS } from './stall.js';
  * @property {(link: number) => string | null} peerAt The node at a link, once the handshake is done.
  * @property {(seed: string, challenge: string) => string} prove
  * @property {() => number} blockTime The time of the newest verified block, in milliseconds.
+ * @property {() => boolean} lacksKey Whether the page seems to lack a private network's key. Any node can claim that.
  */
 
 /**
@@ -45,6 +46,8 @@ const DIAL_TIMEOUT_MS = 10_000;
 const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
+/** The delay after a node has disconnected a page without the network's key. Its penalty takes that long to decay. */
+const KEYLESS_RETRY_MS = 150_000;
 /** The interval at which the links' progress is checked. */
 const PROGRESS_CHECK_MS = 5000;
 /** How much further the newest block may fall behind the clock. A node could deliver old blocks slowly. */
@@ -59,6 +62,8 @@ export class Links {
   #links = new Map();
   /** The consecutive failures of each route, and the time of the last. @type {WeakMap<Route, {count: number, at: number}>} */
   #failures = new WeakMap();
+  /** When the node last closed each route's link after the handshake. @type {WeakMap<Route, number>} */
+  #disconnects = new WeakMap();
   #number = 0;
   #isWanted = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -121,7 +126,7 @@ export class Links {
     this.hurry();
   }
 
-  /** Ends all retry delays. */
+  /** Ends all retry delays, except those that prevent a ban. */
   hurry() {
     this.#failures = new WeakMap();
     this.review();
@@ -149,15 +154,22 @@ export class Links {
     const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
     const fits = (/** @type {Route} */ route) => links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
     const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
+    const lacksKey = this.#owner.lacksKey();
     const dueAt = (/** @type {Route} */ route) => {
       const { count, at } = this.#failures.get(route) ?? { count: 0, at: -Infinity };
       const canWait = up.length > 0 || this.#refusals.get(route.url) === 'denied';
-      return at + Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+      const usual = at + Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+      return lacksKey ? Math.max(usual, this.#disconnectedAt(route) + KEYLESS_RETRY_MS) : usual;
     };
     const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
     const times = [...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
     this.review(Math.min(now + PROGRESS_CHECK_MS, ...times.filter((time) => time > now)) - now);
+  }
+
+  /** Returns when a route's node last closed a link, on any of its routes. @param {Route} route */
+  #disconnectedAt(route) {
+    return Math.max(...this.#routes.all.filter((other) => isSameNode(route, other)).map((other) => this.#disconnects.get(other) ?? -Infinity));
   }
 
   /** Starts a search for another node if the links deliver no new blocks. @param {number} now */
@@ -209,6 +221,7 @@ export class Links {
       },
       closed: (refusal) => {
         if (refusal) this.#refusals.set(url, refusal);
+        if (link.isUp) this.#disconnects.set(route, performance.now());
         this.#drop(number);
       },
     };

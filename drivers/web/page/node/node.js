@@ -93,6 +93,8 @@ export class PageNode extends EventTarget {
       peerAt: (link) => this.#core.call('peer', [link]),
       prove: (seed, challenge) => this.tool({ tool: 'relay_proof', seed, challenge }),
       blockTime: () => this.condition.time_ms,
+      // A response disproves the claim, which the core never withdraws in a public network.
+      lacksKey: () => this.condition.lacks_network_key && !this.#hasResponse,
     });
   }
 
