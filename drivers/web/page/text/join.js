@@ -44,7 +44,7 @@ export const doorText = {
     notMe: 'That’s not me',
     notNow: 'Not now',
     inherited: 'This game lists your account from the earlier game “{game}”.',
-    inheritedNote: 'Continue if you expected that game to move here. The players will see who you were.',
+    inheritedNote: 'Continue if you expected that game to move here. The players will see who you were. If its host has your spare key, they can use your chips here too.',
     useInherited: 'Continue with my chips',
     startAfresh: 'Join as a new player',
     hostRolls: 'The host’s computer rolls the dice, so it can know them in advance.',
