@@ -22,7 +22,7 @@ use ring::agreement::{EphemeralPrivateKey, UnparsedPublicKey, X25519, agree_ephe
 use ring::hkdf::{HKDF_SHA256, Salt};
 use ring::rand::SystemRandom;
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::datagram::Datagram;
 use super::page::Queued;
@@ -32,6 +32,8 @@ use crate::keys::relay_key;
 pub(super) const HELLO: &[u8] = b"bitcraps keys 1\n";
 /// The time after which a silent page loses its place at the door.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time after which a busy page loses it too. A page that has more requests connects again.
+const LIFETIME: Duration = Duration::from_secs(60);
 /// The minimum time that a response takes, which limits a session's share of the node's CPU time.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(50);
 /// It also keeps an error that quotes the request within one frame.
@@ -43,7 +45,8 @@ enum Sender {
     Node = 1,
 }
 
-/// Responds to a page's frames until it falls silent or sends an invalid one. Always returns `None`.
+/// Responds to a page's frames until it falls silent, sends an invalid one or has had its time.
+/// Always returns `None`.
 pub(super) async fn serve(
     page: EndpointId,
     service: Arc<dyn KeyService>,
@@ -52,8 +55,12 @@ pub(super) async fn serve(
 ) -> Option<()> {
     let (hello, _) = received.recv().await?;
     let (cipher, mut frame) = accept(&hello, &*service)?;
+    let started = Instant::now();
     for sequence in 0..u32::MAX {
         relay.send(Datagram::Frame { sequence, frame: &frame }.addressed_to(page)).await.ok()?;
+        if started.elapsed() >= LIFETIME {
+            break;
+        }
         let (request, _) = timeout(IDLE_TIMEOUT, received.recv()).await.ok()??;
         let mut request = (request.len() <= MAX_REQUEST_BYTES).then(|| request.to_vec())?;
         let request =
@@ -151,6 +158,13 @@ mod tests {
     async fn replayed_or_oversized_request_ends_the_session() {
         assert_eq!(responses(&[(0, b"a"), (1, b"b"), (1, b"b"), (2, b"c")]).await, [b"a", b"b"]);
         assert_eq!(responses(&[(0, b"a"), (1, &[0; MAX_REQUEST_BYTES])]).await, [b"a"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn busy_session_ends_after_its_lifetime() {
+        let requests: Vec<_> = (0..2000).map(|number| (number, &b"a"[..])).collect();
+        let answered = u32::try_from(responses(&requests).await.len()).unwrap();
+        assert!((LIFETIME / 2..=LIFETIME).contains(&(REQUEST_INTERVAL * answered)), "{answered}");
     }
 
     #[test]
