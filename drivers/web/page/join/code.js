@@ -37,7 +37,7 @@ export class CodeEntry {
   }
 
   /**
-   * Redeems the code of a short link, or asks a browser that has never been in the network. This comes first,
+   * Redeems the code of a short link, or asks a browser that has no key at this address. This comes first,
    * because a private network penalises a page that connects without its key.
    */
   async beforeOpening() {
@@ -48,7 +48,7 @@ export class CodeEntry {
     }
     const server = await findServer(ROOT).catch(() => null);
     if (!server || arrival.ticket) this.#mayAsk = false;
-    else if (this.#mayAsk && (lasting.get('network') !== server.network || lasting.get('genesis') === null)) await this.#ask(server.name);
+    else if (this.#mayAsk && (lasting.get('key') === null || lasting.get('genesis') === null)) await this.#ask(server.name);
   }
 
   /** Asks a browser that has only watched before. A valid code reloads the page. @param {PageNode} node */
@@ -99,6 +99,11 @@ export class CodeEntry {
 
 /** Puts the ticket for a code into the address and `arrival`. A pasted link needs no exchange. @param {string} typed */
 async function redeem(typed) {
+  if (parseLink(typed).seed !== null) {
+    // A return link, whose key is read only at startup. `enter` reloads the page.
+    location.hash = typed.replace(/^[^#]*#/, '');
+    await new Promise(() => {});
+  }
   arrival.ticket = parseLink(typed).ticket ?? (await post('code', { type: 'redeem', code: typed })).ticket;
   history.replaceState(null, '', `#${[arrival.ticket, location.hash.slice(1)].filter(Boolean).join('&')}`);
 }

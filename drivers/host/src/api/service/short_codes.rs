@@ -56,6 +56,7 @@ impl Service {
         let pass = pass.ok_or_else(no_code)?;
         let has_expired = self.has_expired(current.terms.expires.as_millis());
         match request {
+            CodeRequest::Probe {} if has_expired => Err(no_code()),
             CodeRequest::Probe {} => {
                 let is_private = |node: &Node| node.network_key().is_some();
                 Ok(Answer::of(&json!({ "private": ask::query(&self.handle, is_private).await? })))
