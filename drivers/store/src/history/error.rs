@@ -43,6 +43,15 @@ impl HistoryError {
     pub(super) fn is_io(&self, kind: io::ErrorKind) -> bool {
         matches!(self, Self::Store(redb::Error::Io(error)) if error.kind() == kind)
     }
+
+    /// Returns whether the process or the system has too many open files, which can pass.
+    pub(super) fn is_out_of_files(&self) -> bool {
+        matches!(
+            self,
+            Self::Store(redb::Error::Io(source)) | Self::Reading(JournalError::Io { source, .. })
+                if crate::files::is_out_of_files(source)
+        )
+    }
 }
 
 impl From<HistoryError> for Failure {

@@ -34,11 +34,13 @@ pub(super) struct Indexing<'a> {
     waiting: Vec<Waiter>,
     /// Whether a rebuild is under way. If that fails too, another would not help.
     pub(super) is_rebuilding: bool,
+    /// Whether the journal has not been read since the last [`pause`](Self::pause).
+    is_paused: bool,
 }
 
 impl<'a> Indexing<'a> {
     pub(super) const fn new(history: &'a History, incoming: &'a Receiver<Waiter>) -> Self {
-        Self { history, incoming, waiting: Vec::new(), is_rebuilding: false }
+        Self { history, incoming, waiting: Vec::new(), is_rebuilding: false, is_paused: false }
     }
 
     /// Indexes the journal until the node stops or an error occurs.
@@ -59,17 +61,14 @@ impl<'a> Indexing<'a> {
                 })?;
             }
             self.is_rebuilding &= !is_all;
+            self.is_paused = false;
             if facts != before {
                 is_durable = durable;
                 if durable {
                     durable_at = began + SYNC_INTERVAL;
                 }
             }
-            let now = Instant::now();
-            for waiter in self.waiting.extract_if(.., |it| it.is_ready(facts, now)) {
-                // Fails only if the request was cancelled.
-                let _ = waiter.reply.send(());
-            }
+            self.wake_waiters(facts);
             self.wait(match (is_all, self.waiting.is_empty()) {
                 (true, true) => IDLE_POLL,
                 (true, false) => FAST_POLL,
@@ -77,6 +76,26 @@ impl<'a> Indexing<'a> {
             });
         }
         if is_durable { Ok(()) } else { store.write(true, &mut cache, |_| Ok(())) }
+    }
+
+    /// Waits before the next attempt after an `error` that can pass, and logs the first of a series.
+    /// Returns `false` if the node is stopping.
+    pub(super) fn pause(&mut self, error: &HistoryError) -> bool {
+        if !std::mem::replace(&mut self.is_paused, true) {
+            tracing::warn!(%error, "history is paused until files can be opened; raise `ulimit -n`");
+        }
+        self.wake_waiters(self.history.store.facts().ok().flatten());
+        self.wait(IDLE_POLL);
+        !self.is_stopped()
+    }
+
+    /// Wakes the requests whose block is within `facts`, or whose time is up.
+    fn wake_waiters(&mut self, facts: Option<Coverage>) {
+        let now = Instant::now();
+        for waiter in self.waiting.extract_if(.., |waiter| waiter.is_ready(facts, now)) {
+            // Fails only if the request was cancelled.
+            let _ = waiter.reply.send(());
+        }
     }
 
     /// Adds `first` and the following items to a batch. Returns whether it reached the end of the

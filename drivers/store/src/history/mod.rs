@@ -160,6 +160,13 @@ impl History {
         let mut indexing = Indexing::new(self, incoming);
         let mut opened = self.store.open();
         while let Err(error) = opened.and_then(|()| indexing.follow()) {
+            if error.is_out_of_files() {
+                if !indexing.pause(&error) {
+                    break;
+                }
+                opened = if self.store.is_open() { Ok(()) } else { self.store.open() };
+                continue;
+            }
             if error.is_damage() && !indexing.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS
             {
                 indexing.is_rebuilding = true;

@@ -166,6 +166,10 @@ impl Store {
         }
     }
 
+    pub(super) fn is_open(&self) -> bool {
+        self.database.read().unwrap_or_else(PoisonError::into_inner).is_some()
+    }
+
     /// Closes the file. Later reads fail with [`HistoryError::Closed`].
     pub(super) fn close(&self) {
         let database = self.database.write().unwrap_or_else(PoisonError::into_inner).take();
