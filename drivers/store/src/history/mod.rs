@@ -7,6 +7,7 @@
 //! per account, so that an account's entries always add up to its balance.
 
 mod activity;
+mod backend;
 mod books;
 mod buffer;
 mod entry;

@@ -17,6 +17,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::HistoryError;
+use super::backend::Backend;
 use super::books::BatchWriter;
 use super::buffer::RowCache;
 
@@ -148,7 +149,7 @@ impl Store {
         let database = contained(|| {
             let mut database = Database::builder()
                 .set_cache_size(CACHE_BYTES)
-                .create_with_backend(redb::backends::FileBackend::new(file))?;
+                .create_with_backend(Backend::new(file)?)?;
             if (1..=MAX_VERIFIED_BYTES).contains(&bytes) {
                 // A repair returns to an earlier commit, from which indexing continues.
                 database.check_integrity()?;
