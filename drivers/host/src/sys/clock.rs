@@ -17,8 +17,8 @@ impl Clock {
         Self { origin: read() }
     }
 
-    /// The time since the start. On Linux it includes the time for which the machine was suspended;
-    /// on other systems deadlines fire late after that, but never early.
+    /// The time since the start. On Linux and macOS it includes the time for which the machine was
+    /// suspended; on other systems deadlines may fire late after that, but never early.
     pub fn now(&self) -> Time {
         Time::ZERO + since(&self.origin)
     }
@@ -38,15 +38,19 @@ pub(crate) fn thread_cpu_time() -> Option<Duration> {
     None
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 type Reading = Duration;
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 fn read() -> Reading {
-    read_clock(rustix::time::ClockId::Boottime)
+    #[cfg(target_os = "linux")]
+    return read_clock(rustix::time::ClockId::Boottime);
+    // On macOS this clock advances during sleep, unlike the one behind `Instant`.
+    #[cfg(not(target_os = "linux"))]
+    read_clock(rustix::time::ClockId::Monotonic)
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 fn read_clock(clock: rustix::time::ClockId) -> Duration {
     let reading = rustix::time::clock_gettime(clock);
     let seconds = u64::try_from(reading.tv_sec).unwrap_or_default();
@@ -54,20 +58,20 @@ fn read_clock(clock: rustix::time::ClockId) -> Duration {
     Duration::new(seconds, nanos)
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 fn since(origin: &Reading) -> Duration {
     read().saturating_sub(*origin)
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(unix))]
 type Reading = std::time::Instant;
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(unix))]
 fn read() -> Reading {
     Reading::now()
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(unix))]
 fn since(origin: &Reading) -> Duration {
     origin.elapsed()
 }
