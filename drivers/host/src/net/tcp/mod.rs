@@ -8,6 +8,7 @@
 
 mod addresses;
 mod connection_limit;
+mod file_budget;
 pub mod frame;
 mod race;
 mod rate_limit;
@@ -31,6 +32,7 @@ pub use self::rate_limit::RateLimiter;
 use crate::config::{Config, mesh_policy};
 use crate::runtime::LinkSink;
 pub use crate::runtime::endpoint::{TRANSPORT, endpoint_of, peer_of};
+use crate::sys::open_files;
 
 /// The interval for suggesting the configured peers again, in case the node was overloaded.
 pub const REMIND: Duration = Duration::from_secs(30);
@@ -90,12 +92,12 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Returns the limits that the settings describe.
+    /// Returns the limits that the settings describe, lowered to fit the limit on open files.
     pub fn of(config: &Config) -> Self {
         let pace = || RateLimiter::megabits(config.max_bandwidth_mbps.value);
         let session = config.session_timeout.value;
         let usual = Self { session, sending: pace(), receiving: pace(), ..Self::default() };
-        usual.with_room_for(&mesh_policy(config))
+        usual.with_room_for(&mesh_policy(config)).within_open_files(open_files::limit())
     }
 
     /// Raises the limits so that the node can have all links that its mesh allows.

@@ -8,6 +8,7 @@ use bitcraps_host::api::{TrustView, apply_on_start};
 use bitcraps_host::gateway::{IrohEndpoint, Routes};
 use bitcraps_host::launch::choose_port;
 use bitcraps_host::launch::preflight::Role;
+use bitcraps_host::net::tcp::Limits;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
@@ -187,6 +188,7 @@ pub(crate) async fn relay(
     choose_port(&mut config, &data_dir);
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, _) = key::load_or_create(&data_dir, passphrase.as_ref())?;
+    Limits::raise_file_limit(&config);
     let running = Running::relay(&config, &for_relay, identity).await?;
     print_ready(&running, output)?;
     tokio::select! {
@@ -241,6 +243,7 @@ pub(crate) async fn serve_with(
         aside("note: this was a light node; it now runs as a full node, and downloads the blocks");
     }
     prepare(&identity)?;
+    Limits::raise_file_limit(&config);
     // Replaying a long journal takes minutes, and can be interrupted at any time.
     let running = tokio::select! {
         running = Running::start(&config, passphrase, accept_lost_journal) => running?,
