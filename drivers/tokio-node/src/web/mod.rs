@@ -29,7 +29,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
 pub use self::files::fingerprint;
@@ -43,10 +43,6 @@ use crate::tcp::{RebindingListener, until};
 /// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over
 /// a poor mobile link.
 const HTTP_CONNECTION_TIMEOUT: Duration = Duration::from_secs(180);
-
-/// The number of parallel connections that a browser opens to load a page. They stay open for a
-/// while, so they are counted separately from WebSockets, to which the configured limits apply.
-const CONNECTIONS_PER_BROWSER: usize = 6;
 
 /// The configuration of the web listener.
 #[derive(Clone, Debug)]
@@ -98,17 +94,15 @@ impl Web {
         let stop = watch::Sender::new(());
         // Behind a proxy, all connections come from one address.
         let is_proxied = is_proxied || !trusted_proxies.is_empty();
-        let per_source = if is_proxied { limits.inbound } else { limits.inbound_per_source };
-        let limiter = ConnectionLimiter::new(
-            limits.inbound * CONNECTIONS_PER_BROWSER,
-            per_source * CONNECTIONS_PER_BROWSER,
-        );
+        let total = limits.http_connections();
+        let per_source = if is_proxied { total } else { limits.http_connections_per_source() };
         links.services().works("web");
         let services = links.clone();
         let (hosts, routes) = (AllowedHosts::of(&url), service.map(Routes::new));
         let proxies = TrustedProxies::new(trusted_proxies, is_proxied);
         let site = Site::new(links, genesis, hosts, proxies, limits, routes);
-        let accepting = accept(listener, services, limiter, Arc::new(site), stop.subscribe());
+        let accepting =
+            accept(listener, services, total, per_source, Arc::new(site), stop.subscribe());
         tokio::spawn(until(stop.subscribe(), accepting));
         Ok(Self { at, stop })
     }
@@ -138,14 +132,19 @@ impl Web {
     }
 }
 
+/// Serves up to `total` HTTP connections. Further ones wait in the listener's backlog, because a
+/// browser does not retry a file of the page whose connection was closed.
 async fn accept(
     mut listener: RebindingListener,
     services: Links,
-    limiter: ConnectionLimiter,
+    total: usize,
+    per_source: usize,
     site: Arc<Site>,
     stop: watch::Receiver<()>,
 ) {
-    loop {
+    let limiter = ConnectionLimiter::new(total, per_source);
+    let slots = Arc::new(Semaphore::new(total));
+    while let Ok(slot) = slots.clone().acquire_owned().await {
         let accepted = listener.accept().await;
         services.services().accepts("web", &accepted);
         let Ok((stream, source)) = accepted else {
@@ -161,7 +160,7 @@ async fn accept(
         let site = site.clone();
         tokio::spawn(async move {
             serve(stream, site, client).await;
-            drop(permit);
+            drop((permit, slot));
         });
     }
 }
