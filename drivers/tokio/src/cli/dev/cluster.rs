@@ -14,7 +14,6 @@ use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::client::{Client, ClientError};
 use bitcraps_tokio::config::{self, DEFAULT_WEB, Flags};
 use bitcraps_tokio::data_dir::{DataDir, write_whole};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::JoinSet;
 
 use super::measure::Shared;
@@ -322,15 +321,9 @@ const fn dials(one: usize, other: usize) -> bool {
 /// Raises the open file limit as needed for this many nodes.
 fn allow_open_files(nodes: u64, as_processes: bool) -> anyhow::Result<()> {
     let needed = (nodes + FILES_PER_NODE) * if as_processes { 4 } else { nodes };
-    let limit = getrlimit(Resource::Nofile);
     // Two nodes that dial each other briefly have two links.
-    let wanted = limit.maximum.unwrap_or(u64::MAX).min(2 * needed);
-    if limit.current.is_none_or(|current| current >= wanted.max(needed)) {
-        return Ok(());
-    }
-    let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
     ensure!(
-        raised.is_ok() && wanted >= needed,
+        bitcraps_host::sys::open_files::raise_limit(2 * needed) >= needed,
         "{nodes} nodes need {needed} open files, which this system does not allow; raise the limit \
          (`ulimit -n`), or use --processes or fewer --nodes"
     );
@@ -393,6 +386,7 @@ mod tests {
         make_network(std::slice::from_ref(&node), 1, false, &Shared::default()).unwrap();
         let flags = Flags { data_dir: Some(node), ..Flags::default() };
         let config = config::load(flags, []).unwrap().config;
+        Limits::raise_file_limit(&config);
         let limits = Limits::of(&config);
         assert!(config.links.value >= 99 && limits.dials >= 99);
         for one in 0..100 {

@@ -10,7 +10,6 @@ use std::path::Path;
 use bitcraps_gateway::{Acme, Config, Gateway, LETS_ENCRYPT};
 use bitcraps_host::user_file;
 use bitcraps_tokio::web::{fingerprint, page_response};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::Serialize;
 
 use self::token::Token;
@@ -113,10 +112,7 @@ pub(crate) async fn run(
 /// Raises the open file limit. Each client and each of twice as many other connections needs two.
 fn raise_file_limit(clients: u16) {
     let needed = u64::from(clients) * 6 + 64;
-    let limit = getrlimit(Resource::Nofile);
-    if limit.current.is_some_and(|current| current < needed)
-        && setrlimit(Resource::Nofile, Rlimit { current: Some(needed), ..limit }).is_err()
-    {
+    if bitcraps_host::sys::open_files::raise_limit(needed) < needed {
         aside(&format!(
             "warning: cannot open {needed} files; raise `ulimit -Hn` or lower --clients"
         ));
