@@ -13,6 +13,7 @@ mod news;
 mod night;
 pub(super) mod reach;
 pub(super) mod rescue;
+mod sleep;
 pub(super) mod standings;
 pub(super) mod table;
 
@@ -35,6 +36,7 @@ use tokio::sync::watch;
 use self::announce::announce;
 use self::console::Console;
 use self::night::Night;
+use self::sleep::SleepLock;
 use super::args::Host;
 use super::dev::Humans;
 use super::exit::Usage;
@@ -98,7 +100,15 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             is_halted: is_halted.subscribe(),
         };
         let night = async {
-            let night = Night::start(&session.client, &host, &name, rules).await?;
+            let night = Night::start(&session.client, &host, &name, rules);
+            let (night, sleep_lock) = tokio::join!(night, SleepLock::acquire());
+            let night = night?;
+            aside(match sleep_lock {
+                Some(_) => "note: idle sleep is blocked during the game; keep a laptop's lid open",
+                None => {
+                    "warning: cannot prevent sleep; turn it off in this computer's power settings"
+                }
+            });
             is_new.set(night.is_new);
             let humans = Humans::default();
             let _bots = bots::start(running, &session.client, &night, host.bots, &humans)?;
