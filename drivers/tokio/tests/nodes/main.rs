@@ -37,6 +37,7 @@ mod idempotency;
 mod keepsakes;
 mod kill;
 mod lan;
+mod laptop;
 mod light;
 mod limits;
 mod mesh;
