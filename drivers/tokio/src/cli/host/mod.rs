@@ -103,18 +103,13 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             let night = Night::start(&session.client, &host, &name, rules);
             let (night, sleep_lock) = tokio::join!(night, SleepLock::acquire());
             let night = night?;
-            aside(match sleep_lock {
-                Some(_) => "note: idle sleep is blocked during the game; keep a laptop's lid open",
-                None => {
-                    "warning: cannot prevent sleep; turn it off in this computer's power settings"
-                }
-            });
             is_new.set(night.is_new);
             let humans = Humans::default();
             let _bots = bots::start(running, &session.client, &night, host.bots, &humans)?;
             if let Some(link) = announce().await?.filter(|_| host.open) {
                 shell::open_in_browser(&link);
             }
+            aside(if sleep_lock.is_some() { sleep::PREVENTED } else { sleep::NOT_PREVENTED });
             has_started.send_replace(true);
             let source = source.get().expect("`prepare` has run").clone();
             let own = running.address().peer.to_string();

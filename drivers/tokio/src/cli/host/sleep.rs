@@ -10,6 +10,11 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
+pub(super) const PREVENTED: &str =
+    "note: idle sleep is blocked during the game; keep a laptop's lid open";
+pub(super) const NOT_PREVENTED: &str =
+    "warning: cannot prevent sleep; turn it off in this computer's power settings";
+
 /// How long the tools may take to get the lock. They usually need a few milliseconds.
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
 
