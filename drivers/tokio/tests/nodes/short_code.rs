@@ -105,7 +105,20 @@ async fn code_yields_the_ticket_only_while_the_invitation_is_valid() {
     assert_eq!(show(ticket).await, Err("not_found".into()));
     let new = terminal.client.current_invitation().await.unwrap();
     let code = new.short_code.unwrap().code;
-    assert_eq!(redeem(web, 1, &code).await, Ok(new.invitation.ticket.into()));
+    assert_eq!(redeem(web, 1, &code).await, Ok(new.invitation.ticket.clone().into()));
+
+    // Neither an old code nor an old link leads to a new network key.
+    terminal.runs(&["network", "rotate", "--yes"]).await;
+    let rotated = until("the ticket has the new key", async || {
+        let current = terminal.client.current_invitation().await.unwrap();
+        (current.invitation.ticket != new.invitation.ticket).then_some(current)
+    })
+    .await;
+    assert_eq!(redeem(web, 1, &code).await, Err("forbidden".into()));
+    assert_eq!(show(&new.invitation.ticket.into()).await, Err("not_found".into()));
+    let code = rotated.short_code.unwrap().code;
+    assert_eq!(redeem(web, 1, &code).await, Ok(rotated.invitation.ticket.into()));
+
     terminal.runs(&["game", "revoke"]).await;
     assert_eq!(redeem(web, 1, &code).await, Err("not_found".into()));
 }

@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use bitcraps_api::ticket::{GroupPass, RoutedTicket};
 use bitcraps_protocol::node::Node;
+use bitcraps_protocol::wire::Hash;
 use serde::Deserialize;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
@@ -53,13 +54,14 @@ impl Service {
         let read = |node: &Node| node.state().game(&node.address().peer)?.invitation.clone();
         let current = ask::query(&self.handle, read).await?.ok_or_else(no_code)?;
         let pass = self.group_link.current_pass(self.handle.status().peer, Some(&current));
-        let pass = pass.ok_or_else(no_code)?;
+        let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
+        let ticket = RoutedTicket { pass, ..ticket };
+        let pass = code_source(&ticket).ok_or_else(no_code)?;
         let has_expired = self.has_expired(current.terms.expires.as_millis());
         match request {
             CodeRequest::Probe {} if has_expired => Err(no_code()),
             CodeRequest::Probe {} => {
-                let is_private = |node: &Node| node.network_key().is_some();
-                Ok(Answer::of(&json!({ "private": ask::query(&self.handle, is_private).await? })))
+                Ok(Answer::of(&json!({ "private": ticket.invitation.ticket.key.is_some() })))
             }
             CodeRequest::Redeem { code } => {
                 self.check_code(&code.parse()?, &pass, source)?;
@@ -67,13 +69,11 @@ impl Service {
                     let message = "this code has expired: ask the host to renew the invitation";
                     return Err(Failure::new(Code::Refused, message));
                 }
-                let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
-                let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
-                Ok(Answer::of(&json!({ "ticket": ticket })))
+                Ok(Answer::of(&json!({ "ticket": ticket.to_string() })))
             }
             CodeRequest::Show { ticket } => {
                 let is_current = |held: GroupPass| held.secret.ct_eq(&pass.secret).into();
-                if has_expired || !pass_of(&ticket).is_some_and(is_current) {
+                if has_expired || !parse_source(&ticket).is_some_and(is_current) {
                     return Err(no_code());
                 }
                 Ok(Answer::of(&ShortCodeView::new(&address, &pass)))
@@ -84,7 +84,7 @@ impl Service {
     /// Adds the short code to an invitation, if it has one.
     pub(super) fn with_short_code(&self, invitation: GroupInvitationView) -> InvitationWithCode {
         let address = self.short_address().filter(|_| !self.has_expired(invitation.expires_ms));
-        let short_code = address.zip(pass_of(&invitation.ticket));
+        let short_code = address.zip(parse_source(&invitation.ticket));
         let short_code = short_code.map(|(address, pass)| ShortCodeView::new(&address, &pass));
         InvitationWithCode { invitation, short_code }
     }
@@ -113,6 +113,18 @@ impl Service {
     }
 }
 
-fn pass_of(ticket: &str) -> Option<GroupPass> {
-    ticket.parse::<RoutedTicket>().ok()?.pass
+fn parse_source(ticket: &str) -> Option<GroupPass> {
+    code_source(&ticket.parse().ok()?)
+}
+
+/// Returns the secret from which a ticket's codes are derived. It depends on a private network's
+/// key, or whoever a rotation excludes could exchange an old code for the new key.
+fn code_source(ticket: &RoutedTicket) -> Option<GroupPass> {
+    let pass = ticket.pass.as_ref()?;
+    let mut secret = pass.secret;
+    if let Some(key) = &ticket.invitation.ticket.key {
+        let Hash(bytes) = Hash::of("bitcraps 2026 private short code", &(pass, key));
+        secret = std::array::from_fn(|index| bytes[index]);
+    }
+    Some(GroupPass { host: pass.host, secret })
 }

@@ -2,7 +2,7 @@
 //! ticket.
 //!
 //! Each group link has two: a spoken code that is short enough to read aloud, and a longer one for
-//! its QR code. Both are hashes of the link's secret, so nothing is stored and a new link has new
+//! its QR code. Both are hashes of the link's secrets, so nothing is stored and a new link has new
 //! codes. Only the spoken code is short enough to need a [`GuessLimit`].
 
 mod guesses;
