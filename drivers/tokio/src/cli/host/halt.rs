@@ -65,7 +65,7 @@ pub(super) async fn report(
 }
 
 async fn cause(session: &Session, condition: &ConditionView) -> String {
-    let mut lines = vec![absence::waiting_for_whom(&session.client, condition).await];
+    let mut lines = vec![absence::obstacle(&session.client, condition).await];
     lines.extend(absence::silent(&session.client, condition).await);
     lines.retain(|line| !line.is_empty());
     if lines.is_empty() { "For details, type: status".into() } else { lines.join("\n") }

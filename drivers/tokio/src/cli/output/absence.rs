@@ -37,6 +37,11 @@ pub(crate) async fn silent(client: &Client, view: &ConditionView) -> Vec<String>
 /// Describes what blocks progress: the labels of the unreachable validators if there is no quorum,
 /// otherwise the node's own explanation.
 pub(crate) async fn waiting_for_whom(client: &Client, view: &ConditionView) -> String {
+    if view.status.waiting_for.is_empty() { String::new() } else { obstacle(client, view).await }
+}
+
+/// Like [`waiting_for_whom`], but names missing validators even if the node is idle.
+pub(crate) async fn obstacle(client: &Client, view: &ConditionView) -> String {
     let away: Vec<_> = view.away.iter().map(|away| &away.peer).collect();
     sentence(view, &Labels::fetch(client, away).await, &ZonedDateTime::now())
 }
@@ -48,7 +53,7 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     // This node's own problems take priority.
     let own_trouble = status.halted.is_some() || status.abstains.is_some();
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
-    if needed == 0 || status.waiting_for.is_empty() || own_trouble || is_left_out {
+    if needed == 0 || own_trouble || is_left_out {
         return status.waiting_for.clone();
     }
     let name = |away: &AwayView| {
