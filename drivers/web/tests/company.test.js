@@ -77,7 +77,8 @@ async function inspect(page, id) {
 const hasUnread = (page, count) =>
   page.waitForFunction((count) => Number(/\d+/.exec(document.getElementById('chat')?.ariaLabel ?? '')?.[0] ?? 0) === count, count);
 
-test('the bare address leads to the only table, where everybody has a name and one colour', async () => {
+test('the bare address leads a spectator to the only table, where everybody has a name and one colour', async () => {
+  await guest.locator('#join-watch').click();
   await atTable(guest);
   await guest.locator('#rail', { hasText: NAME }).filter({ hasText: 'Anna' }).waitFor();
   const coloursOn = (/** @type {Page} */ page) =>
