@@ -29,6 +29,8 @@ export class CodeEntry {
   #mayAsk;
   /** Why the code in the address was refused, if it was. */
   #refusal = '';
+  /** Whether the visitor has chosen to watch instead. */
+  isDeclined = false;
 
   /** @param {import('./welcome.js').Welcome} screen @param {boolean} mayAsk Otherwise only a code in the address is used. */
   constructor(screen, mayAsk) {
@@ -92,6 +94,7 @@ export class CodeEntry {
       screen.show({ others: [form, watch], notes: [h('p', {}, words.where)] });
       input.focus();
     });
+    this.isDeclined = !arrival.ticket;
     screen.error('');
     screen.show({ button: doorText.join.connecting, notes: [] });
   }

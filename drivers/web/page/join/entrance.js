@@ -99,7 +99,10 @@ export async function enter(isSpectator) {
     if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
     screen.close();
     const isStale = arrival.host && !hostLink.isHeld;
-    return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
+    const shown = table ?? (await onlyTable(node));
+    // With the table in the address, a spectator's reload asks for no code.
+    if (code.isDeclined) tidyAddress(/^code=/i, shown);
+    return { node, table: shown, greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
   } catch (error) {
     if (node && isGameRestored(node)) screen.close();
     else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
