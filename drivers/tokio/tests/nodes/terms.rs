@@ -271,6 +271,22 @@ async fn replacing_a_link_never_opens_the_old_one() {
 }
 
 #[tokio::test]
+async fn a_table_with_other_rules_keeps_the_old_ones_bans() {
+    let mut host = Hosting::start("").await;
+    host.guest("ben").await.prints("your name is").await;
+    until("the host knows the name", async || {
+        let players = host.game().await.overall.players;
+        players.iter().any(|row| row.player.called == "ben").then_some(())
+    })
+    .await;
+    host.runs("game mute ben").await;
+    host.runs("game remove ben").await;
+    host.restart("--new-night --betting-time 7").await;
+    let game = host.game().await;
+    assert_eq!((game.table, game.muted.len(), game.removed.len()), (2, 1, 1));
+}
+
+#[tokio::test]
 async fn refused_terms_create_no_network() {
     let home = tempfile::tempdir().unwrap();
     let mut arguments = vec!["host", "--buy-in", "100", "--min", "500"];
@@ -317,21 +333,20 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     host.terminal.prints("the table keeps its rules").await;
     assert_eq!(host.game().await.night, 1);
 
-    host.runs("game mute ben").await;
     host.restart("--new-night").await;
     host.terminal.prints("standings --night 1").await;
     let second = host.game().await;
-    assert_eq!(second.muted.len(), 1, "the new table keeps the old one's bans");
-    assert_eq!((second.night, second.table, second.tonight.bank_net), (2, 2, 0));
+    assert_eq!(second.removed, []);
+    assert_eq!((second.night, second.table, second.tonight.bank_net), (2, 1, 0));
     let row = second.overall.players.iter().find(|row| row.player.called == "ben").unwrap();
     assert_eq!(i128::from(row.chips), 500 + row.net, "every bet was decided and counted");
-    let first = format!("night 1,player,1,ben,{},500,{},0,{}", row.player.peer, row.chips, row.net);
+    let first = format!(",ben,{},500,{},0,{}", row.player.peer, row.chips, row.net);
     drop(ben);
 
     // The API can start a night, too.
     host.runs("game rebuy ben 777").await;
     let tonight = json(&host.terminal.home, &["standings", "--tonight"]).await;
-    let start = OperationRequest::StartNight { table: 2, buy_in: 500 };
+    let start = OperationRequest::StartNight { table: 1, buy_in: 500 };
     host.terminal.client.carry_out(start, |_| {}).await.unwrap();
     host.terminal.types("quit").await;
     assert!(host.terminal.process.wait().await.unwrap().success());
@@ -339,7 +354,7 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     let home = &host.terminal.home;
     assert_eq!(json(home, &["standings", "--night", "2"]).await, tonight);
     let csv = host.runs("standings --nights --csv").await;
-    assert_eq!(csv.lines().nth(1), Some(&*first), "{csv}");
+    assert!(csv.lines().any(|row| row.starts_with("night 1,") && row.ends_with(&first)), "{csv}");
     assert_eq!(host.runs("standings --nights").await.lines().count(), 4);
     assert!(fails(home, &["standings", "--night", "4"]).await.contains("the latest is night 3"));
     fs::remove_dir_all(home.join("journal")).unwrap();

@@ -22,7 +22,7 @@ without a game.";
 pub(super) const STANDINGS_HELP: &str = "\
 Net is the result of the bets decided at the game's table; with the bank's, it adds up to zero.
 Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
-tables and earlier nights. The node does not have to be running.";
+tables and earlier nights. --night and --nights also work while the node is stopped.";
 
 /// The subcommands of `game`. Only the tools need a running node.
 #[derive(Debug, Subcommand)]

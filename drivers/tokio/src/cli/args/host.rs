@@ -35,12 +35,12 @@ pub(crate) struct Host {
     /// Chips that each new player receives [default: as last time, or 1,000]
     #[arg(long, value_name = "CHIPS", value_parser = any_chips)]
     pub(crate) buy_in: Option<u64>,
-    /// Maximum number of new players, up to 128 [default: as last time, or 8]
+    /// Maximum number of new players, up to 128; later starts keep it [default: 8]
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
     pub(crate) players: Option<u16>,
-    /// Time after which the link admits no new players, such as 90m or 7d [default: as last time,
-    /// or 12h]
+    /// Time after which the link admits no new players, such as 90m or 7d; later starts keep it
+    /// [default: 12h]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) expires: Option<u64>,
     /// Let players in only after you admit them; stays on until --no-approve

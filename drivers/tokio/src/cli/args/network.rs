@@ -208,12 +208,12 @@ pub(crate) struct Invite {
     /// game at --table if you host none
     #[arg(long, conflicts_with = "relay")]
     pub(crate) group: bool,
-    /// Maximum number of new players, up to 128 [default: as before, or 8]
+    /// Maximum number of new players, up to 128; renewals keep it [default: 8]
     #[arg(long, value_name = "N", requires = "group")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
     pub(crate) players: Option<u16>,
-    /// Time after which the group ticket admits no new players, such as 90m or 7d [default: as
-    /// before, or 12h]
+    /// Time after which the group ticket admits no new players, such as 90m or 7d; renewals keep
+    /// it [default: 12h]
     #[arg(long, value_name = "TIME", requires = "group", value_parser = seconds)]
     pub(crate) expires: Option<u64>,
     /// Let players in only after you admit them with `bitcraps game admit`; stays on until --no-approve

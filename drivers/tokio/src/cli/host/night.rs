@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 
 use self::plan::{Funds, Plan};
 use super::invite;
-use crate::cli::args::{Host, HouseOptions};
+use crate::cli::args::Host;
 use crate::cli::exit::Usage;
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{absence, aside};
@@ -79,12 +79,13 @@ impl Night {
             None => true,
         };
         if is_new {
-            let rules = match &current {
-                Some(table) if host.house == HouseOptions::default() => plan::inherit(&table.rules),
-                Some(_) | None => rules,
-            };
+            let keeps_rules = current
+                .as_ref()
+                .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
+            let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
+            let may_reuse = keeps_rules.is_some();
             let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
-            let table = prepare_table(client, &own, current, name, plan).await?;
+            let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
             if let Some(GameView { night, .. }) = game {
@@ -240,12 +241,13 @@ async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
     entries.any(|entry| entry.dice.is_some() && entry.time_ms.saturating_add(STARTUP_MS) < now_ms)
 }
 
-/// Returns the table for a new night: `current` if it is clear of bets and has the planned rules, or
-/// else a new one. Nothing is changed if `plan` fails at first.
+/// Returns the table for a new night: `current` if the host `may_reuse` it and can spare its bank,
+/// or else a new one. Nothing is changed if `plan` fails at first.
 async fn prepare_table(
     client: &Client,
     own: &str,
     current: Option<TableView>,
+    may_reuse: bool,
     name: &str,
     plan: impl Fn(Funds) -> Result<Plan, Usage>,
 ) -> anyhow::Result<u32> {
@@ -259,15 +261,25 @@ async fn prepare_table(
     let free = client.account(own).await?.balance.saturating_add(banks);
     let planned = plan(Funds { free, escrow })?;
     if let Some(table) = &closing {
-        wait_until_closed(client, table.id).await?;
+        wait_for_bets(client, table.id).await?;
     }
     if let Some(table) = &current {
-        if table.bets.is_empty() && table.rules == planned.rules && table.bank <= planned.max_bank {
+        if may_reuse && table.bank <= planned.max_bank {
             reopen(client, table, game.as_ref(), planned.bank).await?;
+            if !table.bets.is_empty() {
+                unseat(client, own, table.id, seated(client, table.id).await?).await?;
+                wait_for_bets(client, table.id).await?;
+            }
+            if table.rules.limits != planned.rules.limits {
+                aside(
+                    "warning: at this table, one long shot can tie up the bank. For a table with \
+                     limits, type last-hand and start again",
+                );
+            }
             return Ok(table.id);
         }
         execute(client, OperationRequest::CloseTable { table: table.id }).await?;
-        wait_until_closed(client, table.id).await?;
+        wait_for_bets(client, table.id).await?;
     }
     // The bets that played out have changed the host's chips.
     let Plan { rules, bank, .. } =
@@ -287,11 +299,17 @@ async fn prepare_table(
     Ok(table)
 }
 
-/// Waits while the house decides a closing table's bets, so that they count for their own night.
-async fn wait_until_closed(client: &Client, table: u32) -> anyhow::Result<()> {
+/// Waits while the house decides the bets at a table without players, so that they count for their
+/// own night. A closing table is gone by then.
+async fn wait_for_bets(client: &Client, table: u32) -> anyhow::Result<()> {
     let mut round = None;
     let mut rolled = Instant::now();
     while let Some(view) = found(client.table(table).await)? {
+        // Somebody who sits down again could keep the night from ever starting.
+        let has_player = view.seats.iter().any(|seat| !seat.leaving);
+        if !view.rolling && (view.bets.is_empty() || has_player) {
+            break;
+        }
         if round.is_none() {
             aside("Bets of the last night are still up. The house plays them out for that night.");
         }
@@ -300,7 +318,7 @@ async fn wait_until_closed(client: &Client, table: u32) -> anyhow::Result<()> {
         } else if rolled.elapsed() >= CLOSING_TIMEOUT {
             aside(&format!(
                 "warning: table {table} is not rolling. Its bets will be paid, but will not count \
-                 in the standings"
+                 for their own night"
             ));
             break;
         }
@@ -333,29 +351,44 @@ async fn reopen(
 /// Frees the seats of those who are not members. Anybody can sit down at a table until its night
 /// has started and has an invitation that needs approval.
 async fn unseat_strangers(client: &Client, game: &GameView) -> anyhow::Result<()> {
-    let table = game.table;
-    let seated = async || -> anyhow::Result<Vec<String>> {
-        let seats = found(client.table(table).await)?.into_iter().flat_map(|view| view.seats);
-        Ok(seats.filter(|seat| !seat.leaving).map(|seat| seat.player).collect())
-    };
-    let mut strangers = seated().await?;
+    let mut strangers = seated(client, game.table).await?;
     // Read after the seats, so that a player who has just been admitted is listed.
     let members = client.game(&game.host.peer).await?.overall.players;
     strangers.retain(|key| members.iter().all(|row| row.is_guest || row.player.peer != *key));
-    for player in &strangers {
-        execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
-        // The table unseats nobody while the dice are in the air.
-        let deadline = Instant::now() + CLOSING_TIMEOUT;
-        while seated().await?.contains(player) && Instant::now() < deadline {
-            sleep(POLL_INTERVAL).await;
-        }
-        // They can ask to join like anybody else.
-        if Instant::now() < deadline && found(client.table(table).await)?.is_some() {
-            execute(client, OperationRequest::Readmit { table, player: player.clone() }).await?;
-        }
-    }
     if !strangers.is_empty() {
         aside("Players whom you have not admitted were seated, and have lost their seats.");
+    }
+    unseat(client, &game.host.peer, game.table, strangers).await
+}
+
+async fn seated(client: &Client, table: u32) -> anyhow::Result<Vec<String>> {
+    let seats = found(client.table(table).await)?.into_iter().flat_map(|view| view.seats);
+    Ok(seats.filter(|seat| !seat.leaving).map(|seat| seat.player).collect())
+}
+
+/// Unseats `players` without barring them. Their bets are returned, or play out.
+async fn unseat(
+    client: &Client,
+    own: &str,
+    table: u32,
+    players: Vec<String>,
+) -> anyhow::Result<()> {
+    for player in players {
+        let is_own = player == own;
+        if !is_own {
+            execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
+        }
+        // The table unseats nobody while the dice are in the air.
+        let deadline = Instant::now() + CLOSING_TIMEOUT;
+        while seated(client, table).await?.contains(&player) && Instant::now() < deadline {
+            if is_own && execute(client, OperationRequest::Stand { table }).await.is_ok() {
+                break;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        if !is_own && Instant::now() < deadline && found(client.table(table).await)?.is_some() {
+            execute(client, OperationRequest::Readmit { table, player }).await?;
+        }
     }
     Ok(())
 }

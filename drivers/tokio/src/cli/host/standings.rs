@@ -51,7 +51,11 @@ struct Report<'a> {
 
 pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Result<()> {
     let Standings { tonight, overall, night, nights, csv, game } = arguments;
-    let game = current(&session.client, game.host).await?;
+    let game = if nights || night.is_some() {
+        current(&session.client, game.host).await?
+    } else {
+        find::game(&session.client, game.host.as_deref()).await?
+    };
     if nights {
         return print_nights(session, game, csv).await;
     }
@@ -263,12 +267,12 @@ fn print_csv(sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
     table.write_record(COLUMNS)?;
     for (section, game, period) in sections {
         let view = period.of(game);
-        for row in &ranking(game, *period) {
+        for row in &view.players {
             table.write_record([
                 section.clone(),
                 "player".to_owned(),
                 row.rank.to_string(),
-                bitcraps_host::user_text::cell(name(game, row)),
+                bitcraps_host::user_text::cell(&row.player.called),
                 row.player.peer.clone(),
                 row.bought_in.to_string(),
                 row.chips.to_string(),

@@ -79,21 +79,6 @@ impl Plan {
     }
 }
 
-/// Returns a table's rules for the next night, without the limits that a [`Plan`] derived from its
-/// bank.
-pub(super) fn inherit(table: &Rules) -> Rules {
-    let mut rules = table.clone();
-    let Limits { props, own, hardways, .. } = &table.limits;
-    let is_planned = table.max_seats == Rules::MAX_SEATS
-        && [own.max_win, hardways.max_win] == [props.max_win; 2];
-    if is_planned {
-        let mut standard = Rules::default().limits;
-        let pairs = long_shots(&mut rules.limits).into_iter().zip(long_shots(&mut standard));
-        pairs.for_each(|((limit, _), (standard, _))| limit.max_win = standard.max_win);
-    }
-    rules
-}
-
 /// Limits what one long shot can win, because a bet reserves its highest payout in the bank.
 fn limit_winnings(limits: &mut Limits, bank: u64) {
     for (limit, divisor) in long_shots(limits) {
@@ -191,16 +176,6 @@ mod tests {
         let link = first_terms(&host, &DataDir::new(home.path()));
         let funds = Funds { free: SUPPLY.0, escrow: 0 };
         Plan::new(&host, &link, house_rules(&host.house).unwrap(), funds)
-    }
-
-    #[test]
-    fn inherited_limits_follow_the_new_bank() {
-        let host = options("--buy-in 5000");
-        let home = tempfile::tempdir().unwrap();
-        let link = first_terms(&host, &DataDir::new(home.path()));
-        let rules = inherit(&plan("--buy-in 100").unwrap().rules);
-        let next = Plan::new(&host, &link, rules, Funds { free: SUPPLY.0, escrow: 0 }).unwrap();
-        assert_eq!(next.rules, plan("--buy-in 5000").unwrap().rules);
     }
 
     /// Returns a table before its first roll, and one with a point.
