@@ -79,8 +79,14 @@ impl GroupClaim {
                 Step::Claim => match self.submit(sleep(ATTEMPT_TIMEOUT)).await {
                     Ok(()) => refusals = 0,
                     Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
-                    // An idle network's last block can be older than the expiry.
-                    Err(failure) if is_expired(&failure) => break ClaimState::Expired,
+                    // An idle network's last block can be older than the expiry. So can the block
+                    // of a node that is catching up, which has yet to see the renewal.
+                    Err(failure) if is_expired(&failure) => {
+                        if confirmed == CONFIRMATIONS {
+                            break ClaimState::Expired;
+                        }
+                        confirmations = if self.is_caught_up() { confirmed + 1 } else { 0 };
+                    }
                     // The game may just have changed, which the next poll shows.
                     Err(_) if refusals < MAX_REFUSALS => refusals += 1,
                     Err(failure) => return Err(failure.into()),
