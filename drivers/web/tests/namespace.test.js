@@ -119,6 +119,8 @@ async function laptop(context, others = {}, routes = []) {
   /** @param {string} words */
   const configure = (words) => ip(`-n ${namespace} ${words}`);
   configure(`link add wlan0 type veth peer name ${cable} netns ${GUEST.namespace}`);
+  // An IPv6 address would appear a second or two later, and Chromium aborts its requests at a change of network.
+  ip(`-n ${GUEST.namespace} link set ${cable} addrgenmode none`);
   ip(`-n ${GUEST.namespace} address add 192.168.${number}.2/24 dev ${cable}`);
   ip(`-n ${GUEST.namespace} link set ${cable} up`);
   for (const [index, name] of Object.keys(others).entries()) {
