@@ -47,7 +47,7 @@ struct Pending {
     admit: oneshot::Sender<Disconnected>,
 }
 
-/// What a client holds until it disconnects.
+/// The connection permits of an admitted client, released when it disconnects.
 struct Admitted {
     _total: ConnectionPermit,
     _per_address: Option<ConnectionPermit>,

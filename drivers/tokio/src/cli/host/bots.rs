@@ -77,7 +77,7 @@ pub(super) fn start(
     Ok(bots)
 }
 
-/// What a bot needs to take its seat.
+/// The settings that all bots of a game share.
 #[derive(Clone)]
 struct Seat {
     host: Client,

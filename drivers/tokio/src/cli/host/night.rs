@@ -1,5 +1,6 @@
 //! Starts or continues a night: its table, the game and the group invitation. Each step reads the
-//! chain first, so an interrupted start is completed by the next one.
+//! chain first, so an interrupted start is completed by the next one. The exception is unseating a
+//! player, who stays removed if the start is interrupted before the readmission.
 
 pub(super) mod plan;
 
