@@ -1,5 +1,5 @@
 //! Stateless functions for the page's script: the messages of key copies and of a gateway's
-//! handshake, QR codes and tickets.
+//! handshake, addresses, QR codes and tickets.
 //! Browsers withhold their own cryptography from pages that are served over plain HTTP.
 
 use alloc::string::{String, ToString as _};
@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bitcraps_api::key_copy::{Deposit, Recipient};
 use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 use bitcraps_api::{Failure, hex, phrase, unhex};
-use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{List, Text};
 use qrcodegen_no_heap::{QrCode, QrCodeEcc, Version};
@@ -31,6 +31,8 @@ enum Tool {
     Open { secret: String, message: String },
     /// Returns the public key and the recovery phrase of a seed.
     Key { seed: String },
+    /// Returns an address for paying an existing account, which needs no proof of work.
+    Address { peer: String },
     /// Returns the rows of a QR code, with `1` for a dark module.
     Qr { text: String },
     /// Returns a ticket without chips if the stored keys are those of a private network, or if
@@ -68,6 +70,9 @@ pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
             let seed = bytes(&seed)?;
             let peer = Keypair::from_seed(seed).peer().to_string();
             json!({ "peer": peer, "words": *phrase::of(&seed) })
+        }
+        Tool::Address { peer } => {
+            json!(Address { peer: PeerId(bytes(&peer)?), proof: ProofOfWork(0) }.to_string())
         }
         Tool::Qr { text } => json!(qr_rows(&text)?),
         Tool::Ticket { server, keys, gateways, nodes } => {
