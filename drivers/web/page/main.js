@@ -6,24 +6,22 @@
  */
 
 import { askForTv, parseLink, wantsTv } from './join/address.js';
-import { Chat } from './social/chat.js';
 import { byId, h } from './ui/dom.js';
 import { enter } from './join/entrance.js';
 import { isGameRestored } from './join/restored.js';
 import { Game } from './table/game.js';
-import { connectHeader, emptyHeader } from './table/header.js';
-import { Lobby } from './social/lobby.js';
-import { Menu } from './menu/menu.js';
-import { Proof } from './social/proof.js';
-import { Rolls } from './social/rolls.js';
+import { connectChat, connectHeader, emptyHeader } from './table/header.js';
+import { later, preload } from './ui/later.js';
+import { Rebuy } from './menu/rebuy.js';
 import { Screen, emptyTable } from './table/screen.js';
 import { Sheet } from './ui/sheet.js';
 import { Sound } from './ui/sound.js';
-import { Standings } from './social/standings.js';
 import { words } from './text/table.js';
 import { capital, text } from './text/format.js';
-import { Tv } from './table/tv.js';
-import { watchVersion } from './menu/update.js';
+
+// `boot.js` reloads the page until this point is reached.
+byId('loading').dataset.started = '';
+byId('loading').hidden = true;
 
 const sound = new Sound();
 const furniture = emptyTable();
@@ -34,26 +32,18 @@ document.body.classList.toggle('tv', isSpectator);
 
 const { node, table, greeting } = await enter(isSpectator);
 const game = new Game(node);
-const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
-const menu = new Menu(game, () => [
-  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice() }] : []),
-  { label: words.menu.standings, open: () => standings.open() },
-  { label: words.menu.rolls, open: () => rolls.open() },
-  { label: words.menu.guide, open: () => screen.teach() },
-  { label: words.menu.tv, open: () => askForTv(true) },
-  { label: words.menu.tables, open: () => lobby.open() },
-]);
-const screen = new Screen(furniture, game, { sound, rebuy: menu.rebuy, openStandings: () => standings.open(), openLobby: () => lobby.open() });
-const tv = new Tv(node, standings);
-connectHeader(game, chat);
-void watchVersion(node);
-for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls })) byId(id).addEventListener('click', () => sheet.open());
+const rebuy = new Rebuy(game);
+/** Resolves when the parts at the end of this file are connected. */
+const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
+const openLobby = () => void connected.then(() => lobby.open());
+const screen = new Screen(furniture, game, { sound, rebuy, openStandings: () => void connected.then(() => standings.open()), openLobby });
+connectHeader(game);
 
 /** Follows the TV switch in the address. */
 function showView() {
   screen.isTv = wantsTv();
   screen.draw();
-  void tv.show(screen.isTv);
+  void connected.then(() => tv.show(screen.isTv));
 }
 
 addEventListener('hashchange', () => {
@@ -64,7 +54,7 @@ addEventListener('hashchange', () => {
 
 // A phone that slept has missed events.
 document.addEventListener('visibilitychange', () => !document.hidden && void game.refresh());
-game.addEventListener('closed', () => lobby.open());
+game.addEventListener('closed', openLobby);
 
 /** Only a reload recovers a node that has halted. @type {Sheet | undefined} */
 let halted;
@@ -77,6 +67,37 @@ node.addEventListener('change', () => {
 });
 
 showView();
-if (table === null) lobby.open();
-await game.visit(table);
-if (greeting) game.tell(greeting);
+if (table === null) openLobby();
+void game.visit(table).then(() => greeting && game.tell(greeting));
+
+// The first bet needs nothing below. A button that is tapped before its part has loaded is tapped again afterwards.
+/** @type {HTMLElement | null} */
+let tapped = null;
+for (const id of ['menu', 'chat', 'standings', 'verified', 'history']) byId(id).addEventListener('click', () => (tapped = byId(id)));
+const [{ Chat }, { Lobby }, { Menu }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] = await Promise.all([
+  later(() => import('./social/chat.js')),
+  later(() => import('./social/lobby.js')),
+  later(() => import('./menu/menu.js')),
+  later(() => import('./social/proof.js')),
+  later(() => import('./social/rolls.js')),
+  later(() => import('./social/standings.js')),
+  later(() => import('./table/tv.js')),
+  later(() => import('./menu/update.js')),
+]);
+const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
+new Menu(game, rebuy, () => [
+  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice() }] : []),
+  { label: words.menu.standings, open: () => standings.open() },
+  { label: words.menu.rolls, open: () => rolls.open() },
+  { label: words.menu.guide, open: () => screen.teach() },
+  { label: words.menu.tv, open: () => askForTv(true) },
+  { label: words.menu.tables, open: () => lobby.open() },
+]);
+const tv = new Tv(node, standings);
+connectChat(chat);
+void watchVersion(node);
+for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls })) byId(id).addEventListener('click', () => sheet.open());
+game.dispatchEvent(new Event('connected'));
+game.changed();
+/** @type {HTMLElement | null} */ (tapped)?.click();
+void preload();

@@ -26,7 +26,7 @@ export async function serve(port = 0) {
     }
     try {
       if (name.includes('..')) throw new Error('outside');
-      const body = await readFile(new URL(`..${name}`, import.meta.url));
+      const body = await readFile(new URL(name === '/page/files.txt' ? '../files.txt' : `..${name}`, import.meta.url));
       response.writeHead(200, { 'content-type': TYPES[extname(name)] ?? 'application/octet-stream', 'content-security-policy': POLICY });
       response.end(body);
     } catch {

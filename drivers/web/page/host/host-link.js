@@ -7,7 +7,7 @@
  */
 
 import { arrival } from '../join/address.js';
-import { rememberLink } from '../menu/invite.js';
+import { rememberLink } from '../join/group-link.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
 import { ofTab } from '../ui/stored.js';
 

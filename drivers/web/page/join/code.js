@@ -13,7 +13,7 @@ import { doorText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { lasting } from '../ui/stored.js';
 import { arrival, parseLink, tidyAddress } from './address.js';
-import { describe } from './recovery.js';
+import { describe } from './keys.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 

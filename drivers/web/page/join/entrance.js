@@ -7,21 +7,23 @@
  */
 
 import { hostLink } from '../host/host-link.js';
-import { rememberLink } from '../menu/invite.js';
 import { PageNode } from '../node/node.js';
+import { DownloadError, ROOT, findServer } from '../node/origin.js';
 import { temporaryStore } from '../node/profile.js';
 import { hasCode, retry, sleep } from '../node/server.js';
-import { findTables } from '../social/lobby.js';
 import { chips, say, sentence } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { checkName, execute } from '../ui/forms.js';
-import { lasting, setScope } from '../ui/stored.js';
+import { later, setReload } from '../ui/later.js';
+import { lasting, ofTab, setScope } from '../ui/stored.js';
 import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
 import { CodeEntry } from './code.js';
+import { rememberLink } from './group-link.js';
 import { inheritedKeys } from './inherited.js';
-import { askToPersist, chooseHost, consentOf, copyState, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
-import { Recovery, describe, switchNotice } from './recovery.js';
+import {
+  askToPersist, chooseHost, consentOf, copyState, describe, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, switchNotice, wasCopyRemoved,
+} from './keys.js';
 import { isGameRestored, watchRestore } from './restored.js';
 import { Welcome } from './welcome.js';
 
@@ -38,6 +40,8 @@ const OF_PLAYER = /\.(key|proof|claims)$/;
 
 const words = doorText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
+/** Whether a newcomer can type their name while the node loads. */
+const asksNameEarly = !hadKey && !arrival.seed && Boolean(arrival.ticket || arrival.code || arrival.host) && !wantsTv();
 /** The ticket that the node was opened with. */
 let ticket = arrival.ticket;
 
@@ -51,6 +55,7 @@ async function openNode(isSpectator) {
   const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
   const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
   setScope(node.scope ?? '');
+  setReload(() => reloadWithKey(node));
   watchRestore(node);
   // This drops a host link that cannot work here.
   if (node.isStandalone && hostLink.isHeld) await hostLink.read().catch(() => {});
@@ -81,16 +86,19 @@ export async function enter(isSpectator) {
     else reloadWithKey(node);
   });
   if (!isSpectator && (arrival.ticket || arrival.code || arrival.host || arrival.seed)) {
-    const asksName = !hadKey && !arrival.seed;
-    screen.show({ asksName, button: words.connecting });
+    screen.show({ asksName: asksNameEarly, button: words.connecting });
   }
+  screen.name.value = ofTab.get('name') ?? '';
+  screen.name.addEventListener('input', () => ofTab.set('name', screen.name.value));
   try {
     // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
     if (window.top !== window) throw new Error(words.framed);
     const code = new CodeEntry(screen, !isSpectator && !hostLink.isHeld);
+    // A browser that has been here knows what serves the page.
+    if (lasting.get('server') === null) await untilLoaded(screen, () => findServer(ROOT));
     await code.beforeOpening();
     ticket = arrival.ticket;
-    node = await openNode(isSpectator);
+    node = await untilLoaded(screen, () => openNode(isSpectator));
     await code.afterOpening(node);
     watchPrivacy(node, screen);
     const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
@@ -98,6 +106,7 @@ export async function enter(isSpectator) {
     const game = node.isStandalone ? node.condition.network : null;
     if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
     screen.close();
+    ofTab.set('name', null);
     const isStale = arrival.host && !hostLink.isHeld;
     const shown = table ?? (await onlyTable(node));
     // With the table in the address, a spectator's reload asks for no code.
@@ -114,10 +123,34 @@ export async function enter(isSpectator) {
   }
 }
 
+/**
+ * Repeats a step whenever the player asks, while a file that it needs does not load. A reload would lose a return link's key.
+ *
+ * @template T
+ * @param {Welcome} screen
+ * @param {() => Promise<T>} step
+ */
+async function untilLoaded(screen, step) {
+  for (;;) {
+    try {
+      return await step();
+    } catch (error) {
+      if (!(error instanceof DownloadError)) throw error;
+    }
+    screen.error(words.notLoaded);
+    await new Promise((resolve) => screen.show({ asksName: asksNameEarly, button: words.again, submit: () => resolve(null) }));
+    screen.error('');
+    screen.show({ asksName: asksNameEarly, button: words.connecting });
+  }
+}
+
+/** @param {PageNode} node */
+const recoveryOf = async (node) => (await later(() => import('./recovery.js'))).Recovery.of(node);
+
 /** Offers the key of a return link without reloading first. @param {PageNode} node @param {string} seed */
 async function offerKey(node, seed) {
   tidyAddress(/^key=/i);
-  const recovery = Recovery.of(node);
+  const recovery = await recoveryOf(node);
   recovery.onRestored = () => reloadWithKey(node);
   await recovery.use(seed, 'link').catch((error) => recovery.fail(error));
 }
@@ -138,6 +171,7 @@ function watchPrivacy(node, screen) {
 /** Returns the only open table, unless the address asks for the lobby. @param {PageNode} node */
 async function onlyTable(node) {
   if (/[#&]tables\b/.test(location.hash)) return null;
+  const { findTables } = await later(() => import('../social/lobby.js'));
   const page = await retry(() => findTables(node.company, null)).catch(() => null);
   return page?.open === 1 ? (page.tables[0]?.id ?? null) : null;
 }
@@ -281,7 +315,7 @@ class Entrance {
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */
   async #offersRecovery(name) {
     const holders = await findHolders(name).catch(() => []);
-    if (holders.length) await this.#recover().offer(holders, { name, join: () => this.#choose('new') });
+    if (holders.length) await (await this.#recover()).offer(holders, { name, join: () => this.#choose('new') });
     return holders.length > 0;
   }
 
@@ -346,11 +380,11 @@ class Entrance {
   }
 
   #returning() {
-    return h('button', { id: 'join-return', type: 'button', class: 'bare', onclick: () => this.#recover().open(this.screen.name.value) }, words.returning);
+    return h('button', { id: 'join-return', type: 'button', class: 'bare', onclick: async () => (await this.#recover()).open(this.screen.name.value) }, words.returning);
   }
 
-  #recover() {
-    const recovery = Recovery.of(this.node);
+  async #recover() {
+    const recovery = await recoveryOf(this.node);
     recovery.onRestored = () => {
       this.#isRestored = true;
       this.#choose('restored');

@@ -15,6 +15,8 @@
 import { KeySession } from '../node/key-session.js';
 import { Refused } from '../node/node.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
+import { visible } from '../social/names.js';
+import { chips, say } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { lasting, ofGame } from '../ui/stored.js';
 import { pageUrl } from './address.js';
@@ -188,6 +190,20 @@ const formerKeys = () => (ofGame.get('former') ?? '').split(' ').filter(isSeed);
 export function otherKeys(node) {
   const shared = node.scope ? [lasting.get('key'), lasting.get('former')].join(' ').split(' ').filter(isSeed) : [];
   return [...new Set([...formerKeys(), ...shared])].filter((seed) => seed !== seedOf(node));
+}
+
+/** Fetches an account's proved name and chips. @param {PageNode} node @param {string} peer */
+export async function describe(node, peer) {
+  const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
+  const name = visible(chosen);
+  return { exists, balance, isNamed: Boolean(name), name: name || say(doorText.recovery.unnamed, { id: peer.slice(0, 6) }) };
+}
+
+/** Says what becomes of the current key if it is replaced by that of `peer`; empty if it has no account. @param {PageNode} node @param {string} peer */
+export async function switchNotice(node, peer) {
+  const own = await describe(node, node.key.peer);
+  if (!own.exists || peer === node.key.peer) return '';
+  return say(doorText.recovery[node.key.isKept ? 'setAside' : 'discarded'], { name: own.name, n: chips(own.balance) });
 }
 
 /**

@@ -7,34 +7,19 @@
  */
 
 import { Refused } from '../node/node.js';
-import { hasCode, retry } from '../node/server.js';
-import { visible } from '../social/names.js';
+import { hasCode } from '../node/server.js';
 import { chips, say, sentence } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { h, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
 import { parseLink } from './address.js';
-import { findHolders, inheritConsent, peerOf, requestKey, setConsent, switchKey } from './keys.js';
+import { describe, findHolders, inheritConsent, peerOf, requestKey, setConsent, switchKey, switchNotice } from './keys.js';
 
 /** @typedef {import('./keys.js').Holder} Holder */
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 
 const words = doorText.recovery;
-
-/** Fetches an account's proved name and chips. @param {PageNode} node @param {string} peer */
-export async function describe(node, peer) {
-  const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
-  const name = visible(chosen);
-  return { exists, balance, isNamed: Boolean(name), name: name || say(words.unnamed, { id: peer.slice(0, 6) }) };
-}
-
-/** Says what becomes of the current key if it is replaced by that of `peer`; empty if it has no account. @param {PageNode} node @param {string} peer */
-export async function switchNotice(node, peer) {
-  const own = await describe(node, node.key.peer);
-  if (!own.exists || peer === node.key.peer) return '';
-  return say(node.key.isKept ? words.setAside : words.discarded, { name: own.name, n: chips(own.balance) });
-}
 
 export class Recovery {
   /** @type {Recovery | undefined} */

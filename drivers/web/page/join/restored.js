@@ -5,9 +5,9 @@
  * @module
  */
 
-import { Book } from '../social/book.js';
 import { doorText } from '../text/join.js';
 import { h } from '../ui/dom.js';
+import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { ofGame } from '../ui/stored.js';
 import { parseLink } from './address.js';
@@ -34,7 +34,8 @@ export function watchRestore(node) {
 }
 
 /** Forgets the old branch. The reload drops pending transactions. @param {PageNode} node */
-function rejoin(node) {
+async function rejoin(node) {
+  const { Book } = await later(() => import('../social/book.js'));
   ofGame.set('trail', null);
   ofGame.set('claims', null);
   new Book(node.condition.network, node.key.peer).clear();

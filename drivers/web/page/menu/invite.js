@@ -7,12 +7,12 @@
  */
 
 import { isLoopback, pageUrl } from '../join/address.js';
+import { groupLink } from '../join/group-link.js';
 import { ticketFor } from '../join/keys.js';
 import { post, retry } from '../node/server.js';
 import { doorText } from '../text/join.js';
 import { copyable } from '../ui/device.js';
 import { h, put, s } from '../ui/dom.js';
-import { ofGame } from '../ui/stored.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 
@@ -20,14 +20,6 @@ import { ofGame } from '../ui/stored.js';
 const QUIET_ZONE = 4;
 
 const words = doorText.invite;
-/** For browsers without storage. @type {string | null} */
-let known = null;
-
-/** Stores the group link, or with `null` forgets it. @param {string | null} link */
-export function rememberLink(link) {
-  known = link;
-  ofGame.set('link', link);
-}
 
 /**
  * Returns the group link and its QR code, or `null` if this page does not know a link that admits players.
@@ -36,7 +28,7 @@ export function rememberLink(link) {
  * @returns {Promise<{link: string, code: SVGSVGElement} | null>}
  */
 export async function joinCode(node) {
-  const link = ofGame.get('link') ?? known;
+  const link = groupLink();
   if (!link || !(await retry(() => node.isLinkOpen(link)).catch(() => false))) return null;
   return { link, code: qrCode(node, link, words.code) };
 }

@@ -7,8 +7,8 @@
  */
 
 import { inheritedKeys, sharedWith } from '../join/inherited.js';
-import { chooseHost, consentOf, copyState, isKeeper, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
-import { Recovery, describe } from '../join/recovery.js';
+import { chooseHost, consentOf, copyState, describe, isKeeper, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
+import { Recovery } from '../join/recovery.js';
 import { chips, say, sentence } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { copyable, save } from '../ui/device.js';

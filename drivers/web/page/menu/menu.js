@@ -15,7 +15,6 @@ import { Sheet } from '../ui/sheet.js';
 import { invitation } from './invite.js';
 import { KeySheet } from './key-sheet.js';
 import { OwnedTables } from './owned.js';
-import { Rebuy } from './rebuy.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 /** @typedef {{label: string, open: () => unknown}} Entry */
@@ -32,11 +31,11 @@ export class Menu {
   #key;
   #owned;
 
-  /** @param {Game} game @param {() => Entry[]} entries Returns further entries whenever the menu is drawn. */
-  constructor(game, entries) {
+  /** @param {Game} game @param {import('./rebuy.js').Rebuy} rebuy @param {() => Entry[]} entries Returns further entries whenever the menu is drawn. */
+  constructor(game, rebuy, entries) {
     this.game = game;
     this.host = new HostTools(game);
-    this.rebuy = new Rebuy(game);
+    this.rebuy = rebuy;
     this.#entries = entries;
     this.#key = new KeySheet(game);
     this.#owned = new OwnedTables(game);

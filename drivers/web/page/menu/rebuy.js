@@ -22,7 +22,7 @@ export class Rebuy extends EventTarget {
   #isSending = false;
   #shown = '';
 
-  /** `Menu` creates it as `menu.rebuy`. @param {import('../table/game.js').Game} game */
+  /** @param {import('../table/game.js').Game} game */
   constructor(game) {
     super();
     this.game = game;

@@ -8,30 +8,24 @@
  */
 
 import { reloadWithKey } from '../join/keys.js';
-import { ROOT } from '../node/origin.js';
+import { servedVersion } from '../node/origin.js';
 import { text } from '../text/format.js';
 import { h } from '../ui/dom.js';
+import { loadedVersion } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 
 const CHECK_INTERVAL_MS = 10 * 60 * 1000;
 
-/** Returns the page's ETag, which nodes and gateways compute from all its files, or `null` if it is unknown. */
-async function version() {
-  const response = await fetch(ROOT, { method: 'HEAD', cache: 'no-store' }).catch(() => null);
-  return response?.ok ? (response.headers.get('etag')?.replace(/^W\//, '') ?? null) : null;
-}
-
-const loaded = version();
 /** @type {Sheet | undefined} */
 let sheet;
 
 /** @param {import('../node/node.js').PageNode} node */
 export async function watchVersion(node) {
-  let [known, wasOnline] = [await loaded, node.condition.online];
+  let [known, wasOnline] = [await loadedVersion, node.condition.online];
   const check = async () => {
-    const served = await version();
+    const served = await servedVersion();
     const isNew = known && served && served !== known;
-    known = served ?? known;
+    known = served || known;
     if (!isNew) return;
     const reload = h('button', { type: 'button', class: 'primary', onclick: () => reloadWithKey(node) }, text.reload);
     (sheet ??= new Sheet('update', text.updateTitle)).open(h('p', {}, text.update), reload);
@@ -40,5 +34,7 @@ export async function watchVersion(node) {
     if (node.condition.online && !wasOnline) void check();
     wasOnline = node.condition.online;
   });
+  // The player may have stayed on the join screen for long.
+  void check();
   setInterval(() => document.hidden || void check(), CHECK_INTERVAL_MS);
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { ROOT } from './origin.js';
+import { DownloadError, ROOT, download } from './origin.js';
 
 /** Why something was refused: `code` as in the local API, and a message for people. */
 export class Refused extends Error {
@@ -92,7 +92,7 @@ export const random = () => hex(crypto.getRandomValues(new Uint8Array(32)));
 
 /** The core's program. */
 export async function load() {
-  const answer = await fetch(new URL('node.wasm', ROOT));
-  if (!answer.ok) throw new Refused('unreachable', 'the server does not have the page\'s program');
-  return WebAssembly.compile(await answer.arrayBuffer());
+  const { status, bytes } = await download(new URL('node.wasm', ROOT));
+  if (status !== 200) throw new DownloadError('the server does not have the page\'s program');
+  return WebAssembly.compile(bytes);
 }

@@ -117,7 +117,7 @@ export class PageNode extends EventTarget {
   static async open({ ticket = null, network = null, origin, store, isExclusive = true } = {}) {
     const here = origin ? new URL(`${origin.replace(/^ws/, 'http')}/`) : ROOT;
     const profile = new Profile(store);
-    const [module, served] = await Promise.all([load(), findServer(here).catch(() => profile.server())]);
+    const [module, served] = await Promise.all([load(), findServer(here).catch((error) => profile.server() ?? Promise.reject(error))]);
     const core = await Core.of(module);
     const named = ticket ? core.tool({ tool: 'routes', text: ticket }) : null;
     const server = served ?? named?.server ?? profile.earlier(network);

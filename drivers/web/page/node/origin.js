@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Finds out whether a node serves the page. A gateway or a static host has only the page's files.
+ * Fetches the page's files, and finds out whether a node serves them. A gateway or a static host has only the page's files.
  *
  * @module
  */
@@ -9,6 +9,50 @@
 
 /** The directory of `index.html`. */
 export const ROOT = new URL('../', import.meta.url);
+
+/** The time without a byte after which a request is given up. */
+const STALL_MS = 6000;
+/** The delay before each attempt at a download. */
+const ATTEMPTS_MS = [0, 300, 1000];
+
+/** A file could not be fetched. */
+export class DownloadError extends Error {}
+
+/** Fetches a file. It retries after a stall or an error of the network or the server, and then rejects. @param {URL} url */
+export async function download(url) {
+  for (const delay of ATTEMPTS_MS) {
+    if (delay) await new Promise((resolve) => setTimeout(resolve, delay));
+    const file = await fetchOnce(url).catch(() => null);
+    if (file && file.status < 500) return file;
+  }
+  throw new DownloadError(`${url.pathname} did not load`);
+}
+
+/** @param {URL} url */
+async function fetchOnce(url) {
+  const controller = new AbortController();
+  const watch = () => setTimeout(() => controller.abort(), STALL_MS);
+  let timer = watch();
+  try {
+    const { status, body } = await fetch(url, { signal: controller.signal });
+    const reader = body?.getReader();
+    const chunks = [];
+    for (let chunk; (chunk = (await reader?.read())?.value); chunks.push(chunk)) {
+      clearTimeout(timer);
+      timer = watch();
+    }
+    clearTimeout(timer);
+    return { status, bytes: await new Blob(chunks).arrayBuffer() };
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Returns the page's ETag, which nodes and gateways compute from all its files. It is empty if there is none, and `null` without a response. */
+export async function servedVersion() {
+  const response = await fetch(ROOT, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout?.(STALL_MS) }).catch(() => null);
+  return response?.ok ? (response.headers.get('etag')?.replace(/^W\//, '') ?? '') : null;
+}
 
 /** @type {Map<string, Promise<Network | null>>} */
 const known = new Map();
@@ -28,10 +72,9 @@ export function findServer(here) {
 
 /** @param {URL} here */
 async function fetchNetwork(here) {
-  const response = await fetch(new URL('network.json', here));
-  if (response.status >= 500) throw new Error(response.statusText);
+  const { bytes } = await download(new URL('network.json', here));
   // Some static hosts respond to every path with the page itself.
-  return parseNetwork(await response.text());
+  return parseNetwork(new TextDecoder().decode(bytes));
 }
 
 /** @param {string | null} text @returns {Network | null} */

@@ -31,8 +31,8 @@ export function emptyHeader(sound) {
   showMute();
 }
 
-/** Keeps the header current. @param {import('./game.js').Game} game @param {import('../social/chat.js').Chat} chat */
-export function connectHeader(game, chat) {
+/** Keeps the header current. @param {import('./game.js').Game} game */
+export function connectHeader(game) {
   const showTable = () => {
     const { name, deceived } = game.node.condition;
     tell(byId('where'), game.table?.name ?? name);
@@ -43,6 +43,12 @@ export function connectHeader(game, chat) {
     redraw(verified, label, () => [icon(deceived ? 'warning' : 'shield'), h('span', {}, label)]);
     mark(verified, { hidden: !game.scene, 'data-bad': deceived, 'aria-label': deceived ? label : header.verifiedLabel });
   };
+  game.addEventListener('change', showTable);
+  showTable();
+}
+
+/** Shows the chat's news in the header. @param {import('../social/chat.js').Chat} chat */
+export function connectChat(chat) {
   const showChat = () => {
     const { latest } = chat;
     const unread = chat.unread > 9 ? '9+' : chat.unread || '';
@@ -50,8 +56,6 @@ export function connectHeader(game, chat) {
     mark(byId('chat'), { 'aria-label': unread ? say(header.unread, { n: unread }) : header.chat });
     redraw(byId('said'), latest, () => (latest ? [h('bdi', { class: `coloured ${colourOf(latest)}` }, latest.name), ' ', h('bdi', {}, latest.text)] : []));
   };
-  game.addEventListener('change', showTable);
   chat.addEventListener('change', showChat);
   byId('said').addEventListener('click', () => chat.open());
-  showTable();
 }

@@ -40,6 +40,10 @@ export const text = {
   stake: '{n} on {bet}',
   close: 'Close',
   reload: 'Reload',
+  again: 'Try again',
+  loading: 'Loading…',
+  partFailed: 'Part of the page didn’t load. Check your connection.',
+  noServer: 'No answer. Check your Wi-Fi and the host’s computer.',
   updateTitle: 'A new version is available',
   update: 'Reload the page to get it. Your chips and bets stay as they are.',
 

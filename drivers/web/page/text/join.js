@@ -30,6 +30,7 @@ export const doorText = {
     playing: 'Already playing',
     more: 'and {n} more',
     connecting: 'Finding the table…',
+    notLoaded: 'The game didn’t load. Check your Wi-Fi, and that the host’s computer is on.',
     slow: 'Still connecting. Check that the host’s computer is on, and that you’re on the same Wi-Fi.',
     slowRelayed: 'Still connecting. Check your internet connection, and that the host’s computer is on.',
     join: 'Join with {n} chips',

@@ -2,8 +2,142 @@
 /**
  * Loads the parts of the page that the first bet does not need.
  *
+ * Browsers may cache a failed import for the life of the document, so a retry imports the module under another URL.
+ * That cannot repair a module that it imports in turn. Only a reload does, which the player is offered.
+ *
  * @module
  */
 
-/** Imports a module on demand: `later(() => import('./x.js'))`. @template T @param {() => Promise<T>} load */
-export const later = (load) => load();
+import { ROOT, download, servedVersion } from '../node/origin.js';
+import { text } from '../text/format.js';
+import { h, tell } from './dom.js';
+
+/** The delay before a player is told that a part is loading. */
+const NOTICE_MS = 1500;
+/** The time after which an import counts as stalled. It may still finish. */
+const STALL_MS = 6000;
+/** The delays before the retries. After the last, only a reload is left. */
+const RETRIES_MS = [300, 1000, 3000, 5000, 10_000, 20_000, 30_000, 60_000];
+/** The number of failed attempts after which the player gets advice. */
+const QUIET_ATTEMPTS = 3;
+
+/** The version that the server had when the page loaded. */
+export const loadedVersion = servedVersion();
+
+/** The paths of all modules, once they are known. @type {string[]} */
+let modules = [];
+/** The modules that a retry has loaded, by path. @type {Map<string | undefined, unknown>} */
+const copies = new Map();
+let retries = 0;
+/** The imports that the player is told of, and whether each has failed. @type {Map<object, boolean>} */
+const delayed = new Map();
+let reload = () => location.reload();
+
+const message = h('p', { role: 'status' });
+const button = h('button', { type: 'button', onclick: tryAgain }, text.again);
+const notice = h('div', { id: 'later' }, message, button);
+
+/** @param {number} ms @returns {Promise<undefined>} */
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/**
+ * Imports a module on demand: `later(() => import('./x.js'))`. It never rejects: it retries, and tells the player what to do.
+ *
+ * @template T
+ * @param {() => Promise<T>} load
+ * @returns {Promise<T>}
+ */
+export async function later(load) {
+  const id = {};
+  const timer = setTimeout(() => showDelay(id, delayed.get(id) ?? false), NOTICE_MS);
+  const module = await importWithRetries(load, () => pathOf(load), () => showDelay(id, true));
+  clearTimeout(timer);
+  if (delayed.delete(id)) draw();
+  return module;
+}
+
+/** Sets the function that reloads the page without losing the player's key. @param {() => void} action */
+export function setReload(action) {
+  reload = action;
+}
+
+/** Imports all modules, so that each opens at once, even while the server is down or after its upgrade. */
+export async function preload() {
+  const untilServed = async () => {
+    while (!(await isServed())) await sleep(STALL_MS);
+  };
+  await untilServed();
+  // One at a time, so that an outage spoils only one.
+  for (const path of modules) {
+    const loading = importWithRetries(() => import(new URL(path, ROOT).href), () => path);
+    if (!(await Promise.race([loading, sleep(STALL_MS)]))) await untilServed();
+  }
+}
+
+/** Whether the server responds, with this page's version. It also fetches the list of modules. */
+async function isServed() {
+  const [loaded, served] = await Promise.all([loadedVersion, servedVersion()]);
+  if (served === null || (loaded && served !== loaded)) return false;
+  if (modules.length) return true;
+  const list = await download(new URL('files.txt', ROOT)).catch(() => null);
+  modules = new TextDecoder().decode(list?.bytes).match(/"page\/\w+\/.+\.js"/g)?.map((path) => path.slice('"page/'.length, -1)) ?? [];
+  return list !== null;
+}
+
+/** Returns the path of the module that a function imports, if only one fits. @param {() => unknown} load */
+function pathOf(load) {
+  const ending = /import\(['"][./]*(\/.+?)['"]/.exec(String(load))?.[1];
+  const paths = modules.filter((path) => ending && `/${path}`.endsWith(ending));
+  return paths.length === 1 ? paths[0] : undefined;
+}
+
+/** @template T @param {() => Promise<T>} load @param {() => string | undefined} findPath @param {() => void} [onFailure] @returns {Promise<T>} */
+async function importWithRetries(load, findPath, onFailure) {
+  const copy = () => /** @type {T | undefined} */ (copies.get(findPath()));
+  /** @type {Promise<T>[]} */
+  const attempts = [Promise.resolve(copy() ?? load())];
+  // Network errors are type errors. Others are bugs, or come from a mix of two versions.
+  attempts[0]?.catch((error) => error instanceof TypeError || console.error(error));
+  const loaded = () => Promise.any(attempts).catch(() => undefined);
+  for (const delay of RETRIES_MS) {
+    const module = await Promise.race([loaded(), sleep(STALL_MS)]);
+    if (module) return module;
+    if (attempts.length >= QUIET_ATTEMPTS) onFailure?.();
+    await sleep(delay);
+    attempts.push(retry());
+    attempts.at(-1)?.catch(() => {});
+  }
+  return (await loaded()) ?? new Promise(() => {});
+
+  async function retry() {
+    if (!(await isServed())) throw new Error('the server does not have this version');
+    const path = findPath();
+    if (!path) return load();
+    const module = copy() ?? (await import(new URL(`${path}?retry=${++retries}`, ROOT).href));
+    copies.set(path, copy() ?? module);
+    return /** @type {T} */ (copy());
+  }
+}
+
+/** @param {object} id @param {boolean} hasFailed */
+function showDelay(id, hasFailed) {
+  delayed.set(id, hasFailed);
+  draw();
+}
+
+function draw() {
+  if (!delayed.size) return notice.remove();
+  // A modal dialog makes everything outside it inert.
+  const dialog = [...document.querySelectorAll('dialog[open]')].at(-1);
+  dialog?.addEventListener('close', draw, { once: true });
+  if (notice.parentNode !== (dialog ?? document.body)) (dialog ?? document.body).append(notice);
+  button.hidden = ![...delayed.values()].includes(true);
+  tell(message, button.hidden ? text.loading : text.partFailed);
+}
+
+/** A reload without a server would replace the game with the browser's error page. */
+async function tryAgain() {
+  tell(message, text.loading);
+  if ((await servedVersion()) === null) tell(message, text.noServer);
+  else reload();
+}
