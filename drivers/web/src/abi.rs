@@ -149,12 +149,16 @@ pub extern "C" fn peer(link: f64) -> u32 {
     instance.answer(peer.map(|peer| json!(peer.map(|it| bitcraps_api::hex(&it.0)))))
 }
 
-/// Starts the [`Question`](crate::Question) in the input buffer, with `number` as its id.
+/// Starts the [`Question`](crate::Question) or the request for a night in the input buffer, with
+/// `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    let asked = read(&input).and_then(|question| instance.page()?.ask(time(now), number, question));
+    let asked = instance.page().and_then(|page| match read(&input) {
+        Ok(night) => page.ask_night(time(now), number, night),
+        Err(_) => page.ask(time(now), number, read(&input)?),
+    });
     instance.answer(asked)
 }
 

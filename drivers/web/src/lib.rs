@@ -23,6 +23,8 @@ mod bridge;
 mod condition;
 mod group;
 mod joining;
+#[cfg(any(test, target_arch = "wasm32"))]
+mod night;
 mod page;
 mod question;
 mod routes;

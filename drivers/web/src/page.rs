@@ -203,9 +203,6 @@ impl Page {
     pub fn ask(&mut self, now: Time, number: u32, question: Question) -> Result<(), Failure> {
         self.now = now;
         question.check()?;
-        if self.tasks.len() >= MAX_PENDING_REQUESTS {
-            return Err(Failure::new(Code::Busy, "too many pending requests"));
-        }
         let context = RequestContext {
             bridge: self.bridge.clone(),
             address: self.address.clone(),
@@ -213,7 +210,30 @@ impl Page {
             group: self.group.clone(),
             genesis: self.genesis.clone(),
         };
-        self.tasks.push((number, Box::pin(context.answer(question))));
+        self.start_request(number, Box::pin(context.answer(question)))
+    }
+
+    /// Like [`ask`](Self::ask), for a game's night.
+    #[cfg(any(test, target_arch = "wasm32"))]
+    pub(crate) fn ask_night(
+        &mut self,
+        now: Time,
+        number: u32,
+        request: crate::night::NightRequest,
+    ) -> Result<(), Failure> {
+        self.now = now;
+        self.start_request(number, Box::pin(request.answer(self.bridge.clone())))
+    }
+
+    fn start_request(
+        &mut self,
+        number: u32,
+        task: Task<Result<Value, RequestError>>,
+    ) -> Result<(), Failure> {
+        if self.tasks.len() >= MAX_PENDING_REQUESTS {
+            return Err(Failure::new(Code::Busy, "too many pending requests"));
+        }
+        self.tasks.push((number, task));
         self.run_until_idle();
         Ok(())
     }

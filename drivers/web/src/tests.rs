@@ -192,6 +192,10 @@ impl World {
         self.questions += 1;
         let number = self.questions;
         self.page.ask(self.net.now, number, question)?;
+        self.answer(number)
+    }
+
+    fn answer(&mut self, number: u32) -> Result<Value, Failure> {
         self.run_until(|world| world.answers.iter().any(|(of, _)| *of == number));
         let at = self.answers.iter().position(|(of, _)| *of == number).unwrap();
         self.answers.remove(at).1

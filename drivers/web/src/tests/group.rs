@@ -121,3 +121,26 @@ fn network_key_of_a_ticket_is_stored_for_a_reload() {
     let value = json!(bitcraps_api::hex(&StoredKeys::nothing().with(key).encode()));
     assert_eq!(page.poll(), Some(Output::Keep { name: "keys", value }));
 }
+
+#[test]
+fn night_is_found_by_its_host_after_its_table_has_closed() {
+    let night = |world: &mut World, host: PeerId| {
+        let request = json!({"ask": "night", "host": host.to_string()});
+        world.page.ask_night(world.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
+        world.answer(0).unwrap()
+    };
+    let (mut world, host) = (World::hosted(), keypair(0).peer());
+    let mut expected = night(&mut world, host);
+    let row = json!({"key": host.to_string(), "bought_in": 0, "net": 0});
+    assert_eq!(expected["tonight"], json!({"players": [row], "others_net": 0, "bank_net": 0}));
+    assert_eq!((&expected["table"], &expected["is_open"]), (&json!(1), &json!(true)));
+
+    world.net.submit(0, Operation::CloseTable { table: TableId(1) }).unwrap();
+    let later = world.net.now + core::time::Duration::from_secs(2);
+    world.run_until(|world| {
+        world.net.node(0).state().table(TableId(1)).is_none() && world.net.now >= later
+    });
+    expected["is_open"] = json!(false);
+    assert_eq!(night(&mut world, host), expected);
+    assert_eq!(night(&mut world, player(10)), Value::Null);
+}

@@ -1,0 +1,104 @@
+//! A game's latest night, found by its host, so that it is available after its table has closed.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use bitcraps_api::{Code, Failure, proved};
+use bitcraps_protocol::chain::game::{Game, Period, Standing};
+use bitcraps_protocol::identity::PeerId;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::bridge::Bridge;
+use crate::question::RequestError;
+
+/// The request for a night. It cannot be a [`Question`](crate::Question), which is exhaustive.
+#[derive(Deserialize)]
+#[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum NightRequest {
+    Night { host: String },
+}
+
+#[derive(Serialize)]
+struct Night {
+    table: u32,
+    /// Once this is false, the results are final.
+    is_open: bool,
+    night: u32,
+    started_ms: u64,
+    /// When the group link expires; 0 if there is none, or it is revoked.
+    link_expires_ms: u64,
+    tonight: Results,
+    overall: Results,
+}
+
+#[derive(Serialize)]
+struct Results {
+    /// Highest net winnings first.
+    players: Vec<Row>,
+    others_net: i128,
+    bank_net: i128,
+}
+
+#[derive(Serialize)]
+struct Row {
+    key: String,
+    bought_in: u64,
+    net: i128,
+}
+
+impl NightRequest {
+    /// Responds with `null` if the host has no game. A followed game needs no network traffic.
+    pub(crate) async fn answer(self, bridge: Bridge) -> Result<Value, RequestError> {
+        let Self::Night { host } = self;
+        let night = Night::fetch(&bridge, bitcraps_api::peer(&host)?).await?;
+        // `Value` has no integers beyond 64 bits, which net winnings may reach.
+        serde_json::to_value(night)
+            .map_err(|_| Failure::new(Code::Failed, "the winnings are too large to show").into())
+    }
+}
+
+impl Night {
+    async fn fetch(bridge: &Bridge, host: PeerId) -> Result<Option<Self>, Failure> {
+        let prove = |subject| bridge.prove(subject);
+        let mut closed = None;
+        // The game is read again after its table has proved closed, to include the last roll.
+        loop {
+            let Some(game) = proved::game_entry(prove, host).await?.1 else { return Ok(None) };
+            let is_open = closed != Some(game.table);
+            if is_open && let Err(failure) = proved::table_entry(prove, game.table).await {
+                if failure.code != Code::NotFound {
+                    return Err(failure);
+                }
+                closed = Some(game.table);
+                continue;
+            }
+            let link = game.invitation.as_ref().filter(|link| !link.is_revoked);
+            return Ok(Some(Self {
+                table: game.table.0,
+                is_open,
+                night: game.night,
+                started_ms: game.started.as_millis(),
+                link_expires_ms: link.map_or(0, |link| link.terms.expires.as_millis()),
+                tonight: Results::of(&game, Period::Tonight),
+                overall: Results::of(&game, Period::Overall),
+            }));
+        }
+    }
+}
+
+impl Results {
+    fn of(game: &Game, period: Period) -> Self {
+        let standings = game.standings(period, None);
+        let row = |row: &Standing| Row {
+            key: row.player.to_string(),
+            bought_in: row.bought_in.0,
+            net: row.net,
+        };
+        Self {
+            players: standings.rows.iter().map(row).collect(),
+            others_net: standings.others,
+            bank_net: standings.bank,
+        }
+    }
+}
