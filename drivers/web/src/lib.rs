@@ -26,6 +26,7 @@ mod joining;
 #[cfg(any(test, target_arch = "wasm32"))]
 mod night;
 mod page;
+mod preview;
 mod question;
 mod routes;
 mod scene;

@@ -15,6 +15,7 @@ use bitcraps_protocol::receipt::{self, Receipt};
 use serde::Serialize;
 
 use crate::bridge::Bridge;
+use crate::preview::preview;
 
 /// A table, with all fields but `roll` and the balance from one proof.
 #[derive(Serialize)]
@@ -27,6 +28,8 @@ pub(crate) struct Scene {
     stuck: bool,
     /// The latest roll, if its receipt is available.
     roll: Option<Roll>,
+    /// See [`preview`].
+    preview: Vec<i64>,
 }
 
 /// A settled roll with every player's result.
@@ -69,10 +72,11 @@ impl Scene {
         let table = HostedTable::of(id, &entry, insecure_dealer);
         let awaited = entry.table.waiting_for().map(key).collect();
         let stuck = is_stuck(&header, &entry.table);
+        let preview = preview(&entry.table, Player(player.0));
         let (at, names) = (next(header.height, header.time), Vec::new());
         let sight = Sight { id, entry: *entry, player, account, at, insecure_dealer, names };
         let seat = sight.with_clock(bridge.unix_ms()).view(roll.as_ref().map(|it| it.own.clone()));
-        Ok(Self { seat, table, awaited, stuck, roll })
+        Ok(Self { seat, table, awaited, stuck, roll, preview })
     }
 }
 

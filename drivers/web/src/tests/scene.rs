@@ -33,6 +33,8 @@ fn scene_has_the_results_of_every_player() {
     let roll = &scene["roll"];
     assert_eq!((&roll["dice"], &roll["shooter"]), (&played["dice"], &scene["seat"]["player"]));
     assert_eq!(roll["own"], scene["seat"]["last_roll"]);
+    let [first, second] = [0, 1].map(|die| roll["dice"][die].as_u64().unwrap() as usize - 1);
+    assert_eq!(before["preview"][first * 6 + second], roll["own"]["net"]);
     let thrown = world.net.node(0).rolls().thrown(table, round).unwrap();
     let expected = bitcraps_api::seat::result(thrown, keypair(0).peer());
     assert_eq!((&roll["results"][&host], expected.bets.len()), (&json!(expected), 1));
