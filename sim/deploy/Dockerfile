@@ -1,6 +1,6 @@
 # The simulator alone, for a non-root user on a read-only root. Build it from the project's root:
 #   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
-FROM rust:1.95.0-slim-bookworm AS build
+FROM rust:1.95.0-slim-trixie AS build
 # The image's own toolchain, without the components that rust-toolchain.toml asks for.
 ENV RUSTUP_TOOLCHAIN=1.95.0
 # Recorded in saved runs: --build-arg BITCRAPS_COMMIT=$(git rev-parse HEAD)
@@ -11,7 +11,7 @@ RUN cargo build --release --locked --package bitcraps-sim \
     && install -D -t /image/usr/local/bin target/release/bitcraps-sim \
     && install -d -m 0700 -o 65532 -g 65532 /image/results
 
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian13:nonroot
 COPY --from=build --chown=65532:65532 /image/results /results
 COPY --from=build /image/usr/local/bin/ /usr/local/bin/
 USER 65532:65532

@@ -1,6 +1,6 @@
 # The node, run as an unprivileged user on a read-only file system. Build from the repository root:
 #   docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
-FROM rust:1.95.0-slim-bookworm AS build
+FROM rust:1.95.0-slim-trixie AS build
 # Use the image's toolchain, so that rustup does not fetch the components in rust-toolchain.toml.
 ENV RUSTUP_TOOLCHAIN=1.95.0
 WORKDIR /source
@@ -9,7 +9,7 @@ RUN cargo build --profile dist --locked --package bitcraps-tokio --features s3,i
     && install -D -t /image/usr/local/bin target/dist/bitcraps target/dist/bitcraps-player \
     && install -d -m 0700 -o 65532 -g 65532 /image/data
 
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian13:nonroot
 COPY --from=build --chown=65532:65532 /image/data /data
 COPY --from=build /image/usr/local/bin/ /usr/local/bin/
 # Without BITCRAPS_PORT, a node that has joined picks a random port. BITCRAPS_LISTEN overrides it.
