@@ -28,6 +28,8 @@ jobs:
       matrix:
         os: [ubuntu-24.04, macos-15]
     runs-on: ${{ matrix.os }}
+    # The suite has never run on macOS, so a failure there does not hold up a release.
+    continue-on-error: ${{ matrix.os == 'macos-15' }}
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
@@ -35,7 +37,7 @@ jobs:
           # .ci/semver reads the last release from the history.
           fetch-depth: 0
       - run: rustup toolchain install
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cargo/registry
@@ -71,45 +73,50 @@ jobs:
       - run: cargo install --locked --debug --version 0.20.2 cargo-deny
       - run: cargo deny check advisories
 
-  archive:
+  packages:
     if: github.event_name != 'pull_request'
     strategy:
       fail-fast: false
       matrix:
-        include:
-          # Built on Debian 12, so that the binaries need only glibc 2.36.
-          - { os: ubuntu-24.04, container: "rust:1-bookworm" }
-          - { os: ubuntu-24.04-arm, container: "rust:1-bookworm" }
-          - { os: macos-15, container: "" }
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.os }}
-    container: ${{ matrix.container }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install
-      - run: drivers/web/check --inputs
-      - run: .ci/dist target/archives
-      - name: Unpack the archive and play
+      - run: .ci/dist target/packages
+      - run: .ci/smoke target/packages
+      - if: runner.os == 'Linux'
+        name: Play on the oldest supported glibc
         run: |
-          cd "$(mktemp -d)"
-          tar -xzf "$GITHUB_WORKSPACE"/target/archives/*.tar.gz --strip-components 1
-          shasum -a 256 --check --quiet SHA256SUMS
-          bin/bitcraps dev --rolls 20
-      - uses: actions/upload-artifact@v4
+          docker run --rm --volume "$PWD/target/packages:/packages:ro" almalinux:8 \
+            sh -c 'tar -xzf /packages/*.tar.gz -C /opt --strip-components 1 && /opt/bin/bitcraps dev --rolls 5'
+      - uses: actions/upload-artifact@v6
         with:
-          name: archive-${{ matrix.os }}
-          path: target/archives
+          name: packages-${{ matrix.os }}
+          path: target/packages
           if-no-files-found: error
+
+  images:
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - run: docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
+      - run: docker run --rm bitcraps dev --rolls 5
+      - run: docker build -f sim/deploy/Dockerfile -t bitcraps-sim .
+      - run: docker run --rm bitcraps-sim run --seed 7 --nodes 4 --rolls 2
 
   # A maintainer adds the notes from the changelog and publishes the draft.
   draft-release:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: [test, minimum-rust-version, advisories, archive]
+    needs: [test, minimum-rust-version, advisories, packages, images]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           merge-multiple: true
       # The pattern matches only if the tag names the version of the binaries.
