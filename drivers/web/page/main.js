@@ -12,6 +12,7 @@ import { isGameRestored } from './join/restored.js';
 import { Game } from './table/game.js';
 import { connectChat, connectHeader, emptyHeader } from './table/header.js';
 import { later, preload } from './ui/later.js';
+import { Members } from './social/members.js';
 import { Rebuy } from './menu/rebuy.js';
 import { Screen, emptyTable } from './table/screen.js';
 import { Sheet } from './ui/sheet.js';
@@ -33,10 +34,12 @@ document.body.classList.toggle('tv', isSpectator);
 const { node, table, greeting } = await enter(isSpectator);
 const game = new Game(node);
 const rebuy = new Rebuy(game);
+const members = new Members(game);
 /** Resolves when the parts at the end of this file are connected. */
 const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
 const openLobby = () => void connected.then(() => lobby.open());
-const screen = new Screen(furniture, game, { sound, rebuy, openStandings: () => void connected.then(() => standings.open()), openLobby });
+const openPlayer = async (/** @type {string} */ key) => (await later(() => import('./social/player.js'))).openPlayer(game, key);
+const screen = new Screen(furniture, game, { sound, members, openPlayer, rebuy, openStandings: () => void connected.then(() => standings.open()), openLobby });
 connectHeader(game);
 
 /** Follows the TV switch in the address. */
@@ -85,13 +88,13 @@ const [{ Chat }, { Lobby }, { Menu }, { Proof }, { Rolls }, { Standings }, { Tv 
   later(() => import('./menu/update.js')),
 ]);
 const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
-new Menu(game, rebuy, () => [
-  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice() }] : []),
+new Menu(game, rebuy, members, () => [
+  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice(), place: /** @type {const} */ ('top') }] : []),
   { label: words.menu.standings, open: () => standings.open() },
   { label: words.menu.rolls, open: () => rolls.open() },
   { label: words.menu.guide, open: () => screen.teach() },
-  { label: words.menu.tv, open: () => askForTv(true) },
-  { label: words.menu.tables, open: () => lobby.open() },
+  { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
+  { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
 const tv = new Tv(node, standings);
 connectChat(chat);

@@ -123,7 +123,7 @@ test('the amount on a chip that is off can be read', () => {
 
 test('the rail shows who shoots, who is ready and who won, and the felt shows their chips', () =>
   screens.open(state('won'), { size: SIZES.small }, async (page) => {
-    const rail = () => page.locator('#rail li').evaluateAll((seats) => seats.map((seat) => [...seat.querySelectorAll('bdi, small, .gain, button')].map((part) => part.textContent).join(' ')));
+    const rail = () => page.locator('#rail li').evaluateAll((seats) => seats.map((seat) => [...seat.querySelectorAll('bdi, small, .gain, #others')].map((part) => part.textContent).join(' ')));
     assert.deepEqual(await rail(), ['You Betting… +18', 'Anna Ready', 'Bert Shooter +7', 'Chloe Ready', 'Dev Betting…', 'Eli Ready −10']);
     assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['A', 'B', 'C', 'E']);
     assert.deepEqual(await page.locator('[data-number="10"] .shelf .stake').allTextContents(), ['5come', '10odds']);
@@ -132,7 +132,7 @@ test('the rail shows who shoots, who is ready and who won, and the felt shows th
 
     await show(page, state('crowded'));
     const crowd = await rail();
-    assert.deepEqual([crowd[0], crowd.at(-2), crowd.at(-1)], ['You Ready +125k', 'Mlexandra Wolfeschlegelstein Shooter', '+10']);
+    assert.deepEqual([crowd[0], crowd.at(-2), crowd.at(-1)], ['You Ready +125k', 'Mlexandra Wolfeschlegelstein Shooter', '+11']);
     assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['B', 'C', 'D', '+12']);
   }));
 
@@ -192,6 +192,7 @@ test('the TV view shows everybody by name, fits the screen, and has no controls'
   // A spectator without chips has no open bets.
   screens.open({ ...state('won'), seat: { ...state('won').seat, choices: [] } }, { size: SIZES.laptop }, async (page) => {
     await touch(page, '#menu');
+    await page.locator('#menu-more').click();
     await page.getByRole('button', { name: 'TV view' }).click();
     await page.locator('#net', { hasText: 'Maya +18 · Bert +7' }).waitFor();
     assert.equal(await page.locator('#rail bdi').first().textContent(), 'Maya');

@@ -24,6 +24,8 @@ export class PageNode extends EventTarget {
   cause = null;
   /** Whether operations stay pending. */
   isSlow = false;
+  /** @type {{from: string, at_ms: number, text: string}[]} */
+  lines = [];
   invitation = null;
   company = new Scenes(/** @type {any} */ (this), async (question) => this.#answer(/** @type {any} */ (question)));
 
@@ -42,7 +44,7 @@ export class PageNode extends EventTarget {
   #answer({ ask }) {
     if (ask === 'scene') return structuredClone(this.answers);
     if (ask === 'validators') return Object.keys(this.answers.names).slice(1, 3);
-    if (ask === 'standings') return null;
+    if (ask === 'standings') return this.answers.game ?? null;
     throw new Refused('not_found', `the fixture has no ${ask}`);
   }
 
@@ -86,7 +88,18 @@ export class PageNode extends EventTarget {
   }
 
   chat() {
-    return [];
+    return this.lines;
+  }
+
+  /** Adds a chat line. @param {number} table @param {string} text */
+  async say(table, text, from = this.key.peer) {
+    this.lines.push({ from, at_ms: this.lines.length, text });
+    this.dispatchEvent(new CustomEvent('event', { detail: { type: 'said', table } }));
+  }
+
+  /** @param {{peer: string}} call Only `address` is supported. */
+  tool({ peer }) {
+    return `address of ${peer}`;
   }
 
   follow() {}

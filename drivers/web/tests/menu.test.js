@@ -88,6 +88,7 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await atTable(host);
   await host.locator('#menu').click();
   await audit(host);
+  await host.locator('#menu-more').click();
   await host.getByRole('button', { name: 'Your name' }).click();
   await host.locator('#field-own-name').fill('Den');
   await host.keyboard.press('Enter');
@@ -117,7 +118,7 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await host.locator('#field-to').fill(address);
   await host.locator('#field-amount').fill('4000');
   await host.getByRole('button', { name: 'Send', exact: true }).click();
-  await host.locator('#menu-page [role="alert"]:not(:empty)').waitFor();
+  await host.locator('#pay-sheet [role="alert"]:not(:empty)').waitFor();
   await host.locator('#field-amount').fill('40');
   await host.getByRole('button', { name: 'Send', exact: true }).click();
   await guest.locator('#purse', { hasText: '40 chips' }).waitFor();

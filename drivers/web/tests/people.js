@@ -109,10 +109,17 @@ export async function roll(page) {
   return round;
 }
 
+const UNDER_MORE = ['Your name', 'Key and recovery', 'TV view', 'All tables', 'Your tables', 'About'];
+
 /** Opens a dialog of the menu. @param {Page} page @param {string} entry */
 export async function choose(page, entry) {
   await page.locator('#menu').click();
+  const menu = page.locator('#menu-sheet[open]');
   // A redraw between the press and the release loses the click.
-  do await button(page, entry).click();
-  while (await page.locator('#menu-sheet[open]').count());
+  if (UNDER_MORE.includes(entry)) {
+    do await menu.locator('#menu-more').click();
+    while (await menu.getByRole('button', { name: 'More…' }).count());
+  }
+  do await menu.getByRole('button', { name: entry, exact: true }).click();
+  while (await menu.count());
 }

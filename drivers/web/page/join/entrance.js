@@ -11,6 +11,7 @@ import { PageNode } from '../node/node.js';
 import { DownloadError, ROOT, findServer } from '../node/origin.js';
 import { temporaryStore } from '../node/profile.js';
 import { hasCode, retry, sleep } from '../node/server.js';
+import { findPresent } from '../social/members.js';
 import { chips, say, sentence } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { h } from '../ui/dom.js';
@@ -309,7 +310,7 @@ class Entrance {
     chooseHost(node, owner);
     const inviter = owner ? await describe(node, owner) : null;
     const lead = hostLink.isHeld ? words.hosting : inviter?.isNamed ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name }) : words.invited;
-    this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene?.players.filter(({ seated }) => seated) });
+    this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene ? await findPresent(node, scene) : [] });
   }
 
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */

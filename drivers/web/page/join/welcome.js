@@ -9,6 +9,7 @@ import { say } from '../text/format.js';
 import { doorText } from '../text/join.js';
 import { avatar } from '../ui/avatar.js';
 import { h, put, tell } from '../ui/dom.js';
+import { later } from '../ui/later.js';
 import { pair } from '../ui/pieces.js';
 
 /** @typedef {import('../ui/dom.js').Child} Child */
@@ -21,19 +22,20 @@ const words = doorText.join;
 export class Welcome {
   #lead = h('p', { class: 'welcome-lead' });
   #title = h('h1', {}, 'BitCraps');
+  #about = h('p', { class: 'welcome-about' }, words.about, ' ', h('button', { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() }, words.rules));
   #players = h('div', { class: 'welcome-players' });
   #status = h('p', { id: 'join-state', role: 'status' });
   #error = h('p', { id: 'join-error', class: 'warning', role: 'alert' });
   #controls = h('div', { class: 'stack' });
   #notes = h('div', { class: 'welcome-notes' });
   #element = h('main', { id: 'entrance' }, h('div', { class: 'welcome' },
-    h('div', { class: 'welcome-table' }, h('p', { class: 'welcome-brand' }, 'BitCraps'), pair([5, 4], 'red'), this.#lead, this.#title, this.#players),
+    h('div', { class: 'welcome-table' }, h('p', { class: 'welcome-brand' }, 'BitCraps'), pair([5, 4], 'red'), this.#lead, this.#title, this.#about, this.#players),
     h('div', { class: 'welcome-form' }, this.#status, this.#error, this.#controls, this.#notes)));
 
   /** It lasts through all steps, so that the player can type while the page loads. */
   name = h('input', { id: 'join-name', maxlength: 32, autocomplete: 'nickname', autocapitalize: 'words', enterkeyhint: 'go', spellcheck: 'false', 'aria-describedby': 'join-hint' });
   #hint = h('p', { id: 'join-hint', 'aria-live': 'polite' });
-  /** The names of the host and the seated players. @type {string[]} */
+  /** The names of the host and the players. @type {string[]} */
   #names = [];
   #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, doorText.name.label), this.name, this.#hint);
   #button = h('button', { id: 'join-go', class: 'primary' });
@@ -61,6 +63,10 @@ export class Welcome {
     const more = players.length - shown.length;
     put(this.#players, players.length > 0 && h('p', { class: 'quiet' }, words.playing), players.length > 0 && h('ul', {},
       ...shown.map((player) => h('li', {}, avatar(player), h('bdi', {}, player.name))), more > 0 && h('li', {}, say(words.more, { n: more }))));
+  }
+
+  async #explain() {
+    (await later(() => import('../table/rules.js'))).openRules();
   }
 
   #checkName() {
@@ -95,6 +101,7 @@ export class Welcome {
   stop(title, advice) {
     this.describe({ lead: '', title });
     this.#title.classList.add('long');
+    this.#about.hidden = true;
     this.show({ status: advice, button: words.reload, submit: () => location.reload(), notes: [] });
   }
 

@@ -1,6 +1,7 @@
 // @ts-check
 /**
- * The menu behind the button `#menu`, and its smaller sheets: invitation, name, chips and about.
+ * The menu behind the button `#menu`, and its smaller sheets: invitation, name and about. It lists what a
+ * player needs during play, and the rest under "More".
  *
  * @module
  */
@@ -8,16 +9,16 @@
 import { HostTools } from '../host/host.js';
 import { chips, say } from '../text/format.js';
 import { doorText } from '../text/join.js';
-import { copyable } from '../ui/device.js';
 import { byId, h, put, redraw } from '../ui/dom.js';
 import { action, checkName, execute, field, form } from '../ui/forms.js';
+import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { invitation } from './invite.js';
 import { KeySheet } from './key-sheet.js';
 import { OwnedTables } from './owned.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
-/** @typedef {{label: string, open: () => unknown}} Entry */
+/** @typedef {{label: string, open: () => unknown, place?: 'top' | 'more'}} Entry */
 
 const words = doorText.menu;
 
@@ -27,13 +28,20 @@ export class Menu {
   #page = new Sheet('menu-page', '');
   #list = h('ul', { class: 'entries' });
   #badge = h('span', { id: 'menu-badge', class: 'menu-badge', hidden: true });
+  #isMoreOpen = false;
   #entries;
   #key;
   #owned;
 
-  /** @param {Game} game @param {import('./rebuy.js').Rebuy} rebuy @param {() => Entry[]} entries Returns further entries whenever the menu is drawn. */
-  constructor(game, rebuy, entries) {
+  /**
+   * @param {Game} game
+   * @param {import('./rebuy.js').Rebuy} rebuy
+   * @param {import('../social/members.js').Members} members
+   * @param {() => Entry[]} entries Returns further entries whenever the menu is drawn.
+   */
+  constructor(game, rebuy, members, entries) {
     this.game = game;
+    this.members = members;
     this.host = new HostTools(game);
     this.rebuy = rebuy;
     this.#entries = entries;
@@ -55,6 +63,7 @@ export class Menu {
 
   open() {
     delete this.#list.dataset.shown;
+    this.#isMoreOpen = false;
     this.#draw();
     this.#sheet.open(this.#list);
   }
@@ -62,28 +71,42 @@ export class Menu {
   #draw() {
     const { game, host, rebuy } = this;
     const { seat } = game;
+    const further = (/** @type {Entry['place']} */ place) => this.#entries().filter((entry) => entry.place === place);
     /** @type {(Entry | false | null | undefined)[]} */
-    const entries = [
+    const play = [
+      ...further('top'),
       host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : doorText.host.title, open: () => host.open() },
       rebuy.isPossible && (rebuy.isPending ? { label: doorText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: doorText.rebuy.ask, open: () => rebuy.request() }),
       game.balance === 0 && !rebuy.isPossible && { label: doorText.join.returning, open: () => this.#key.restore() },
+      { label: doorText.pay.title, open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members) },
       { label: doorText.invite.entry, open: async () => this.#show(doorText.invite.title, ...(await invitation(game.node, game.id))) },
-      ...this.#entries(),
-      { label: doorText.name.label, open: () => this.#rename() },
-      { label: doorText.pay.title, open: () => this.#pay() },
-      { label: doorText.key.title, open: () => this.#key.open() },
-      { label: doorText.owned.title, open: () => this.#owned.open() },
-      { label: doorText.about.title, open: () => this.#about() },
+      ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
+    const more = [
+      { label: doorText.name.label, open: () => this.#rename() },
+      { label: doorText.key.title, open: () => this.#key.open() },
+      ...further('more'),
+      { label: doorText.owned.title, open: () => this.#owned.open() },
+      { label: doorText.about.title, open: () => this.#about() },
+    ];
+    const entries = this.#isMoreOpen ? more : play;
     // The menu closes first, so that the next sheet returns the focus to the menu's button.
     const choose = (/** @type {Entry} */ entry) => {
       this.#sheet.close();
       return entry.open();
     };
     const alerts = { error: (/** @type {string} */ message) => void (message && this.game.tell(message, true)) };
-    redraw(this.#list, entries.map((entry) => entry && entry.label), () =>
-      entries.map((entry, index) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }))));
+    const turn = () => {
+      this.#isMoreOpen = !this.#isMoreOpen;
+      this.#draw();
+    };
+    this.#sheet.title = this.#isMoreOpen ? words.more : words.title;
+    // The button between the two lists is last in both, so a double tap on it chooses nothing.
+    redraw(this.#list, entries.map((entry) => entry && entry.label), () => [
+      ...entries.map((entry, index) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }))),
+      h('li', {}, h('button', { id: 'menu-more', type: 'button', class: 'quiet', onclick: turn }, this.#isMoreOpen ? words.back : `${words.more}…`)),
+    ]);
   }
 
   /** @param {string} title @param {import('../ui/dom.js').Child[]} children */
@@ -111,18 +134,6 @@ export class Menu {
     this.#show(text.label, exists
       ? form(this.#page, text.save, send, field(text.label, { name: 'own-name', value: current, maxlength: 32, autocomplete: 'nickname' }))
       : h('p', {}, text.noAccount));
-  }
-
-  #pay() {
-    const { node } = this.game;
-    const { pay } = doorText;
-    const send = async (/** @type {Record<string, string>} */ { to = '', amount = '' }, /** @type {HTMLFormElement} */ element) => {
-      await execute(node, { type: 'transfer', to, amount });
-      element.reset();
-      this.#page.note(say(pay.sent, { n: amount }));
-    };
-    this.#show(pay.title, copyable('own-address', pay.address, node.key.address), h('h3', {}, pay.send),
-      form(this.#page, pay.go, send, field(pay.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }), field(pay.amount, { name: 'amount', inputmode: 'numeric' })));
   }
 
   #about() {

@@ -28,6 +28,8 @@ export class Scenes {
   #stall;
   /** The seated players of the latest scene. @type {string[]} */
   #seated = [];
+  /** The members on the rail who have no seat. They get the next free colours. @type {string[]} */
+  arrivals = [];
   #seen = { round: '', table: '', refreshes: 0 };
   /** @type {string[] | null} */
   #validators = null;
@@ -104,7 +106,7 @@ export class Scenes {
 
   /** Returns a player with the cached name. @param {string} key @returns {Person} */
   person(key) {
-    const colour = colours([...this.#seated, key]).get(key) ?? 0;
+    const colour = colours([...this.#seated, ...this.arrivals, key]).get(key) ?? 0;
     return { key, name: label(key), colour, isYou: key === (this.#own || this.#node.condition.peer) };
   }
 

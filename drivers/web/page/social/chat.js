@@ -10,6 +10,7 @@ import { clock } from '../text/format.js';
 import { trouble, words } from '../text/social.js';
 import { avatar, colourOf } from '../ui/avatar.js';
 import { h, put, tell } from '../ui/dom.js';
+import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
 import { loadList, storeList } from '../ui/stored.js';
 
@@ -20,6 +21,8 @@ const STORED = 'chat';
 /** The number of messages per table, and of tables, that are stored. The oldest are dropped. */
 const [MAX_LINES, MAX_ROOMS] = [100, 4];
 const MAX_BYTES = 512;
+/** The time for which the sheet stays after a reaction, so that a double tap does not reach the table. */
+const CLOSE_MS = 500;
 
 /** @param {Omit<Line, 'isUnread'>} line */
 const idOf = ({ from, at_ms: at, text }) => `${from} ${at} ${text}`;
@@ -27,7 +30,7 @@ const idOf = ({ from, at_ms: at, text }) => `${from} ${at} ${text}`;
 /** @param {any} line */
 const isLine = (line) => /^[\da-f]{64}$/.test(line?.from) && typeof line.text === 'string' && Number.isFinite(line.at_ms);
 
-/** Fires `change` when `unread` or `latest` may have changed. */
+/** Fires `change` when `unread` may have changed. */
 export class Chat extends EventTarget {
   #game;
   #sheet = new Sheet('chat-sheet', words.chat.title, { tall: true });
@@ -42,6 +45,10 @@ export class Chat extends EventTarget {
   #field = h('input', { id: 'say', maxlength: MAX_BYTES, autocomplete: 'off', enterkeyhint: 'send', 'aria-label': words.chat.label, placeholder: words.chat.hint });
   #form = h('form', { class: 'row', onsubmit: (/** @type {Event} */ event) => void this.#send(event) },
     this.#field, h('button', { class: 'primary' }, words.chat.send));
+  #reactions = h('div', { class: 'reactions', role: 'group', 'aria-label': words.chat.react }, ...Object.entries(words.chat.reactions).map(([emoji, name]) =>
+    h('button', { type: 'button', class: 'bare', 'aria-label': name, onclick: () => void this.#react(emoji) }, emoji)));
+  /** @type {typeof import('./bubbles.js') | undefined} */
+  #bubbles;
   #readOnly = h('p', { class: 'quiet' });
   #isSending = false;
 
@@ -50,7 +57,7 @@ export class Chat extends EventTarget {
     super();
     this.#game = game;
     put(this.#sheet.body, this.#none, h('div', { role: 'log', 'aria-label': words.chat.log }, this.#list));
-    put(this.#sheet.footer, this.#form, this.#readOnly);
+    put(this.#sheet.footer, this.#reactions, this.#form, this.#readOnly);
     game.addEventListener('change', () => this.#update());
     game.node.addEventListener('event', (event) => /** @type {CustomEvent} */ (event).detail.type === 'said' && this.#update());
     document.addEventListener('visibilitychange', () => this.#update());
@@ -59,12 +66,6 @@ export class Chat extends EventTarget {
   /** The number of other players' messages that arrived while the chat was not on screen. */
   get unread() {
     return this.#visible.filter(({ isUnread }) => isUnread).length;
-  }
-
-  /** The newest message, with its author's `name` and `colour`. */
-  get latest() {
-    const line = this.#visible.at(-1);
-    return line ? { ...this.#game.node.company.person(line.from), ...line } : null;
   }
 
   open() {
@@ -104,6 +105,8 @@ export class Chat extends EventTarget {
     this.#shown = shown;
     void node.company.people(authors).then(() => this.#update());
     this.#form.hidden = !canWrite || isMuted;
+    this.#reactions.hidden = this.#form.hidden;
+    this.#bubbles?.hideBubbles(this.#silenced);
     this.#readOnly.hidden = !this.#form.hidden;
     tell(this.#readOnly, isMuted ? words.chat.muted : words.chat.watching);
     if (this.#sheet.isOpen) this.#draw(lines);
@@ -121,11 +124,23 @@ export class Chat extends EventTarget {
     const known = new Set(this.#lines.map(idOf));
     const added = node.chat(table).filter((line) => !known.has(idOf(line)));
     this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(-MAX_LINES);
+    for (const line of added) void this.#announce(line);
     const read = this.#sheet.isOpen && !document.hidden ? this.#lines.filter(({ isUnread }) => isUnread) : [];
     for (const line of read) line.isUnread = false;
     if (!added.length && !read.length) return;
     const others = loadList(STORED).filter((other) => other.room !== room);
     storeList(STORED, [...others, { room, lines: this.#lines }].slice(-MAX_ROOMS));
+  }
+
+  /** Shows a new message at its author's avatar. @param {Omit<Line, 'isUnread'>} line */
+  async #announce({ from, text }) {
+    const { company } = this.#game.node;
+    try {
+      [this.#bubbles] = await Promise.all([later(() => import('./bubbles.js')), company.people([from])]);
+      if (!this.#silenced.includes(from)) this.#bubbles.showBubble(company.person(from), text);
+    } catch {
+      // The message is still in the chat.
+    }
   }
 
   /** @param {Line[]} lines */
@@ -152,8 +167,23 @@ export class Chat extends EventTarget {
   /** @param {Event} event */
   async #send(event) {
     event.preventDefault();
-    const [{ id, node }, typed] = [this.#game, this.#field.value];
-    const text = typed.replace(/\p{Cc}/gu, ' ').trim();
+    const typed = this.#field.value;
+    await this.#say(typed.replace(/\p{Cc}/gu, ' ').trim(), () => {
+      if (this.#field.value.startsWith(typed)) this.#field.value = this.#field.value.slice(typed.length);
+    });
+  }
+
+  /** Sends a reaction as an ordinary message, and returns to the table. @param {string} emoji */
+  #react(emoji) {
+    return this.#say(emoji, async () => {
+      await new Promise((resolve) => setTimeout(resolve, CLOSE_MS));
+      this.#sheet.close();
+    });
+  }
+
+  /** @param {string} text @param {() => unknown} finish Runs after a success, before anything else can be sent. */
+  async #say(text, finish) {
+    const { id, node } = this.#game;
     if (!text || id === null || this.#isSending) return;
     if (new TextEncoder().encode(text).length > MAX_BYTES) return this.#sheet.error(words.chat.tooLong);
     if (!node.condition.online) return this.#sheet.error(words.chat.offline);
@@ -161,8 +191,8 @@ export class Chat extends EventTarget {
     this.#isSending = true;
     try {
       await node.say(id, text);
-      if (this.#field.value.startsWith(typed)) this.#field.value = this.#field.value.slice(typed.length);
       this.#sheet.body.scrollTop = this.#sheet.body.scrollHeight;
+      await finish();
     } catch (error) {
       this.#sheet.error(causeOf(error)?.code === 'chat_rate_limit' ? words.chat.tooFast : trouble(error));
     }

@@ -62,6 +62,27 @@ export function label(key) {
 /** Whether the player is known to have a visible name. @param {string} key */
 export const isNamed = (key) => Boolean(players.get(key)?.name);
 
+/** Whether another player's name looks like this one's. @param {string} key */
+export const hasNamesake = (key) => isNamed(key) && [...players].some(([other, { skeleton: look }]) => other !== key && isNamed(other) && look === players.get(key)?.skeleton);
+
+/**
+ * Finds the player whom a typed name or label means. `key` is `null` unless there is no doubt, and `similar` then has
+ * the players with a name like it.
+ *
+ * @param {string} typed
+ * @param {string[]} keys The players to choose from, whose names are cached.
+ */
+export function lookUp(typed, keys) {
+  const fold = (/** @type {string} */ name) => unaccented(visible(name)).toLowerCase();
+  const nameOf = (/** @type {string} */ key) => players.get(key)?.name ?? '';
+  // Only a key's digits follow the `#` of a label, so a label cannot be taken as a name.
+  const labelled = keys.filter((key) => label(key) !== nameOf(key) && fold(label(key)) === fold(typed));
+  const similar = labelled.length ? labelled : keys.filter((key) => isNamed(key) && skeleton(nameOf(key)) === skeleton(visible(typed)));
+  const [first = ''] = similar;
+  const isMeant = labelled.length > 0 || (fold(nameOf(first)) === fold(typed) && !/#|^player /.test(fold(typed)));
+  return { key: similar.length === 1 && isMeant ? first : null, similar };
+}
+
 /** Returns the `count` players whose names were fetched longest ago. @param {string[]} keys @param {number} count */
 export function stalest(keys, count) {
   const fetched = (/** @type {string} */ key) => players.get(key)?.fetched ?? 0;

@@ -7,7 +7,6 @@
 
 import { say } from '../text/format.js';
 import { words } from '../text/table.js';
-import { colourOf } from '../ui/avatar.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 
@@ -50,12 +49,9 @@ export function connectHeader(game) {
 /** Shows the chat's news in the header. @param {import('../social/chat.js').Chat} chat */
 export function connectChat(chat) {
   const showChat = () => {
-    const { latest } = chat;
     const unread = chat.unread > 9 ? '9+' : chat.unread || '';
     redraw(byId('chat'), unread, () => [icon('chat'), h('b', { class: 'count', 'aria-hidden': 'true' }, unread)]);
     mark(byId('chat'), { 'aria-label': unread ? say(header.unread, { n: unread }) : header.chat });
-    redraw(byId('said'), latest, () => (latest ? [h('bdi', { class: `coloured ${colourOf(latest)}` }, latest.name), ' ', h('bdi', {}, latest.text)] : []));
   };
   chat.addEventListener('change', showChat);
-  byId('said').addEventListener('click', () => chat.open());
 }

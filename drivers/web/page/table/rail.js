@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * The players on the rail: who shoots, who is ready, and who won. Those who do not fit are counted on a
- * button; the page's player and the shooter always fit.
+ * The players on the rail: who shoots, who is ready, who won, and who has only arrived. Those who do not fit are
+ * counted on a button; the page's player and the shooter always fit.
  *
  * @module
  */
@@ -9,24 +9,36 @@
 import { say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { avatar } from '../ui/avatar.js';
-import { h, redraw } from '../ui/dom.js';
+import { h, mark, put, tell } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { die, short } from '../ui/pieces.js';
 
 /** @typedef {import('../../types.js').ScenePlayer} ScenePlayer */
+/** @typedef {import('../../types.js').Person & {state: ReturnType<typeof stateOf> | 'arrived'}} Shown */
 
 export class Rail {
   #capacity = 6;
+  /** The seats on screen, by key. They outlast changes, because replacing a pressed button loses its click. @type {Map<string, Seat>} */
+  #seats = new Map();
+  #others = h('button', { id: 'others', type: 'button', class: 'bare' });
+  #overflow = h('li', { class: 'seat' }, this.#others);
+  #empty = h('li', { class: 'seat' }, words.rail.empty);
 
-  /** @param {HTMLElement} element @param {{showAll: () => void, resized: () => void}} actions */
-  constructor(element, { showAll, resized }) {
+  /**
+   * @param {HTMLElement} element
+   * @param {{members: import('../social/members.js').Members, showAll: () => void, showOne: (key: string) => void, changed: () => void}} actions
+   */
+  constructor(element, { members, showAll, showOne, changed }) {
     this.element = element;
-    this.showAll = showAll;
+    this.members = members;
+    this.showOne = showOne;
+    this.#others.addEventListener('click', showAll);
+    members.addEventListener('change', changed);
     new ResizeObserver(() => {
       const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
       const seat = rem * parseFloat(getComputedStyle(element).getPropertyValue('--seat-rems'));
       this.#capacity = Math.max(3, Math.floor(element.clientWidth / seat));
-      resized();
+      changed();
     }).observe(element);
   }
 
@@ -37,23 +49,33 @@ export class Rail {
 
   /** @param {import('../felt/spot.js').View} view */
   show({ game, roll, isTv }) {
-    const players = game.scene?.players ?? [];
-    const isOwn = (/** @type {ScenePlayer} */ player) => player.isYou && !isTv;
-    const rank = (/** @type {ScenePlayer} */ player) => (isOwn(player) ? 0 : player.shooter ? 1 : player.away ? 3 : 2);
+    /** @type {Shown[]} */
+    const players = [
+      ...(game.scene?.players ?? []).map((player) => ({ ...player, state: stateOf(player) })),
+      ...this.members.arrivals.map((person) => ({ ...person, state: /** @type {const} */ ('arrived') })),
+    ];
+    const isOwn = (/** @type {Shown} */ player) => player.isYou && !isTv;
+    const rank = (/** @type {Shown} */ player) =>
+      (isOwn(player) ? 0 : player.key === game.table?.shooter ? 1 : player.state === 'arrived' ? 4 : player.state === 'away' ? 3 : 2);
     const room = players.length > this.#capacity ? this.#capacity - 1 : players.length;
     const kept = players.toSorted((a, b) => rank(a) - rank(b)).slice(0, room);
-    const seats = [...kept.filter(isOwn), ...players.filter((player) => kept.includes(player) && !isOwn(player))].map((player) => ({
-      key: player.key, name: player.name, colour: player.colour, state: stateOf(player),
-      label: isOwn(player) ? words.rail.you : player.name, net: roll?.results[player.key]?.net ?? 0,
+    this.#seats = new Map([...kept.filter(isOwn), ...players.filter((player) => kept.includes(player) && !isOwn(player))].map((player) => {
+      const { key, name, colour, state } = player;
+      const seat = this.#seats.get(key) ?? new Seat(key, () => this.showOne(key));
+      seat.show({ name, colour, state, isTv, label: isOwn(player) ? words.rail.you : name, net: roll?.results[key]?.net ?? 0 });
+      return [key, seat];
     }));
     const n = players.length - room;
-    redraw(this.element, [seats, n, Boolean(game.scene)], () => [
-      ...seats.map(seat),
-      n > 0 && h('li', { class: 'seat' }, h('button', {
-        id: 'others', type: 'button', class: 'bare', 'aria-label': say(words.rail.moreLabel, { n }), onclick: this.showAll,
-      }, say(words.rail.more, { n }))),
-      game.scene && !players.length && h('li', { class: 'seat' }, words.rail.empty),
-    ]);
+    tell(this.#others, say(words.rail.more, { n }));
+    mark(this.#others, { 'aria-label': say(words.rail.moreLabel, { n }) });
+    const items = [...this.#seats.values()].map(({ element }) => element);
+    if (n > 0) items.push(this.#overflow);
+    if (game.scene && !players.length) items.push(this.#empty);
+    const { children } = this.element;
+    if (items.length === children.length && items.every((item, index) => item === children[index])) return;
+    const focused = /** @type {HTMLElement | null} */ (this.element.querySelector(':focus'));
+    put(this.element, ...items);
+    focused?.focus();
   }
 }
 
@@ -65,15 +87,29 @@ function stateOf({ seated, away, shooter, ready }) {
   return ready ? 'ready' : 'betting';
 }
 
-/** @param {{key: string, name: string, colour: number, label: string, state: ReturnType<typeof stateOf>, net: number}} player */
-function seat({ key, name, colour, label, state, net }) {
-  const face = avatar({ name, colour });
-  if (state === 'shooter') face.append(die(3, 'red'));
-  if (state === 'ready') face.append(icon('tick'));
-  if (state === 'away') face.append(icon('pause'));
-  const gain = net !== 0 && h('b', { class: net > 0 ? 'gain' : 'gain loss' }, `${net > 0 ? '+' : '−'}${short(Math.abs(net))}`);
-  return h(
-    'li', { class: 'seat', 'data-player': key, 'data-state': state, title: name },
-    face, h('span', { class: 'who' }, h('bdi', {}, label), h('small', {}, words.rail[state])), gain,
-  );
+/** One player on the rail, under a button that covers the whole seat. */
+class Seat {
+  #shown = '';
+
+  /** @param {string} key @param {() => void} open */
+  constructor(key, open) {
+    this.button = h('button', { type: 'button', class: 'bare seat-open', 'aria-haspopup': 'dialog', onclick: open });
+    this.element = h('li', { class: 'seat', 'data-player': key }, this.button);
+  }
+
+  /** @param {{name: string, colour: number, label: string, state: Shown['state'], net: number, isTv: boolean}} player */
+  show(player) {
+    const { name, label, state, net, isTv } = player;
+    if (JSON.stringify(player) === this.#shown) return;
+    this.#shown = JSON.stringify(player);
+    const face = avatar(player);
+    if (state === 'shooter') face.append(die(3, 'red'));
+    if (state === 'ready') face.append(icon('tick'));
+    if (state === 'away') face.append(icon('pause'));
+    mark(this.element, { 'data-state': state, title: name });
+    mark(this.button, { hidden: isTv, 'aria-label': say(words.rail.open, { name: label }) });
+    while (this.button.previousSibling) this.button.previousSibling.remove();
+    this.button.before(face, h('span', { class: 'who' }, h('bdi', {}, label), h('small', {}, words.rail[state])));
+    if (net) this.button.before(h('b', { class: net > 0 ? 'gain' : 'gain loss' }, `${net > 0 ? '+' : '−'}${short(Math.abs(net))}`));
+  }
 }

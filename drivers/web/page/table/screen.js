@@ -33,6 +33,8 @@ import { Wagers } from './wagers.js';
  * @typedef {object} Surroundings
  * @property {import('../ui/sound.js').Sound} sound
  * @property {import('../menu/rebuy.js').Rebuy} rebuy
+ * @property {import('../social/members.js').Members} members
+ * @property {(key: string) => void} openPlayer
  * @property {() => void} openStandings
  * @property {() => void} openLobby
  */
@@ -83,7 +85,7 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.guide = new Guide(this.wagers);
     this.details = new Details(game, this.wagers);
-    this.rail = new Rail(byId('rail'), { showAll: surroundings.openStandings, resized: () => this.draw() });
+    this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
     this.#followGame();
     this.#followPlayer();
   }

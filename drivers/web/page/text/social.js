@@ -47,6 +47,8 @@ export const words = {
     label: 'Message',
     hint: 'Say something…',
     send: 'Send',
+    react: 'Reactions',
+    reactions: { '👍': 'Thumbs up', '🎉': 'Hooray', '🔥': 'Hot', '😂': 'Laugh', '😱': 'Oh no', '🍀': 'Good luck' },
     watching: 'You are watching. Take a seat to join in.',
     muted: 'The host has muted you. You can still read along.',
     tooLong: 'That message is too long. Make it shorter.',

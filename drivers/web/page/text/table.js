@@ -28,6 +28,8 @@ export const words = {
     betting: 'Betting…',
     away: 'Away',
     left: 'Leaving',
+    arrived: 'Just joined',
+    open: '{name}: chips and bets',
     more: '+{n}',
     moreLabel: '+{n} more players: see the standings',
   },
