@@ -99,7 +99,7 @@ test('a player joins, bets, rolls, checks the proof and reloads in Firefox', asy
     await click(`#felt [data-bet="${bet}"]`);
     await shows(`#felt [data-bet="${bet}"][data-up="5"]:not([data-sent])`);
   }
-  await shows('#go[data-action="roll"]');
+  await shows('#go[data-action="roll"][aria-disabled="false"]');
   await fits();
   await click('#go');
   const faces = await dice();

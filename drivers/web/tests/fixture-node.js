@@ -26,6 +26,8 @@ export class PageNode extends EventTarget {
   isSlow = false;
   /** @type {{from: string, at_ms: number, text: string}[]} */
   lines = [];
+  /** @type {import('../types.js').Membership | null} */
+  member = null;
   invitation = null;
   company = new Scenes(/** @type {any} */ (this), async (question) => this.#answer(/** @type {any} */ (question)));
 
@@ -84,7 +86,7 @@ export class PageNode extends EventTarget {
   }
 
   async membership() {
-    return null;
+    return structuredClone(this.member);
   }
 
   chat() {

@@ -100,7 +100,7 @@ test('the table is drawn before the WebAssembly arrives, and a round is played b
   await page.keyboard.press('Enter');
   await isUp(page, 'pass', 5);
   await tabTo('#go');
-  await page.locator('#go[data-action="roll"]').waitFor();
+  await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
   await page.keyboard.press('Enter');
   await page.locator('#call', { hasText: /Dice: .*Your balance is/ }).waitFor({ state: 'attached' });
   await page.context().close();

@@ -77,7 +77,7 @@ test('refusals are plain sentences, and appear only after a try', () =>
     assert.deepEqual([await latest(), await sent(page)], ['That bet opens again after a 9 or a 7. Try Come instead.', []]);
     await setNode(page, { refusal: 'any wording', cause: { code: 'wrong_round', value: '14' } });
     await touch(page, spot('come'));
-    assert.deepEqual([await latest(), await page.locator(`${spot('come')} .stake`).count()], ['Too late for that roll.', 0]);
+    assert.deepEqual([await latest(), await page.locator(`${spot('come')} .stake`).count()], ['Too late for that roll. Not placed: 5 on Come.', 0]);
     await setNode(page, { refusal: 'any wording', cause: { code: 'no_account' } });
     await show(page, scene('point', { isWatching: true }));
     await touch(page, '#go');
@@ -222,7 +222,10 @@ test('the guide follows a first hand, and can be skipped and restarted', () => {
     const first = ['New to craps? Tap the pass line to bet with the shooter.', 'pass'];
     /** @type {[import('./scenes.js').Answers, ...string[]][]} */
     const hand = [
-      [at('point', 7), 'The pass line opens again after the next 9 or 7, so watch for a moment.', ''],
+      [at('point', 7), 'The pass line opens again after a 9 or a 7. Tap Come, which works the same way.', 'come'],
+      [at('point', 7, { come: 5 }), 'Your come bet wins on a 7 or 11, loses on 2, 3 or 12, and else moves to the number.', ''],
+      [at('point', 7, { 'come:4': 5 }), 'Your come bet wins if another 4 comes before a 7.', ''],
+      [after(at('point', 7), [2, 2], 'point_stays', { Maya: { 'come:4': 5 } }), 'Your come bet won, so tap Come to go again.', 'come'],
       [after(at('comeout', 8), [3, 4], 'seven_out'), ...first],
       [at('comeout', 8, { pass: 5 }), 'Press Roll: a 7 or 11 wins at once, and a 2, 3 or 12 loses.', ''],
       [after(at('comeout', 9), [5, 6], 'natural', { Maya: { pass: 5 } }), 'That 11 won at once, so tap the pass line to go again.', 'pass'],

@@ -9,7 +9,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { launch } from './browser.js';
-import { PATIENCE, atTable } from './people.js';
+import { PATIENCE, atTable, singleTap } from './people.js';
 import { serve } from './serve.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -100,8 +100,9 @@ export const centre = (page, selector) =>
 
 /** Taps a position with a finger, or moves the mouse there and clicks. Nothing is scrolled into view. @param {Page} page @param {string} selector */
 export async function touch(page, selector) {
+  if (selector === '#go') await page.locator('#go:is(:not([data-action]), [aria-disabled="false"])').waitFor();
   const point = await centre(page, selector);
-  if ((page.viewportSize()?.width ?? 0) < 1000) await page.touchscreen.tap(...point);
+  if ((page.viewportSize()?.width ?? 0) < 1000) await singleTap(page, point, () => page.touchscreen.tap(...point));
   else {
     await page.mouse.move(...point, { steps: 4 });
     await page.mouse.click(...point);

@@ -61,6 +61,7 @@ export class Rebuy extends EventTarget {
       await execute(this.game.node, { type, host: this.#membership.host });
       this.#membership = this.#membership && { ...this.#membership, wants_rebuy: type === 'request_rebuy' };
       this.game.tell(done);
+      void this.game.attend();
     } catch (error) {
       this.game.tell(sentence(error), true);
     }
@@ -80,6 +81,7 @@ export class Rebuy extends EventTarget {
         const now = id === null ? null : await node.membership(id);
         const before = this.#membership;
         if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.game.tell(now.bought > before.bought ? words.granted : words.declined);
+        if (before && now && now.bought > before.bought && before.wants_rebuy) void this.game.attend();
         if (!this.#isSending) this.#membership = now;
       } catch {
         // The next change retries.

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { listOf } from '../felt/bets.js';
 import { chips, say } from '../text/format.js';
 import { counted, words } from '../text/social.js';
 
@@ -19,9 +20,11 @@ export class Absence {
   /** The number of rolls whose receipts the node no longer has. */
   gone = 0;
   #next;
+  #game;
 
-  /** @param {number} first @param {number} last */
-  constructor(first, last) {
+  /** @param {number} first @param {number} last @param {Pick<import('../table/game.js').Game, 'unplaced'>} [game] */
+  constructor(first, last, game = { unplaced: [] }) {
+    this.#game = game;
     this.first = first;
     this.last = last;
     this.#next = first;
@@ -30,6 +33,11 @@ export class Absence {
   /** The number of rolls that have not been fetched. */
   get waiting() {
     return this.last + 1 - this.#next;
+  }
+
+  /** The bets that the player made for these rolls, but that did not reach the table. */
+  get unplaced() {
+    return this.#game.unplaced.filter(({ round }) => round >= this.first && round <= this.last);
   }
 
   /** The rolls that decided or moved a bet of the player. */
@@ -64,6 +72,7 @@ export class Absence {
       rolls(missed.count, this.last + 1 - this.first),
       this.gone + this.waiting > 0 && rolls(missed.partly, this.found.length),
       this.found.length > 0 && say(net > 0 ? missed.won : net < 0 ? missed.lost : even, { n: chips(Math.abs(net)) }),
+      this.unplaced.length > 0 && say(missed.unplaced, { bets: listOf(this.unplaced) }),
       rolls(missed.gone, this.gone),
       rolls(missed.waiting, this.waiting),
     ].filter(Boolean).join(' ');

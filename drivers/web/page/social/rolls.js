@@ -76,7 +76,7 @@ export class Rolls {
     [this.#seen, this.#wasAway] = [{ table: table.id, round: last }, false];
     // The table itself shows a single new roll.
     if (last - seen > (isArrival ? 0 : 1)) {
-      const absence = new Absence(seen + 1, last);
+      const absence = new Absence(seen + 1, last, this.#game);
       await this.#load(absence, table, book);
       if (wasAway && this.#game.id === table.id) this.#report(absence, table, book);
     }
@@ -110,7 +110,7 @@ export class Rolls {
   #report(absence, table, book) {
     const isPlayer = Boolean(this.#game.node.company.latest(table.id)?.seat.seated)
       || book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
-    if (!absence.own.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
+    if (!absence.own.length && !absence.unplaced.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
       this.#game.tell(absence.summary);
       return;
     }

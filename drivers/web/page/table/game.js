@@ -40,6 +40,9 @@ export function plain(why, cause) {
   return wording ? say(wording, { n }) : sentence(why);
 }
 
+/** Whether an operation was refused because the dice were thrown first. @param {import('../../types.js').Cause | null} [cause] */
+export const isLate = (cause) => cause?.code === 'wrong_round' || cause?.code === 'rolling';
+
 /** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
 function undecided(before, now) {
   const roll = now.round === before.round ? null : now.last_roll;
@@ -93,6 +96,8 @@ export class Game extends EventTarget {
   betting = new Countdown();
   /** The time at which the house throws for the shooter. */
   house = new Countdown();
+  /** The latest bets at this table that were sent but not placed. @type {(import('../felt/bets.js').Stake & {round: number})[]} */
+  unplaced = [];
 
   /** @type {number | null} */
   #id = null;
@@ -143,6 +148,17 @@ export class Game extends EventTarget {
     return Boolean(this.seat && this.seat.shooter === this.seat.player);
   }
 
+  /** The other players who could take the dice. */
+  get others() {
+    return (this.scene?.players ?? []).filter(({ isYou, seated, away }) => !isYou && seated && !away);
+  }
+
+  /** Whether the player cannot afford any bet. */
+  get isBroke() {
+    const { balance = 0, choices = [] } = this.seat ?? {};
+    return !balance || (choices.length > 0 && choices.every(({ minimum_price: price }) => price > balance));
+  }
+
   /** Whether bets are closed for a roll. */
   get isRolling() {
     return Boolean(this.seat && (this.seat.rolling || this.#thrownRound >= this.seat.round));
@@ -160,6 +176,7 @@ export class Game extends EventTarget {
     this.#id = id;
     this.scene = null;
     this.pays.clear();
+    this.unplaced = [];
     this.node.follow(id);
     await this.refresh();
   }
@@ -274,9 +291,11 @@ export class Game extends EventTarget {
    *
    * @param {Operation} operation
    * @param {string} [done] A message for when it is final; `{n}` is the id of a new table.
+   * @param {(cause?: import('../../types.js').Cause | null) => string | null} [failed] Returns a message in place of
+   *   the usual one for a failure, or an empty string for none.
    * @returns {Promise<Played | null>} `null` if it failed.
    */
-  async act(operation, done = '') {
+  async act(operation, done = '', failed = () => null) {
     this.#doing.push(operation.type);
     this.changed();
     try {
@@ -285,12 +304,27 @@ export class Game extends EventTarget {
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;
     } catch (error) {
-      this.tell(plain(messageOf(error), causeOf(error)), true);
+      const message = failed(causeOf(error)) ?? plain(messageOf(error), causeOf(error));
+      if (message) this.tell(message, true);
       return null;
     } finally {
       this.#doing.splice(this.#doing.indexOf(operation.type), 1);
       this.changed();
     }
+  }
+
+  /** Sends Ready or Roll. One that comes too late has cost the player nothing, and is dropped silently. @param {'ready' | 'roll'} type */
+  async proceed(type) {
+    if (this.seat && !this.doing.has(type)) await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) => (isLate(cause) ? '' : null));
+  }
+
+  /** Shows the chain that a seated player is present. It counts only operations at the table, so not a re-buy. */
+  async attend() {
+    const you = this.scene?.players.find(({ isYou }) => isYou);
+    if (!you?.seated) return;
+    if (you.away) await this.sit();
+    // For these players, Ready has no other effect.
+    else if (you.ready || you.shooter) await this.proceed('ready');
   }
 
   /** Gives the dice to the next player. */

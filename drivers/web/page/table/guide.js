@@ -6,6 +6,7 @@
  * @module
  */
 
+import { numberOf } from '../felt/bets.js';
 import { say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { isSet, remember } from '../ui/preferences.js';
@@ -60,7 +61,14 @@ export class Guide {
       return { ...step(decided === 'point_made' ? guide.made : guide.sevenOut), isLast: true };
     }
     if (!wagers.stake('pass')) {
-      if (seat.point) return step(guide.wait);
+      if (seat.point) {
+        // Come is the pass line for a player who arrives during a hand.
+        const travelled = seat.bets.find(({ bet }) => bet.startsWith('come:'));
+        if (wagers.stake('come')) return step(rules.crapless ? guide.comeCrapless : guide.come);
+        if (travelled) return { sentence: say(guide.comePoint, { n: numberOf(travelled.bet) }), bet: '' };
+        const result = isFresh && roll.own.bets.find(({ bet }) => /^come(:|$)/.test(bet))?.result;
+        return step(result === 'win' ? guide.comeWon : result === 'lose' ? guide.comeLost : guide.late, 'come');
+      }
       return step(decided === 'natural' ? guide.natural : decided === 'craps' ? guide.craps : guide.bet, 'pass');
     }
     const isWaiting = you?.ready && !you.shooter;

@@ -14,6 +14,9 @@ import { MoreBets } from '../felt/more.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
+import { later } from '../ui/later.js';
+import { DOUBLE_TAP_MS, ignoreDoubleTaps } from '../ui/taps.js';
+import { Autopilot } from './autopilot.js';
 import { Controls } from './controls.js';
 import { Dice } from './dice.js';
 import { Guide } from './guide.js';
@@ -41,11 +44,12 @@ import { Wagers } from './wagers.js';
 
 /** The interval of the timer's display. It causes no requests. */
 const TICK_MS = 250;
-/** The longest time between the two taps of a double tap. */
-const DOUBLE_TAP_MS = 400;
+/** The states of the main button in which the table waits for this player as its shooter. */
+const TURN = ['roll', 'rollEarly', 'needsLine', 'needsBet'];
 
 /** Draws the parts of the table that need no data. @returns {Furniture} */
 export function emptyTable() {
+  ignoreDoubleTaps();
   const notice = new Notice();
   notice.show(words.status.connecting, null, false);
   tell(byId('words'), words.stage.welcome);
@@ -69,6 +73,8 @@ export class Screen {
   /** A roll whose lights are out, because the player has bet since. */
   #dimmedRound = 0;
   #wasShooter = false;
+  /** @type {import('../ui/awake.js').Awake | undefined} */
+  #awake;
   /** The state of the clocks at the last drawing. */
   #clocks = '';
   /** The latest tap that took a bet down. @type {{spot: Spot, at: number} | null} */
@@ -83,11 +89,22 @@ export class Screen {
     this.game = game;
     this.surroundings = surroundings;
     this.wagers = new Wagers(game);
+    this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
     this.details = new Details(game, this.wagers);
     this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
     this.#followGame();
     this.#followPlayer();
+    // Without this module, the screen only locks as usual.
+    later(() => import('../ui/awake.js')).then(({ Awake }) => {
+      this.#awake = new Awake();
+      this.#stayAwake();
+    }, () => {});
+  }
+
+  /** Sitting down counts already, because Safari needs the tap that does it. */
+  #stayAwake() {
+    this.#awake?.set(this.isTv || Boolean(this.game.seat?.seated) || this.game.doing.has('sit'));
   }
 
   #followGame() {
@@ -119,7 +136,7 @@ export class Screen {
 
   /** The facts that can change without a new scene. */
   #readClocks() {
-    return [this.game.isOffline, warningOf(this.game), this.game.betting.seconds > 0].join();
+    return [this.game.isOffline, warningOf(this.game), this.game.betting.seconds > 0, this.autopilot.seconds].join();
   }
 
   #followPlayer() {
@@ -172,9 +189,10 @@ export class Screen {
     const { wagers } = this;
     // The felt still shows the state before the roll, but the bet would be for the next one.
     if (this.dice.isTumbling && this.#mode !== 'explain') return this.game.tell(words.did.rolling, true);
-    // The second half of a double tap would bet on the spot that the first has cleared.
-    if (this.#mode === 'bet' && this.#cleared?.spot === spot && performance.now() - this.#cleared.at < DOUBLE_TAP_MS) return;
-    this.#cleared = this.#mode === 'down' ? { spot, at: performance.now() } : null;
+    // Further quick taps would bet on the spot that the first has cleared.
+    const isRepeat = this.#mode === 'bet' && this.#cleared?.spot === spot && performance.now() - this.#cleared.at < DOUBLE_TAP_MS;
+    this.#cleared = isRepeat || this.#mode === 'down' ? { spot, at: performance.now() } : null;
+    if (isRepeat) return;
     // With both a come and a don't come bet on a number, the player must choose.
     const isAmbiguous = spot.covers.filter((bet) => bet.startsWith('odds:') && wagers.choice(bet)).length > 1;
     if (this.#mode === 'down') this.#takeDown(spot);
@@ -200,6 +218,7 @@ export class Screen {
     if (tool === 'undo') void (wagers.undoable.length ? wagers.undo() : game.tell(noUndo));
     if (tool === 'repeat') void (wagers.repeatable.length ? wagers.makeAll(wagers.repeatable) : game.tell(noRepeat));
     if (tool === 'press') void (wagers.pressable.length ? wagers.makeAll(wagers.pressable) : game.tell(noPress));
+    if (tool === 'off') void wagers.turnAll();
     if (tool === 'down' && !wagers.removable.length) game.tell(noDown);
     if (tool === 'more') this.#toggleMore();
     else this.#setMode(tool === 'down' && !wasTakingDown && wagers.removable.length ? 'down' : 'bet');
@@ -220,14 +239,17 @@ export class Screen {
     else if (action === 'rebuy') void surroundings.rebuy.request();
     else if (action === 'sit' || action === 'back') void game.sit();
     else if (action === 'clear') void wagers.down(...wagers.removable.map(({ bet }) => bet));
-    else if (game.seat && (action === 'roll' || action === 'ready')) {
+    else if (action === 'pass') void (game.doing.has('pass_dice') || game.passDice());
+    else if (action === 'stay' || action === 'unstay') this.autopilot.stay(action === 'stay');
+    else if (action === 'roll' || action === 'ready') {
       this.notice.clear();
-      if (!game.doing.has(action)) void game.act({ type: action, table: game.seat.table, round: game.seat.round });
-    } else game.tell(statusOf(game, surroundings.rebuy).sentence);
+      void game.proceed(action);
+    } else game.tell(statusOf(game, surroundings.rebuy, this.autopilot).sentence);
   }
 
   /** Draws with the next frame, however much happens until then. */
   draw() {
+    this.#stayAwake();
     if (this.#frame) return;
     this.#frame = requestAnimationFrame(() => {
       this.#frame = 0;
@@ -245,7 +267,7 @@ export class Screen {
     if (!game.scene || this.#table !== game.id) this.#arrive();
     if (this.#mode === 'down' && !wagers.removable.length) this.#mode = 'bet';
 
-    const status = statusOf(game, this.surroundings.rebuy);
+    const status = statusOf(game, this.surroundings.rebuy, this.autopilot);
     const hint = { bet: '', down: words.controls.downHint, explain: words.controls.explainHint }[this.#mode];
     const step = isTv || hint || status.isUrgent ? null : this.guide.step();
     const latest = game.scene?.roll;
@@ -263,6 +285,7 @@ export class Screen {
     this.controls.show(wagers, status, { isTakingDown: this.#mode === 'down', isMoreOpen });
     this.#showPurse();
     mark(byId('play'), { 'data-round': game.seat?.round ?? null, 'data-rolling': game.isRolling, 'data-mode': this.#mode });
+    mark(byId('play'), { 'data-turn': !isTv && TURN.includes(status.button) });
     if (roll?.round === this.#unsettledRound) this.#settle(roll);
     if (game.isShooter && !this.#wasShooter && !isTv) this.surroundings.sound.play('turn');
     this.#wasShooter = game.isShooter;

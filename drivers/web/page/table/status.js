@@ -8,10 +8,12 @@
 import { say } from '../text/format.js';
 import { listOf, words as companyWords } from '../text/social.js';
 import { words } from '../text/table.js';
+import { lacksLineBet } from './autopilot.js';
 import { plain } from './game.js';
 
 /** @typedef {import('./game.js').Game} Game */
 /** @typedef {import('../../types.js').Scene} Scene */
+/** @typedef {import('./autopilot.js').Autopilot} Autopilot */
 
 /**
  * @typedef {object} Status
@@ -37,14 +39,17 @@ export function warningOf(game) {
 /**
  * @param {Game} game
  * @param {{isOffered: boolean, isPending: boolean}} rebuy
+ * @param {Autopilot} autopilot
  * @returns {Status}
  */
-export function statusOf(game, rebuy) {
+export function statusOf(game, rebuy, autopilot) {
   const { scene } = game;
   if (game.id === null) return { sentence: status.noTable, button: 'noTable', isUrgent: true };
   if (!scene) return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
   const exception = exceptionOf(game, scene, rebuy);
-  const usual = exception ? { ...exception, isUrgent: true } : turnOf(game, scene);
+  const turn = turnOf(game, scene, autopilot);
+  const closing = scene.seat.hosting?.closing && { ...turn, sentence: status.closing, isUrgent: true };
+  const usual = exception ? { ...exception, isUrgent: true } : closing || turn;
   return scene.seat.hosting?.last_hand ? { ...usual, sentence: `${status.lastHand} ${usual.sentence}`, isUrgent: true } : usual;
 }
 
@@ -71,18 +76,18 @@ function exceptionOf(game, { seat }, rebuy) {
   if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
-  const canAffordNothing = !seat.balance || (seat.choices.length > 0 && seat.choices.every(({ minimum_price: price }) => price > seat.balance));
-  if (canAffordNothing && !seat.on_table) {
+  // With a point on, a shooter needs no chips to roll for the others.
+  const isNeeded = game.isShooter && !seat.away && !seat.cannot_roll && game.others.length > 0;
+  if (game.isBroke && !seat.on_table && !isNeeded) {
     if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
     if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };
     if (!seat.seated) return { sentence: status.noChips, button: 'watching' };
   }
-  if (seat.away) return { sentence: status.away, button: 'back' };
-  return hosting?.closing ? { ...turnOf(game, /** @type {Scene} */ (game.scene)), sentence: status.closing } : null;
+  return seat.away ? { sentence: status.away, button: 'back' } : null;
 }
 
-/** @param {Game} game @param {Scene} scene @returns {Status} */
-function turnOf(game, { seat, table, players }) {
+/** @param {Game} game @param {Scene} scene @param {Autopilot} autopilot @returns {Status} */
+function turnOf(game, { seat, table, players }, { isStaying, seconds }) {
   if (game.isRolling) return { sentence: status.rolling, button: 'rolling' };
   const shooter = players.find((player) => player.shooter);
   if (!seat.seated) return { sentence: shooter ? status.sit : status.noShooter, button: 'sit' };
@@ -92,13 +97,18 @@ function turnOf(game, { seat, table, players }) {
     if (game.doing.has('roll')) {
       return late.length ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values } : { sentence: status.rolling, button: 'rolling' };
     }
+    if (lacksLineBet(game)) {
+      const alone = seat.on_table ? status.cannotShootAlone : status.cannotShoot;
+      return { sentence: game.others.length ? status.cannotShoot : alone, button: game.others.length ? 'pass' : 'needsLine', isUrgent: true };
+    }
     if (seat.cannot_roll) return { sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll, seat.cannot_roll_cause) : status.youBet, button: seat.point ? 'needsBet' : 'needsLine' };
     return late.length ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values } : { sentence: status.youRoll, button: 'roll' };
   }
   const values = { who: shooter?.name ?? words.rail.nobody };
   if (game.doing.has('ready') || players.some(({ isYou, ready }) => isYou && ready)) {
-    return { sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values), button: 'isReady', values };
+    return { sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values), button: isStaying ? 'staying' : 'isReady' };
   }
+  if (isStaying) return { sentence: say(status.staying, values), button: seconds ? 'stayingSoon' : 'staying', values: { n: seconds } };
   // Under rules 1 and 2, only players with a bet are waited for.
   const button = seat.hosting || seat.on_table ? 'ready' : 'readyFirst';
   return { sentence: say(table.bets.length ? status.yourMove : status.firstBet, values), button, values };

@@ -14,15 +14,12 @@ import { byId, h, put } from '../ui/dom.js';
 export class Tv {
   #isOn = false;
   #code = h('div', { id: 'tv-join' });
-  /** @type {WakeLockSentinel | undefined} */
-  #lock;
 
   /** @param {import('../node/node.js').PageNode} node @param {import('../social/standings.js').Standings} standings */
   constructor(node, standings) {
     this.node = node;
     this.standings = standings;
     byId('leave-tv').addEventListener('click', () => askForTv(false));
-    document.addEventListener('visibilitychange', () => void this.#stayAwake());
   }
 
   /** @param {boolean} isOn */
@@ -31,17 +28,10 @@ export class Tv {
     this.#isOn = isOn;
     document.body.classList.toggle('tv', isOn);
     byId('tv').hidden = !isOn;
-    void this.#stayAwake();
     if (!isOn) return;
     const { tv } = words;
     put(byId('tv'), this.#code, h('div', { id: 'tv-standings' }, h('h2', {}, tv.standings), this.standings.element));
     const join = await joinCode(this.node).catch(() => null);
     put(this.#code, ...(join ? [h('h2', {}, tv.scan), join.code, shortCode(join.link), h('p', {}, tv.note)] : [h('p', {}, tv.noLink)]));
-  }
-
-  /** Keeps the screen on, where the browser allows it. Hiding the page releases the lock. */
-  async #stayAwake() {
-    await this.#lock?.release();
-    this.#lock = this.#isOn && !document.hidden ? await navigator.wakeLock?.request().catch(() => undefined) : undefined;
   }
 }

@@ -1,23 +1,37 @@
 // @ts-check
 /**
  * The player's betting: the selected chip, bets that are not final yet, and Undo, Repeat, Press and
- * Take down. Amounts are fitted to the table's units and limits before they are sent.
+ * Take down. Amounts are fitted to the table's units and limits before they are sent, and going all in
+ * needs a confirmation.
  *
  * @module
  */
 
-import { isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
-import { chips, say } from '../text/format.js';
+import { canBeCalled, isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
+import { chips, say, sentence } from '../text/format.js';
 import { words } from '../text/table.js';
-import { plain } from './game.js';
+import { later } from '../ui/later.js';
+import { CHIPS } from '../ui/pieces.js';
+import { isLate, plain } from './game.js';
 
 /** @typedef {import('../felt/bets.js').Stake} Stake */
 /** @typedef {import('../../types.js').RollResult} RollResult */
 
+const FIRST_CHIP = 5;
+/** A move is all in from this share of the chips. Units and commissions often leave a few over. */
+const ALL_IN = 0.9;
+/** The number of failed bets that are remembered. */
+const MAX_UNPLACED = 16;
+
+/** @param {Stake[]} stakes */
+export const totalOf = (stakes) => stakes.reduce((sum, { amount }) => sum + amount, 0);
+
 /** Fires `placed` when chips are put on the felt. Other changes fire `change` on the game. */
 export class Wagers extends EventTarget {
-  /** The selected chip. */
-  chip = 5;
+  #chip = FIRST_CHIP;
+  #isAsking = false;
+  /** The exact bets and the take-downs that are not final, by name. Repeating one does nothing. @type {Set<string>} */
+  #pending = new Set();
   /** Bets on their way; `target` is the stake once they are final. @type {{bet: string, target: number}[]} */
   #sent = [];
   /** This round's moves, oldest first. @type {{stakes: Stake[], done: Promise<boolean[]>}[]} */
@@ -43,6 +57,28 @@ export class Wagers extends EventTarget {
     if (id !== this.#table) [this.#sent, this.#moves, this.#gone, this.#latest] = [[], [], [], []];
     if (seat && seat.round !== this.#round) this.#moves = [];
     [this.#table, this.#round] = [id, seat?.round ?? 0];
+    // A large chip does not come back with a win or a re-buy.
+    this.#chip = Math.max(this.chip, Math.min(this.#chip, FIRST_CHIP));
+  }
+
+  /** The selected chip, or the largest below it that the player can afford. */
+  get chip() {
+    return CHIPS.findLast((value) => value <= this.#chip && this.affords(value)) ?? 1;
+  }
+
+  set chip(value) {
+    this.#chip = value;
+  }
+
+  /** @param {number} chip */
+  affords(chip) {
+    return !this.game.seat || chip <= this.#spendable;
+  }
+
+  /** The balance less the chips that are on their way. */
+  get #spendable() {
+    const bets = new Set(this.#sent.map(({ bet }) => bet));
+    return Math.max(0, [...bets].reduce((left, bet) => left - this.sent(bet), this.game.balance ?? 0));
   }
 
   /** @param {RollResult} roll */
@@ -83,10 +119,10 @@ export class Wagers extends EventTarget {
   /** Rounds an amount up to the bet's unit and into its limits. Returns 0 if nothing fits. @param {string} bet @param {number} value */
   fit(bet, value) {
     const choice = this.choice(bet);
-    if (!choice || choice.minimum_price > (this.game.balance ?? 0)) return 0;
+    if (!choice || choice.minimum_price > this.#spendable) return 0;
     const { unit, minimum, maximum } = choice;
     const sent = this.sent(bet);
-    return Math.max(0, Math.min(Math.max(Math.ceil(value / unit) * unit, sent ? unit : minimum), maximum - sent));
+    return Math.max(0, Math.min(Math.max(Math.ceil(value / unit) * unit, sent ? unit : minimum), maximum - sent, Math.floor(this.#spendable / unit) * unit));
   }
 
   /** The reason why nothing can be bet on a spot. @param {string} bet */
@@ -98,8 +134,8 @@ export class Wagers extends EventTarget {
     if (closed) return plain(closed.why, closed.cause);
     if (!seat.balance && !seat.seated) return words.status.noChips;
     const price = this.choice(bet)?.minimum_price ?? 0;
-    const values = { bet: nameOf(bet), n: chips(price), balance: chips(seat.balance) };
-    return say(price > seat.balance ? words.did.tooFew : words.did.atLimit, values);
+    const values = { bet: nameOf(bet), n: chips(price), balance: chips(this.#spendable) };
+    return say(price > this.#spendable ? words.did.tooFew : words.did.atLimit, values);
   }
 
   /** Places the selected chip, or says why that is not possible. @param {string} bet */
@@ -107,13 +143,41 @@ export class Wagers extends EventTarget {
     const amount = this.fit(bet, this.chip);
     if (!amount) return this.game.tell(this.obstacle(bet), true);
     const unit = this.choice(bet)?.unit ?? 1;
-    const sentence = amount > this.chip && this.chip % unit ? words.did.rounded : words.did.bet;
-    this.game.confirm(say(sentence, { n: chips(amount), bet: nameOf(bet), unit }));
-    void this.make([{ bet, amount }]);
+    const message = amount > this.chip && this.chip % unit ? words.did.rounded : words.did.bet;
+    void this.#move([{ bet, amount }], say(message, { n: chips(amount), bet: nameOf(bet), unit }));
   }
 
-  /** Bets exact amounts as one move, and sits down first if necessary. @param {Stake[]} stakes @returns {Promise<boolean>} */
+  /** Bets exact amounts, unless the same ones are on their way. @param {Stake[]} stakes @returns {Promise<boolean>} Whether all are final. */
   async make(stakes) {
+    const name = listOf(stakes);
+    if (this.#pending.has(name)) return false;
+    this.#pending.add(name);
+    return this.#move(stakes).finally(() => this.#pending.delete(name));
+  }
+
+  /** Asks whether to go all in on the coming roll. @param {Stake[]} stakes */
+  async #confirmAllIn(stakes) {
+    const { game } = this;
+    const round = game.seat?.round;
+    this.#isAsking = true;
+    try {
+      const { askAllIn } = await later(() => import('./all-in.js'));
+      return game.seat?.round === round && (await askAllIn(game, stakes, this.#spendable));
+    } catch (error) {
+      game.tell(sentence(error), true);
+      return false;
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  /** Bets as one move, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
+  async #move(stakes, message) {
+    if (this.#isAsking) return false;
+    // The node refuses a typed amount above the balance, and says why.
+    const isAllIn = totalOf(stakes) >= ALL_IN * this.#spendable && totalOf(stakes) <= this.#spendable;
+    if (isAllIn && !(await this.#confirmAllIn(stakes))) return false;
+    if (message) this.game.confirm(this.game.node.condition.online ? message : say(words.did.unsent, { bets: listOf(stakes) }));
     const move = { stakes, done: Promise.all(stakes.map((stake) => this.#send(stake))) };
     this.#moves.push(move);
     this.#latest = stakes.map(({ bet }) => bet);
@@ -133,14 +197,22 @@ export class Wagers extends EventTarget {
     const { table, round, seated } = game.seat;
     const sent = { bet, target: this.stake(bet) + amount };
     this.#sent.push(sent);
-    const isFinal = (seated || (await game.sit())) && (await game.act({ type: 'bet', table, round, bet, amount })) !== null;
+    const unplaced = { round, bet, amount };
+    const failed = (/** @type {Parameters<typeof isLate>[0]} */ cause) => {
+      game.unplaced = [...game.unplaced, unplaced].slice(-MAX_UNPLACED);
+      const isOver = isLate(cause) || game.seat?.round !== round;
+      return isOver ? say(words.did.late, { bets: listOf(game.unplaced.filter((other) => other.round === round)) }) : null;
+    };
+    const hasSeat = seated || (await game.sit());
+    if (!hasSeat) failed(null);
+    const isFinal = hasSeat && (await game.act({ type: 'bet', table, round, bet, amount }, '', failed)) !== null;
     this.#sent = this.#sent.filter((other) => other !== sent);
     return isFinal;
   }
 
   /** Fits stakes to the table, and drops those that the player cannot make or afford. @param {Stake[]} stakes */
   #possible(stakes) {
-    let left = this.game.balance ?? 0;
+    let left = this.#spendable;
     return stakes.map(({ bet, amount }) => ({ bet, amount: this.fit(bet, amount) })).filter(({ amount }) => {
       if (!amount || amount > left) return false;
       left -= amount;
@@ -151,8 +223,7 @@ export class Wagers extends EventTarget {
   /** Bets several stakes and lists them for the player. @param {Stake[]} stakes */
   makeAll(stakes) {
     if (!stakes.length) return this.game.tell(words.did.noNumbers, true);
-    this.game.confirm(say(words.did.bets, { bets: listOf(stakes) }));
-    void this.make(stakes);
+    void this.#move(stakes, say(words.did.bets, { bets: listOf(stakes) }));
   }
 
   /** The stakes of Repeat. */
@@ -208,7 +279,10 @@ export class Wagers extends EventTarget {
     if (!this.up(bet)) return this.game.tell(say(words.did.notUp, { bet: nameOf(bet) }), true);
     if (isContract(bet, seat?.point ?? null, rules)) return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
     this.#moves = this.#moves.filter(({ stakes }) => !stakes.some((stake) => bets.includes(stake.bet)));
-    await this.#takeDown(bets.map((bet) => ({ bet, amount: this.up(bet) })));
+    const fresh = bets.filter((bet) => !this.#pending.has(bet));
+    for (const bet of fresh) this.#pending.add(bet);
+    await this.#takeDown(fresh.map((bet) => ({ bet, amount: this.up(bet) })));
+    for (const bet of fresh) this.#pending.delete(bet);
   }
 
   /** @param {Stake[]} stakes */
@@ -219,6 +293,26 @@ export class Wagers extends EventTarget {
     const played = await Promise.all(stakes.map(({ bet, amount }) =>
       game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) })));
     if (!played.includes(null)) game.confirm(say(words.did.down, { bets: listOf(stakes) }));
+  }
+
+  /** The bets that can be turned on and off. */
+  get switchable() {
+    return (this.game.seat?.bets ?? []).filter(({ bet }) => canBeCalled(bet));
+  }
+
+  /** Whether there are such bets, and none of them works on the next roll. */
+  get areOff() {
+    return this.switchable.length > 0 && !this.switchable.some(({ working }) => working);
+  }
+
+  /** Turns all switchable bets off, or on if they are off. */
+  async turnAll() {
+    const { game, switchable, areOff: on } = this;
+    if (!game.seat || game.doing.has('set_working')) return;
+    if (game.isRolling || !switchable.length) return game.tell(game.isRolling ? words.status.rolling : words.controls.noOff);
+    const { table, round } = game.seat;
+    const played = await Promise.all(switchable.map(({ bet }) => game.act({ type: 'set_working', table, round, bet, on })));
+    if (!played.includes(null)) game.tell(say(on ? words.did.allOn : words.did.allOff, { n: chips(totalOf(switchable)) }));
   }
 
   /** Turns a bet on or off. @param {string} bet @param {boolean} on */

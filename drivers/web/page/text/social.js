@@ -100,6 +100,7 @@ export const words = {
     partly: 'In the {rolls} found:',
     gone: 'The results of {rolls} are no longer available. Your balance includes them.',
     waiting: 'Not loaded yet: {rolls}.',
+    unplaced: 'Not placed, so you kept the chips: {bets}.',
     more: 'Load more',
     back: 'Back to the table',
   },

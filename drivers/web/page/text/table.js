@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * The text of the table screen. `{…}` stands for a value. A line under the dice has room for about 90
- * characters on the smallest phone, and a note on the main button for about 28.
+ * characters on the smallest phone, and a note on the main button for about 24.
  *
  * @module
  */
@@ -83,6 +83,9 @@ export const words = {
     noShooter: 'Tap a bet to play. First to sit shoots.',
     sit: 'You’re watching. Tap a bet to join in.',
     youBet: 'You have the dice. Bet on the pass line or don’t pass to begin.',
+    cannotShoot: 'You have the dice, but too few chips for a line bet.',
+    cannotShootAlone: 'Too few chips for a line bet. Take a bet down, or wait for the house to roll.',
+    staying: '{who} has the dice. Bet now, or you’re ready in a moment.',
     firstBet: 'Place your bets. {who} has the dice.',
     waitingFor: 'Waiting for {who}.',
     yourMove: '{who} has the dice. Bet, then press Ready.',
@@ -119,7 +122,10 @@ export const words = {
     rollSent: ['Rolling…', '{n} still betting'],
     ready: ['Ready', '{who} has the dice'],
     readyFirst: ['Ready', 'Place a bet first'],
-    isReady: ['You’re ready', '{who} has the dice'],
+    isReady: ['You’re ready', 'Tap to stay ready'],
+    staying: ['Staying ready', 'Tap to stop'],
+    stayingSoon: ['Staying ready', '{n}s to bet · tap to stop'],
+    pass: ['Pass the dice', 'No chips for a line bet'],
     clear: ['Take all down', '{n} chips come back'],
   },
 
@@ -130,6 +136,8 @@ export const words = {
     repeat: 'Repeat',
     press: 'Press',
     down: 'Take down',
+    off: 'All off',
+    on: 'All on',
     more: 'More bets',
     back: 'Table',
     what: '{action}: {bets}',
@@ -137,6 +145,7 @@ export const words = {
     noRepeat: 'Repeat bets again what the last roll took off the table.',
     noPress: 'Press doubles a bet that has just won, or your latest bet.',
     noDown: 'You have no bet that can come down.',
+    noOff: 'Place, buy, lay, hardway and come odds bets can sit out a roll. You have none.',
     downHint: 'Tap a bet to take it down.',
     explainHint: 'Tap a bet to see what it pays and its house edge.',
   },
@@ -225,6 +234,13 @@ export const words = {
     on: '{bet} is on.',
     off: '{bet} is off.',
     passed: 'The dice go to the next player.',
+    passedBroke: 'You have too few chips for a line bet, so the dice go to the next player.',
+    staying: 'You’ll be ready for every roll, after a few seconds to bet.',
+    notStaying: 'The table waits for your Ready again.',
+    allOff: '{n} chips are off. Line and one-roll bets stay on.',
+    allOn: '{n} chips are on, also on come-out rolls.',
+    unsent: 'Not placed yet: {bets}. Reconnecting…',
+    late: 'Too late for that roll. Not placed: {bets}.',
     unseated: 'You were away and lost your seat. Tap a bet to play again.',
     returned: 'Returned to you: {bets}.',
     muted: 'The host has muted you in the chat.',
@@ -264,7 +280,12 @@ export const words = {
     skipLabel: 'Skip the guide',
     doneLabel: 'Done with the guide',
     bet: 'New to craps? Tap the pass line to bet with the shooter.',
-    wait: 'The pass line opens again after the next {point} or 7, so watch for a moment.',
+    late: 'The pass line opens again after a {point} or a 7. Tap Come, which works the same way.',
+    come: 'Your come bet wins on a 7 or 11, loses on 2, 3 or 12, and else moves to the number.',
+    comeCrapless: 'Your come bet wins on a 7, and else moves to the number that is rolled.',
+    comePoint: 'Your come bet wins if another {n} comes before a 7.',
+    comeWon: 'Your come bet won, so tap Come to go again.',
+    comeLost: 'Your come bet lost, so tap Come to try again.',
     comeOut: 'Press {button}: a 7 or 11 wins at once, and a 2, 3 or 12 loses.',
     comeOutCrapless: 'Press {button}: a 7 wins at once, and any other number becomes the point.',
     waiting: 'Here comes the first roll: cheer for a 7!',

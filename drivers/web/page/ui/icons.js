@@ -19,6 +19,7 @@ const PATHS = {
   repeat: 'm17 2 4 4-4 4M21 6H8q-5 0-5 5m4 11-4-4 4-4m-4 4h13q5 0 5-5',
   press: 'm6 11 6-6 6 6M6 19l6-6 6 6',
   down: 'M12 3v12m-5-5 5 5 5-5M4 20h16',
+  power: 'M12 3v9M7 6a8 8 0 1 0 10 0',
   info: 'M12 2a10 10 0 1 0 .01 0M12 11v6M12 7.5v.1',
   more: 'M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM17 14v6M14 17h6',
   sound: 'M3 9v6h4l5 4V5L7 9zM16 9q2 3 0 6M19 6q4 6 0 12',

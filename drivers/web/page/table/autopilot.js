@@ -1,0 +1,114 @@
+// @ts-check
+/**
+ * Acts for the player so that nobody waits in vain: it passes dice that they cannot afford to roll, and
+ * sends Ready if they have nothing to bet or have chosen to stay ready. It never bets or rolls.
+ *
+ * The chain counts these operations as presence. So none is sent for a player who is away, and an
+ * unattended page gives up its seat when the chain would have taken it.
+ *
+ * @module
+ */
+
+import { words } from '../text/table.js';
+
+/** @typedef {import('./game.js').Game} Game */
+/** @typedef {{type: 'ready' | 'pass_dice', key: string, waitMs: number}} Step A step is taken once per `key`. */
+
+/** The time to see the roll, for a player who has no decision to make. */
+const PROMPT_MS = 1500;
+/** The time to start betting. It is longer on a come-out, when most players have nothing up. */
+const [BETTING_MS, COME_OUT_MS] = [5000, 10_000];
+/** The chain's default time until an absent player loses the seat. */
+const UNATTENDED_MS = 30 * 60_000;
+
+/** Whether the player is a shooter who needs a line bet and cannot pay for one. @param {Game} game */
+export function lacksLineBet({ seat, isShooter }) {
+  if (!isShooter || seat?.cannot_roll_cause?.code !== 'shooter_needs_line_bet') return false;
+  return !seat.choices.some(({ bet, minimum_price: price }) => (bet === 'pass' || bet === 'dont_pass') && price <= seat.balance);
+}
+
+export class Autopilot {
+  /** Whether the player stays ready across rolls. */
+  isStaying = false;
+  #game;
+  #timer = 0;
+  /** @type {Step | null} */
+  #step = null;
+  #dueAt = 0;
+  /** The key of the latest step of each type. @type {Partial<Record<Step['type'], string>>} */
+  #taken = {};
+  #touchedAt = Date.now();
+
+  /** @param {Game} game */
+  constructor(game) {
+    this.#game = game;
+    game.addEventListener('change', () => this.#plan());
+    for (const name of ['pointerdown', 'keydown', 'click']) {
+      addEventListener(name, ({ target }) => {
+        this.#touchedAt = Date.now();
+        // A player who is betting gets the full time again.
+        const isBetting = target instanceof Element && target.closest('#play, #details, #all-in');
+        if (isBetting && this.#step && (game.seat?.on_table || !game.isBroke)) this.#schedule(this.#step);
+      }, { capture: true });
+    }
+  }
+
+  /** The seconds until Ready is sent, or 0. */
+  get seconds() {
+    return this.#step?.type === 'ready' ? Math.max(0, Math.ceil((this.#dueAt - performance.now()) / 1000)) : 0;
+  }
+
+  /** @param {boolean} isStaying */
+  stay(isStaying) {
+    this.isStaying = isStaying;
+    this.#game.tell(isStaying ? words.did.staying : words.did.notStaying);
+    this.#game.changed();
+  }
+
+  #plan() {
+    const { seat } = this.#game;
+    if (!seat?.seated || seat.away) this.isStaying = false;
+    const next = this.#next();
+    const step = next && next.key !== this.#taken[next.type] ? next : null;
+    if (JSON.stringify(step) !== JSON.stringify(this.#step)) this.#schedule(step);
+  }
+
+  /** @returns {Step | null} */
+  #next() {
+    const game = this.#game;
+    if (!game.scene || game.isRolling || !game.node.condition.online) return null;
+    const { seat, table, players } = game.scene;
+    // An operation that is on its way may change what the player can afford.
+    if (!seat.seated || seat.away || seat.hosting?.paused || game.doing.size) return null;
+    const key = `${seat.table} ${seat.round}`;
+    if (lacksLineBet(game)) {
+      // Passing changes nothing in this key, so the dice come to rest if everybody is broke.
+      const state = [key, table.bets.length, ...game.others.map((other) => other.key)].join(' ');
+      return game.others.length ? { type: 'pass_dice', key: state, waitMs: PROMPT_MS } : null;
+    }
+    if (!players.some(({ isYou, awaited }) => isYou && awaited) || !(this.isStaying || game.isBroke)) return null;
+    if (game.isBroke) return { type: 'ready', key, waitMs: seat.on_table ? BETTING_MS : PROMPT_MS };
+    return { type: 'ready', key, waitMs: seat.point ? BETTING_MS : COME_OUT_MS };
+  }
+
+  /** @param {Step | null} step */
+  #schedule(step) {
+    clearTimeout(this.#timer);
+    this.#step = step;
+    if (!step) return;
+    this.#dueAt = performance.now() + step.waitMs;
+    this.#timer = window.setTimeout(() => this.#take(step), step.waitMs);
+  }
+
+  /** @param {Step} step */
+  #take({ type, key }) {
+    const game = this.#game;
+    if (!game.seat) return;
+    const { table, round } = game.seat;
+    this.#taken[type] = key;
+    const isUnattended = Date.now() - this.#touchedAt > UNATTENDED_MS;
+    // The player did not ask for this, so a refusal is not shown. The main button remains.
+    if (isUnattended) void game.act({ type: 'stand', table }, words.did.unseated, () => '');
+    else void game.act({ type, table, round }, type === 'pass_dice' ? words.did.passedBroke : '', () => '');
+  }
+}
