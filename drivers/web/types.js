@@ -105,6 +105,8 @@
  * @property {Person} host The table's owner.
  * @property {Roll | null} roll The latest roll. It is `null` until its receipt has arrived, which fires
  *   `change`; `table.history` may have the dice a moment earlier.
+ * @property {number[]} [preview] The player's net result if the next roll is `die1` and `die2`, at index
+ *   `(die1 - 1) * 6 + (die2 - 1)`. It is empty if the player has no bets, and absent with an older module.
  * @property {Stall | null} stall
  * @property {boolean} stuck Whether the roll in progress has waited unusually long for its dice.
  */

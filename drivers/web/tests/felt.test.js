@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { STATES, scene } from './scenes.js';
+import { FRIENDS, STATES, after as afterRoll, scene } from './scenes.js';
 import { SIZES, Screens, audit, drawn, measure, sent, show, touch } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -17,6 +17,10 @@ after(() => screens?.close());
 
 /** @param {string} name */
 const state = (name) => (STATES[name] ?? assert.fail(name))();
+
+/** A crapless table with chips on its extra numbers, of which one is the point. */
+const crapless = () =>
+  scene('crapless', { round: 9, seat: { point: 11 }, players: FRIENDS.map(({ name }) => ({ name, bets: { pass: 5, 'place:2': 4, 'place:11': 4, 'come:3': 5 } })) });
 
 for (const [name, size] of Object.entries(SIZES)) {
   test(`every state fits one screen, and nothing moves: ${name}`, () =>
@@ -45,7 +49,7 @@ for (const [name, size] of Object.entries(SIZES)) {
       await touch(page, '#more');
       assert.deepEqual((await measure(page)).faults, []);
       await touch(page, '#more');
-      await show(page, scene('crapless', { round: 9 }));
+      await show(page, crapless());
       assert.deepEqual((await measure(page)).faults, []);
     }));
 }
@@ -136,6 +140,32 @@ test('the rail shows who shoots, who is ready and who won, and the felt shows th
     assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['B', 'C', 'D', '+12']);
   }));
 
+test('the table shows what each total would win, the recent rolls, and one name for a roll', () =>
+  screens.open(state('won'), { size: SIZES.small }, async (page) => {
+    const cells = () => page.locator('#preview li').evaluateAll((cells) => cells.map((cell) => [...cell.querySelectorAll('small, b')].map((part) => part.textContent).join(' ')));
+    assert.deepEqual(await cells(), ['2 +10', '3 +5', '4 +5', '5 −5', '6 +9', '7 −70', '8 +18 +8', '9 +45', '10 +30', '11 +5', '12 +15']);
+    assert.deepEqual((await page.locator('#preview .heard').allTextContents()).slice(5, 7), ['7 loses 70', '8 wins 8 as 2 and 6, wins 8 as 3 and 5, wins 18 as 4 and 4']);
+    assert.equal(await page.locator('#point').textContent(), 'The point is 9. Hand: 6 rolls. Last rolls: 8, 5, 10, 4, 9, 7');
+    await touch(page, '#history');
+    assert.deepEqual([await page.locator('.roll-list div > b').first().textContent(), await page.locator('#words').textContent()], ['Hard eight', 'Hard eight']);
+
+    await show(page, afterRoll(scene('comeout', { round: 8 }), [3, 4], 'seven_out'));
+    assert.equal(await page.locator('#preview').textContent(), 'Bet to see here what each roll would win or lose.');
+    await show(page, { ...scene('point', { round: 9 }), preview: undefined });
+    assert.equal(await page.locator('#preview').textContent(), '');
+  }));
+
+test('a newcomer can have a bet and the game explained while the guide runs', () =>
+  screens.open(state('comeout'), { size: SIZES.small, isNew: true }, async (page) => {
+    await touch(page, '#explain');
+    await touch(page, '[data-bet="odds:pass"]');
+    await page.locator('#details', { hasText: /Point 6 or 8: 5 chips win6Point 5 or 9: 6 chips win9Point 4 or 10: 5 chips win10/ }).waitFor();
+    await page.getByRole('button', { name: 'How to play' }).tap();
+    await page.locator('#rules-sheet[open]', { hasText: 'play money' }).waitFor();
+    await audit(page);
+    assert.deepEqual(await sent(page), []);
+  }));
+
 test('each state says what happens next', () =>
   screens.open(state('comeout'), { size: SIZES.phone }, async (page) => {
     const says = () => page.evaluate(() => ['#waits', '#go b', '#go'].map((part, index) => {
@@ -198,7 +228,17 @@ test('the TV view shows everybody by name, fits the screen, and has no controls'
     assert.equal(await page.locator('#rail bdi').first().textContent(), 'Maya');
     const payouts = await page.locator(':is([data-bet="place:9"], [data-bet="hard:8"], [data-bet="yo"]) .print small').allTextContents();
     assert.deepEqual(payouts, ['7 to 5', '9 to 1', '15 to 1']);
-    assert.deepEqual((await measure(page)).faults, ['no purse']);
+    const tags = (/** @type {string} */ spot) => page.locator(`${spot} .tag`).allTextContents();
+    assert.deepEqual(await Promise.all(['[data-bet="pass"]', '[data-number="10"]', '[data-number="5"]'].map(tags)), [['M10', 'A25', 'B10', 'C5', 'E5'], ['M15'], ['A25', 'D10don’t']]);
+    assert.equal(await page.locator('#history:visible').textContent(), '8510497Hand: 6 rolls');
+    for (const answers of [state('won'), state('crowded'), state('made'), crapless()]) {
+      await show(page, answers);
+      for (const size of [{ width: 1920, height: 1080 }, SIZES.laptop]) {
+        await page.setViewportSize(size);
+        await drawn(page);
+        assert.deepEqual((await measure(page)).faults, ['no purse']);
+      }
+    }
     await audit(page);
     await touch(page, '[data-bet="field"]');
     assert.deepEqual([await sent(page), await page.locator('#go').isVisible()], [[], false]);

@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 import { fromSource } from './source.js';
 
 const target = process.env.CARGO_TARGET_DIR ?? fileURLToPath(new URL('../../../target', import.meta.url));
-const PROGRAM = process.env.BITCRAPS ?? join(target, 'debug', 'bitcraps');
+export const PROGRAM = process.env.BITCRAPS ?? join(target, 'debug', 'bitcraps');
 
 /**
  * Runs a command for a data directory, and returns what it prints.

@@ -88,7 +88,7 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
   screens.open(scene('point'), { size: SIZES.phone }, async (page) => {
     await touch(page, '#explain');
     await touch(page, spot('place:8'));
-    await page.locator('#details', { hasText: /Pays7 to 6House edge1.515 %.*Your bet12Also on itBert 6/ }).waitFor();
+    await page.locator('#details', { hasText: /WinsIf an 8 is rolled before a 7.*6 chips win7Pays7 to 6House edge1.515 %.*Your bet12Also on itBert 6/ }).waitFor();
     await page.getByRole('button', { name: 'Turn off' }).tap();
     await setNode(page, { refusal: 'the stake must be a multiple of 6, so that it can be paid exactly' });
     await page.locator('#details input').fill('7');

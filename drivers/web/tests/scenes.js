@@ -8,7 +8,7 @@
 
 import { readFileSync } from 'node:fs';
 
-/** @typedef {{status: any, seat: any, table: any, roll: any, awaited: string[], names: Record<string, string>, game?: any}} Answers */
+/** @typedef {{status: any, seat: any, table: any, roll: any, preview?: number[], awaited: string[], names: Record<string, string>, game?: any}} Answers */
 /** @typedef {{name: string, bets?: Record<string, number>, ready?: boolean}} Player */
 /** @typedef {Record<string, Record<string, number>>} Nets The net result of each decided bet, by player name. */
 
@@ -36,6 +36,12 @@ const CROWD = Array.from({ length: 16 }, (_, index) => ({
   bets: Object.fromEntries(EVERYWHERE.map((bet) => [bet, 1250])),
 }));
 
+/** A made-up preview, in which a hard 8 differs from the other ways. @param {number} scale */
+function previewOf(scale) {
+  const byTotal = [0, 0, 10, 5, 5, -5, 9, -70, 8, 45, 30, 5, 15];
+  return Array.from({ length: 36 }, (_, index) => scale * (index === 21 ? 18 : (byTotal[Math.floor(index / 6) + (index % 6) + 2] ?? 0)));
+}
+
 /**
  * @param {'comeout' | 'point' | 'crapless'} phase The saved point is 9.
  * @param {{players?: Player[], shooter?: number, round?: number, seat?: object, hosting?: object, status?: object, isWatching?: boolean}} [options]
@@ -56,6 +62,7 @@ export function scene(phase, { players, shooter = 2, round = 7, seat: changes = 
     names: Object.fromEntries(all.map(({ name }, index) => [keyOf(index), name])),
     awaited: seated.filter(({ key, ready }) => !ready && key !== keyOf(shooter)).map(({ key }) => key),
     roll: null,
+    preview: own.length ? previewOf(Math.ceil((own[0]?.amount ?? 0) / 10)) : [],
     table: {
       ...table, ...shared, id: 1, owner: keyOf(1), bets, rules: { ...table.rules, window_ms: 90_000 }, window_ends_ms: round, deadline_ms: round,
       seats: seated.map(({ key, ready }) => ({ player: key, ready, leaving: false })),
@@ -93,6 +100,11 @@ export const STATES = {
   won: () => after(scene('point'), [4, 4], 'point_stays', { Maya: { 'place:8': 14, 'hard:8': 9, field: -5 }, Bert: { 'place:8': 7 }, Eli: { field: -10 } }),
   sevenout: () => after(scene('comeout', { round: 8 }), [3, 4], 'seven_out', { Maya: { pass: -10, 'odds:pass': -20, 'place:6': -12 }, Anna: { pass: -25 }, Dev: { dont_pass: 15 } }),
   crowded: () => after(scene('point', { players: CROWD, shooter: 12, round: 9, seat: { balance: 1_234_567 } }), [5, 5], 'point_stays', { [CROWD[0]?.name ?? '']: { field: 125_000 } }),
+  made: () => after(scene('comeout', { round: 9 }), [6, 6], 'point_made', { Maya: { pass: 1250 } }),
+  ten: () => {
+    const answers = after(scene('point', { round: 3, seat: { point: 10 } }), [6, 4], 'point_set');
+    return { ...answers, table: { ...answers.table, point: 10 } };
+  },
   rolling: () => scene('point', { round: 9, seat: { rolling: true } }),
   paused: () => scene('point', { round: 9, hosting: { paused: true, last_hand: true } }),
   away: () => scene('point', { round: 9, seat: { away: true }, hosting: { away: [keyOf(0), keyOf(4)] } }),

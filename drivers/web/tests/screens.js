@@ -110,16 +110,16 @@ export async function touch(page, selector) {
   await drawn(page);
 }
 
-/** Finds scrolling, small or overlapping targets and clipped text, and measures everything that must not move. @param {Page} page */
+/** Finds scrolling, small targets, overlaps and clipped text, and measures everything that must not move. @param {Page} page */
 export const measure = (page) =>
   page.evaluate(() => {
     const { scrollWidth, scrollHeight } = document.documentElement;
     const faults = scrollWidth > innerWidth || scrollHeight > innerHeight ? [`the page scrolls: ${scrollWidth}x${scrollHeight}`] : [];
-    const nameOf = (/** @type {Element} */ element) => element.id || element.getAttribute('data-bet')?.replace(/^odds:\w+:/, 'shelf:') || element.getAttribute('aria-label');
+    const nameOf = (/** @type {Element} */ element) => element.id || element.getAttribute('data-bet')?.replace(/^odds:\w+:/, 'shelf:') || element.getAttribute('aria-label') || element.className;
     const boxesOf = (/** @type {string} */ selector) => [...document.querySelectorAll(selector)].filter((element) => element.checkVisibility({ visibilityProperty: true }))
       .map((element) => ({ element, name: nameOf(element), box: element.getBoundingClientRect() }));
     const targets = boxesOf(':is(#top, #play) :is(button, input):not(#board *)');
-    const essentials = boxesOf('#dice, #timer, #purse, #called, .puck');
+    const essentials = boxesOf('#dice, #timer, #purse, #called, #history, #preview, .puck');
     for (const id of ['dice', 'timer', 'purse']) if (!essentials.some(({ name }) => name === id)) faults.push(`no ${id}`);
     if (!essentials.some(({ element }) => element.matches('.puck'))) faults.push('no puck');
     for (const { name, box } of [...targets, ...boxesOf('#board button')]) if (box.width < 43.9 || box.height < 43.9) faults.push(`${name} is ${box.width}x${box.height}`);
@@ -133,8 +133,34 @@ export const measure = (page) =>
         if (across > 2.5 && down > 2.5) faults.push(`${a.name} overlaps ${b.name}`);
       }
     });
-    for (const { element, name } of boxesOf('#waits, #guide, #words, #go b')) {
-      if (element.scrollHeight > element.clientHeight + 2 || element.scrollWidth > element.clientWidth + 1) faults.push(`${name} clips "${element.textContent}"`);
+    for (const { element, name } of boxesOf('#waits, #guide, #words, #go b, #history, #preview, #preview ol, .tag')) {
+      if (element.scrollHeight > element.clientHeight + 2 || element.scrollWidth > element.clientWidth + 1) faults.push(`${name} clips "${element.textContent.slice(0, 100)}"`);
+    }
+    const overlap = (/** @type {DOMRect} */ a, /** @type {DOMRect} */ b) =>
+      Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 2;
+    const isInside = (/** @type {DOMRect} */ a, /** @type {DOMRect} */ b) => a.left > b.left - 1 && a.right < b.right + 1 && a.top > b.top - 1 && a.bottom < b.bottom + 1;
+    for (const { element, box } of boxesOf('#net > :first-child')) {
+      if (box.right > (element.parentElement?.getBoundingClientRect().right ?? 0) + 1) faults.push(`net clips "${element.textContent}"`);
+    }
+    /** The boxes of the visible letters in an element, without the space above and below them. */
+    const lettersOf = (/** @type {Element} */ element) => [...element.querySelectorAll('*')]
+      .filter((part) => !part.closest('.puck') && part.checkVisibility({ visibilityProperty: true }))
+      .flatMap((part) => [...part.childNodes].filter((node) => node instanceof Text)).flatMap((node) => {
+        const range = new Range();
+        range.selectNode(node);
+        return [...range.getClientRects()].map(({ x, y, width, height }) => new DOMRect(x, y + height * 0.2, width, height * 0.6));
+      });
+    // Print, chips and the puck stay inside their spot or number box, and off each other's print.
+    for (const { element, box } of boxesOf('#layout > .spot, .box, #centre .spot')) {
+      const name = `${nameOf(element)} ${element.getAttribute('data-number') ?? ''}`;
+      const print = [...element.querySelectorAll('.print')].flatMap(lettersOf);
+      const pieces = [...element.querySelectorAll('.chip, .tag, .puck')].map((piece) => piece.getBoundingClientRect());
+      const frame = new DOMRect(box.x - 1, box.y - 1, box.width + 1, box.height + 1);
+      if (![...print, ...pieces].every((part) => isInside(part, frame))) faults.push(`something crosses the border of ${name}`);
+      if (pieces.some((piece) => print.some((letters) => overlap(piece, letters)))) faults.push(`a piece covers the print of ${name}`);
+    }
+    for (const puck of essentials.filter(({ element }) => element.matches('.puck'))) {
+      if (boxesOf('#notice, #toast, #preview, .pile .chip, .tag').some(({ box }) => overlap(box, puck.box))) faults.push('the puck overlaps something');
     }
     const fixed = boxesOf('.spot, #dock > *, #dice, #timer, #notice, #rail, #menu, #mute, #chat');
     return { faults, places: Object.fromEntries(fixed.map(({ name, box }) => [name, [box.x, box.y, box.width, box.height].map(Math.round).join()])) };

@@ -9,7 +9,7 @@
 import { chips, say, text } from '../text/format.js';
 
 /**
- * The house rules that are printed on the felt. Ratios look like `7:6`.
+ * The house rules that the page prints or explains. Ratios look like `7:6`.
  *
  * @typedef {object} Rules
  * @property {boolean} [crapless]
@@ -19,6 +19,10 @@ import { chips, say, text } from '../text/format.js';
  * @property {Record<string, string>} [place]
  * @property {Record<string, string>} [hardways]
  * @property {Record<string, string>} [props]
+ * @property {Record<string, any>} [sides]
+ * @property {{when: 'on_win' | 'upfront', rate: string, rounding: string, minimum: number}} [vig]
+ * @property {Record<string, boolean>} [works_on_come_out]
+ * @property {Record<string, boolean>} [stays_after_win]
  * @property {boolean} [put_is_contract]
  * @property {number} [window_ms]
  * @property {number} [shooter_ms]

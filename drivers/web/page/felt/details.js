@@ -1,19 +1,46 @@
 // @ts-check
 /**
- * The sheet that explains a spot: payout, house edge, limits and who is on it. It also takes exact amounts
- * and turns bets on and off.
+ * The sheet that explains a spot: when it wins and loses, what a stake would win, house edge, limits and
+ * who is on it. It also takes exact amounts and turns bets on and off. It is loaded on demand.
  *
  * @module
  */
 
+import { openRules } from '../table/rules.js';
 import { capital, chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { h, mark, redraw, tell } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
-import { canBeCalled, isContract, nameOf } from './bets.js';
-import { payout } from './spot.js';
+import { canBeCalled, isContract, nameOf, numberOf } from './bets.js';
+import { explain, winnings } from './explain.js';
+import { payout, trueOdds } from './spot.js';
 
-const { details } = words;
+const details = {
+  wins: 'Wins',
+  loses: 'Loses',
+  chipWins: '1 chip wins',
+  chipsWin: '{n} chips win',
+  between: '{least} to {most}, by the roll',
+  returned: '0, chips returned',
+  rules: 'How to play',
+  pays: 'Pays',
+  edge: 'House edge',
+  yourEdge: 'Your edge',
+  none: 'None',
+  percent: '{n} %',
+  limits: 'You can bet',
+  range: '{minimum} to {maximum}',
+  steps: '{minimum} to {maximum}, in steps of {unit}',
+  price: 'Smallest bet with commission',
+  yours: 'Your bet',
+  off: '{n}, off for the next roll',
+  others: 'Also on it',
+  amount: 'Chips',
+  bet: 'Bet',
+  down: 'Take down',
+  turnOff: 'Turn off',
+  turnOn: 'Turn on',
+};
 
 export class Details {
   #sheet = new Sheet('details', '');
@@ -33,7 +60,8 @@ export class Details {
     const others = covers.filter((other) => other !== bet && (wagers.stake(other) || (other.startsWith('odds:') && wagers.choice(other))));
     this.#updates = [];
     this.#sheet.title = nameOf(bet);
-    this.#sheet.open(this.#section(bet), ...others.flatMap((other) => [h('h3', {}, nameOf(other)), this.#section(other)]));
+    const rules = h('button', { type: 'button', onclick: () => openRules(this.game.rules) }, details.rules);
+    this.#sheet.open(this.#section(bet), ...others.flatMap((other) => [h('h3', {}, nameOf(other)), this.#section(other)]), rules);
   }
 
   /** @param {string} bet */
@@ -42,7 +70,7 @@ export class Details {
     /** @type {import('../../types.js').OddsView | undefined} */
     let odds;
     const standing = () => game.seat?.bets.find((up) => up.bet === bet);
-    const [help, facts, obstacle] = [h('p'), h('dl', { class: 'facts' }), h('p', { class: 'quiet' })];
+    const [help, facts, obstacle] = [h('div', { class: 'stack explanation' }), h('dl', { class: 'facts' }), h('p', { class: 'quiet' })];
     const amount = h('input', {
       type: 'number', inputmode: 'numeric', min: 1, required: true, 'aria-label': details.amount, value: wagers.fit(bet, wagers.chip) || wagers.chip,
     });
@@ -55,10 +83,14 @@ export class Details {
     const turn = h('button', { type: 'button', onclick: () => void wagers.turn(bet, !standing()?.working) });
     const update = () => {
       const up = standing();
-      const rows = this.#facts(bet, odds);
+      const rows = [...this.#winnings(bet, amount.valueAsNumber, odds), ...this.#facts(bet, odds)];
+      const said = explain(bet, game.rules, game.seat?.point ?? null);
       const isOpen = Boolean(wagers.fit(bet, 1));
       const isFixed = Boolean(up) && isContract(bet, game.seat?.point ?? null, game.rules);
-      tell(help, odds?.help ?? '');
+      redraw(help, said ?? odds?.help ?? '', () => (said ? [
+        h('dl', {}, h('dt', { class: 'good' }, details.wins), h('dd', {}, said.wins), h('dt', { class: 'bad' }, details.loses), h('dd', {}, said.loses)),
+        h('p', { class: 'quiet' }, said.notes.join(' ')),
+      ] : [odds?.help]));
       redraw(facts, rows, () => rows.flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]));
       tell(obstacle, isFixed ? say(words.did.contract, { bet: nameOf(bet) }) : isOpen || up ? '' : wagers.obstacle(bet));
       tell(turn, up?.working ? details.turnOff : details.turnOn);
@@ -67,6 +99,7 @@ export class Details {
       mark(turn, { hidden: !up || !canBeCalled(bet) });
     };
     this.#updates.push(update);
+    amount.addEventListener('input', update);
     update();
     // Computing the odds blocks the page for a moment, so the sheet is drawn first.
     requestAnimationFrame(() => setTimeout(async () => {
@@ -83,6 +116,28 @@ export class Details {
     return id === null ? undefined : (await node.odds(id, bet).catch(() => [])).find((odds) => odds.bet === bet);
   }
 
+  /** The engine's payout, also while the bet is closed. @param {string} bet @param {number} [point] */
+  #pays(bet, point) {
+    const number = point ?? (bet.startsWith('odds:') && Number(numberOf(bet)));
+    if (number) return trueOdds(number, bet.includes('dont_'));
+    return /^((dont_)?(pass|come)|put)\b/.test(bet) ? say(words.felt.ratio, { a: 1, b: 1 }) : payout(this.game, bet);
+  }
+
+  /** The winnings of an amount, rounded as a tap would round it. @param {string} bet @param {number} typed @param {import('../../types.js').OddsView | undefined} odds */
+  #winnings(bet, typed, odds) {
+    const { game, wagers } = this;
+    const wanted = Number.isSafeInteger(typed) && typed > 0 ? typed : wagers.chip;
+    // The engine's odds of a pass odds bet are for a point of 6, whose unit does not fit the others.
+    const closed = bet.startsWith('odds:') ? { unit: Number(this.#pays(bet).split(' to ')[1] ?? 1), minimum: 1 } : odds;
+    const limits = wagers.choice(bet) ?? closed;
+    if (!limits) return [];
+    const stake = wagers.fit(bet, wanted) || Math.max(Math.ceil(wanted / limits.unit) * limits.unit, limits.minimum);
+    return winnings(bet, stake, game.rules, (point) => this.#pays(bet, point)).map(({ when, stake, least, most }) => [
+      `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
+      least < most ? say(details.between, { least: chips(least), most: chips(most) }) : most ? chips(most) : details.returned,
+    ]);
+  }
+
   /** @param {string} bet @param {import('../../types.js').OddsView | undefined} odds */
   #facts(bet, odds) {
     const { game, wagers } = this;
@@ -93,7 +148,7 @@ export class Details {
     const others = (game.scene?.players ?? []).filter(({ isYou }) => !isYou)
       .flatMap(({ name, bets }) => bets.filter((one) => one.bet === bet).map(({ amount }) => `${name} ${chips(amount)}`));
     const rows = [
-      [details.pays, capital(payout(game, bet))],
+      [details.pays, capital(this.#pays(bet))],
       [edge.startsWith('-') ? details.yourEdge : details.edge, edge && (Number(edge) ? say(details.percent, { n: edge.replace('-', '') }) : details.none)],
       [details.limits, limits && say(limits.unit > 1 ? details.steps : details.range, limits)],
       [details.price, choice && choice.minimum_price > choice.minimum ? chips(choice.minimum_price) : ''],

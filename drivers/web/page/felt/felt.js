@@ -8,7 +8,7 @@
 
 import { say } from '../text/format.js';
 import { words } from '../text/table.js';
-import { h, mark, put, tell } from '../ui/dom.js';
+import { h, mark, put } from '../ui/dom.js';
 import { mayAnimate } from '../ui/preferences.js';
 import { HARDWAYS, PROPS, nameOf, numbersOf, pairOf } from './bets.js';
 import { keepTabStop } from './gestures.js';
@@ -107,15 +107,21 @@ export class Felt {
     return box;
   }
 
-  /** While it is off, the puck waits at the corner of the layout. @param {number | null} point */
+  /**
+   * The puck takes the place of the point's number, so it covers nothing. While it is off, it lies in
+   * the come box, which is empty then.
+   *
+   * @param {number | null} point
+   */
   #movePuck(point) {
     const puck = this.#puck;
-    const home = this.element.querySelector(point ? `[data-number="${point}"]` : '#layout');
+    const home = this.element.querySelector(point ? `[data-number="${point}"] .print` : '.come');
     if (!home || puck.parentElement === home) return;
     const from = puck.isConnected && mayAnimate() && puck.getBoundingClientRect();
-    tell(puck, point ? words.stage.on : words.stage.off);
+    put(puck, ...(point ? [h('small', {}, words.stage.on), point] : [words.stage.off]));
     mark(puck, { class: 'puck', 'data-on': Boolean(point) });
-    home.append(puck);
+    for (const box of this.element.querySelectorAll('.box')) mark(box, { 'data-point': box.contains(home) });
+    home.prepend(puck);
     if (!from) return;
     const to = puck.getBoundingClientRect();
     puck.animate({ translate: [`${from.x - to.x}px ${from.y - to.y}px`, '0 0'] }, { duration: 450, easing: 'ease-in-out' });

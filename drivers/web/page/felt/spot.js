@@ -11,6 +11,7 @@ import { words } from '../text/table.js';
 import { h, mark, redraw, tell } from '../ui/dom.js';
 import { chip, crowd, marker, pair, short } from '../ui/pieces.js';
 import { diceOf, nameOf, printedRatio, stemOf } from './bets.js';
+import { showStakes } from './stakes.js';
 
 /**
  * Everything that spots show.
@@ -45,7 +46,7 @@ export function payout(game, bet) {
 }
 
 /** @param {number | null} point @param {boolean} isLaid */
-function trueOdds(point, isLaid) {
+export function trueOdds(point, isLaid) {
   if (point === null) return '';
   const [a = 1, b = 1] = [[6, 5], [3, 2], [2, 1], [3, 1], [6, 1]][Math.abs(point - 7) - 1] ?? [];
   return say(words.felt.ratio, isLaid ? { a: b, b: a } : { a, b });
@@ -100,7 +101,8 @@ export class Spot {
       bet, amount: wagers.stake(bet), sent: wagers.sent(bet), isOff: game.seat?.bets.find((up) => up.bet === bet)?.working === false,
     }));
     const friends = (game.scene?.players ?? []).filter(({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)));
-    this.#showChips(own, friends);
+    this.#showChips(own);
+    if (!isTv || !showStakes(this.#friends, friends, covers)) this.#showMarkers(friends);
     this.#showResult(view);
     const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
     mark(element, {
@@ -122,8 +124,8 @@ export class Spot {
     tell(this.#spoken, facts.filter(Boolean).join(', '));
   }
 
-  /** @param {{bet: string, amount: number, sent: number, isOff: boolean}[]} own @param {import('../../types.js').Person[]} friends */
-  #showChips(own, friends) {
+  /** @param {{bet: string, amount: number, sent: number, isOff: boolean}[]} own */
+  #showChips(own) {
     redraw(this.#own, own, () => own.map(({ bet, amount, sent, isOff }) => {
       const hasCaption = this.covers.length > 1 && (own.length > 1 || bet !== this.covers[0] || this.#options.name);
       const caption = hasCaption && words.felt.captions[bet.startsWith('odds:') ? 'odds' : stemOf(bet)];
@@ -132,6 +134,10 @@ export class Spot {
         chip(amount), isOff && h('b', { class: 'off-tag' }, words.stage.off), caption && h('small', {}, caption),
       );
     }));
+  }
+
+  /** @param {import('../../types.js').Person[]} friends */
+  #showMarkers(friends) {
     const shown = friends.length > MAX_MARKERS ? friends.slice(0, MAX_MARKERS - 1) : friends;
     redraw(this.#friends, friends.map(({ name, colour }) => [name, colour]), () =>
       [...shown.map(marker), ...(shown === friends ? [] : [crowd(friends.length - shown.length)])].map((piece) => h('span', {}, piece)));

@@ -60,8 +60,8 @@ export class Scenes {
 
   /** @param {number} id @returns {Promise<Scene>} */
   async scene(id) {
-    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'stuck'> & {awaited: string[]}} */
-    const { seat, table, roll, stuck, awaited } = await this.#ask({ ask: 'scene', id });
+    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'preview' | 'stuck'> & {awaited: string[]}} */
+    const { seat, table, roll, preview, stuck, awaited } = await this.#ask({ ask: 'scene', id });
     const seated = table.seats.map(({ player }) => player);
     const keys = [...new Set([...seated, table.owner])];
     // A spectator usually has no name, and is left out so that it does not ask after every change.
@@ -78,7 +78,7 @@ export class Scenes {
       bets: table.bets.filter((up) => up.player === player).map(({ bet, amount, working }) => ({ bet, amount, working })),
     }));
     const stall = this.#stall.isStalled ? await this.#describeStall() : null;
-    this.#latest = { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, stall, stuck };
+    this.#latest = { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, preview, stall, stuck };
     return this.#latest;
   }
 

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { callOf } from '../table/stage.js';
 import { say, signed } from '../text/format.js';
 import { counted, words } from '../text/social.js';
 import { save } from '../ui/device.js';
@@ -154,7 +155,7 @@ export class Rolls {
     const net = roll?.bets.length ? roll.net : null;
     return h('li', { 'data-round': round },
       pair(dice), h('span', { class: 'heard' }, say(text.dice, { a, b, total: a + b })),
-      h('div', {}, h('b', {}, roll?.words ?? a + b),
+      h('div', {}, h('b', {}, callOf(roll ?? { dice })),
         h('small', { class: 'quiet' }, [say(text.roll, { n: round }), ...(roll ? details(roll) : [])].join(' · '))),
       net !== null && h('b', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net)),
       h('button', { type: 'button', 'aria-label': say(text.proofOf, { n: round }), onclick: prove }, text.proof));

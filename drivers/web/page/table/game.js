@@ -240,7 +240,7 @@ export class Game extends EventTarget {
     const [roll, { balance }] = await Promise.all([node.company.roll(id, scene.seat.round), node.account(node.key.peer)]);
     if (id !== this.#id) return;
     const seat = { ...scene.seat, round: roll.round + 1, rolling: false, balance, on_table: 0, bets: [], choices: [], last_roll: roll.own };
-    [this.scene, this.balance] = [{ ...scene, seat, roll, players: scene.players.map((player) => ({ ...player, bets: [] })) }, balance];
+    [this.scene, this.balance] = [{ ...scene, seat, roll, preview: undefined, players: scene.players.map((player) => ({ ...player, bets: [] })) }, balance];
     this.#thrown({ round: roll.round, dice: roll.dice });
     this.dispatchEvent(new CustomEvent('roll', { detail: roll.own }));
     this.changed();

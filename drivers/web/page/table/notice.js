@@ -48,7 +48,7 @@ export class Notice {
     const hadFocus = document.activeElement === byId('skip');
     mark(byId('notice'), { 'data-guiding': this.#isGuiding });
     mark(byId('skip'), { hidden: !step, 'aria-label': step?.isLast ? guide.doneLabel : guide.skipLabel });
-    mark(byId('explain'), { hidden: this.#isGuiding, 'aria-pressed': String(isExplaining) });
+    mark(byId('explain'), { 'aria-pressed': String(isExplaining) });
     if (hadFocus && !step) byId('explain').focus();
   }
 }

@@ -10,7 +10,7 @@ import { Sheet } from '../ui/sheet.js';
 
 const TITLE = 'How to play';
 const INTRODUCTION = 'Craps is a game of two dice. Everybody bets against the bank, so friends often win together. The chips are play money.';
-const CLOSING = 'At the table, tap ⓘ and then any bet to see when it wins and what it pays under that table’s rules.';
+const CLOSING = 'At the table, the row above the numbers shows what each total would win or lose for you. Tap ⓘ and then any bet to see when it wins and what it pays.';
 
 /** The sections, as headings and paragraphs. Text between asterisks is a term that is being introduced. @param {boolean} isCrapless */
 const sections = (isCrapless) => [
@@ -18,7 +18,7 @@ const sections = (isCrapless) => [
   ['The come-out roll', `The first roll is the *come-out*. ${isCrapless
     ? 'At this crapless table, a 7 wins the pass line at once.'
     : 'A 7 or 11 wins the pass line at once. A 2, 3 or 12, called *craps*, loses it.'} Any other total becomes the *point*.`],
-  ['The point', 'The round marker, the *puck*, turns from OFF to ON and marks the point. If the shooter rolls the point again before a 7, the pass line wins, and a new come-out follows.'],
+  ['The point', 'A marker, the *puck*, turns from OFF to ON and marks the point. If the shooter rolls the point again before a 7, the pass line wins, and a new come-out follows.'],
   ['Seven-out', 'If a 7 comes first, that is a *seven-out*. The pass line and most other bets lose, the shooter’s *hand* is over, and the dice go to the next player.'],
   [
     'Good first bets',

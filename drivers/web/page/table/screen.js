@@ -6,7 +6,6 @@
  * @module
  */
 
-import { Details } from '../felt/details.js';
 import { Felt } from '../felt/felt.js';
 import { settle } from '../felt/flights.js';
 import { listen } from '../felt/gestures.js';
@@ -65,6 +64,8 @@ export class Screen {
   #mode = 'bet';
   #more = new MoreBets(byId('more-bets'));
   #isMoreOpen = false;
+  /** @type {import('../felt/details.js').Details | undefined} */
+  #details;
   #frame = 0;
   /** The table whose dice are shown. @type {number | null} */
   #table = null;
@@ -91,7 +92,6 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
-    this.details = new Details(game, this.wagers);
     this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
     this.#followGame();
     this.#followPlayer();
@@ -143,7 +143,7 @@ export class Screen {
     const { controls, wagers } = this;
     const unlessTv = (/** @type {(spot: Spot) => void} */ action) => (/** @type {Spot} */ spot) => !this.isTv && this.game.seat && action(spot);
     const actions = {
-      tap: unlessTv((spot) => this.#tap(spot)), explain: unlessTv((spot) => this.details.open(spot)), down: unlessTv((spot) => this.#takeDown(spot)),
+      tap: unlessTv((spot) => this.#tap(spot)), explain: unlessTv((spot) => void this.#explain(spot)), down: unlessTv((spot) => this.#takeDown(spot)),
     };
     listen(this.felt.element, actions);
     listen(this.#more.element, actions);
@@ -196,9 +196,15 @@ export class Screen {
     // With both a come and a don't come bet on a number, the player must choose.
     const isAmbiguous = spot.covers.filter((bet) => bet.startsWith('odds:') && wagers.choice(bet)).length > 1;
     if (this.#mode === 'down') this.#takeDown(spot);
-    else if (this.#mode === 'explain' || isAmbiguous) this.details.open(spot);
+    else if (this.#mode === 'explain' || isAmbiguous) void this.#explain(spot);
     else wagers.place(spot.bet);
     this.#setMode('bet');
+  }
+
+  /** @param {Spot} spot */
+  async #explain(spot) {
+    const { Details } = await later(() => import('../felt/details.js'));
+    (this.#details ??= new Details(this.game, this.wagers)).open(spot);
   }
 
   /** Takes one bet off a spot, odds first. @param {Spot} spot */

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The words and figures beside the dice: the call, the result, the recent rolls and the timer.
+ * The words and figures beside the dice: the call, the result, the recent rolls, the preview and the timer.
  *
  * @module
  */
@@ -9,20 +9,28 @@ import { nameOf, numberOf } from '../felt/bets.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/table.js';
 import { byId, h, mark, redraw, tell } from '../ui/dom.js';
+import { HandCounter } from './hand.js';
+import { showPreview } from './preview.js';
 
 /** @typedef {import('./game.js').Game} Game */
 /** @typedef {import('../../types.js').Roll} Roll */
 /** @typedef {import('../../types.js').RollResult} RollResult */
 
 const { stage } = words;
-const RECENT_ROLLS = 6;
+/** Those that do not fit wrap out of sight. */
+const RECENT_ROLLS = 10;
 /** The number of players whose results a spectator reads beside the dice. */
 const MAX_WINNERS = 3;
 /** More decided bets than this do not fit beside the dice. The felt shows them all. */
 const MAX_LISTED = 3;
 
-/** The stickman's call, short enough for a phone. @param {Pick<RollResult, 'dice' | 'call'>} roll */
-function callOf({ dice: [a, b], call }) {
+/** A call with more letters shrinks to fit. */
+const LONG_CALL = 12;
+
+const hands = new HandCounter();
+
+/** A roll's name, short enough for a phone. Without a `call`, it names only the dice. @param {{dice: readonly number[], call?: string}} roll */
+export function callOf({ dice: [a = 0, b = 0], call = '' }) {
   const n = a + b;
   const Total = words.totals[n] ?? '';
   const calls = /** @type {Record<string, string>} */ (words.calls);
@@ -54,27 +62,38 @@ export function spoken(roll, balance) {
 
 /** @param {Game} game @param {import('./dice.js').Dice} dice @param {boolean} isTv */
 export function showStage(game, dice, isTv) {
-  const { seat, table, scene } = game;
+  const { seat, scene } = game;
   const point = seat?.point ? say(stage.point, { n: seat.point }) : stage.noPoint;
   const roll = scene?.roll?.round === dice.shown?.round ? scene?.roll : null;
-  const total = dice.shown ? words.totals[dice.shown.dice[0] + dice.shown.dice[1]] : undefined;
-  tell(byId('words'), roll ? callOf(roll.own) : (total ?? stage.welcome));
+  const name = dice.shown ? callOf(roll?.own ?? dice.shown) : stage.welcome;
+  redraw(byId('words'), name, () => [h('span', { class: name.length > LONG_CALL && 'long' }, name)]);
   mark(byId('words'), { 'data-call': roll?.own.call ?? null });
 
   const own = roll && !isTv ? resultOf(roll.own) : '';
   const winners = roll && (isTv || !seat?.seated) ? winnersOf(game, roll) : [];
   const standing = roll?.own.call === 'point_set' && seat?.point ? say(stage.needs, { n: seat.point }) : point;
-  const line = own || winners.map(({ name, net }) => `${name} ${signed(net)}`).join(' · ') || (seat ? standing : '');
+  const line = own || (seat ? standing : '');
   const decided = own && roll ? roll.own.bets.filter(({ net }) => net) : [];
   const parts = decided.length > MAX_LISTED ? '' : decided.map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ');
-  redraw(byId('net'), [line, parts], () => [h('b', {}, line), parts && h('small', {}, ` ${parts}`)]);
+  redraw(byId('net'), [line, parts, winners], () => (winners.length && !own
+    ? winners.map(({ name, net }, index) => h('b', { class: 'winner' }, index > 0 && ' · ', h('bdi', {}, name), ` ${signed(net)}`))
+    : [h('b', {}, line), parts && h('small', {}, ` ${parts}`)]));
   mark(byId('net'), { 'data-net': Math.sign(own ? (roll?.own.net ?? 0) : (winners[0]?.net ?? 0)) });
 
-  const totals = (table?.history ?? []).slice(-RECENT_ROLLS).map(([a, b]) => a + b);
-  redraw(byId('history'), [totals, point], () => [
-    h('small', {}, say(stage.history, { point })), ...totals.map((n) => h('b', { class: n === 7 ? 'seven' : '' }, n)),
-  ]);
-  tell(byId('point'), seat ? point : '');
+  showHistory(game, seat ? point : '');
+  showPreview(byId('preview'), scene);
+}
+
+/** Shows the recent rolls, newest first, and the length of the hand. @param {Game} game @param {string} point */
+function showHistory({ table, rules }, point) {
+  const totals = (table?.history ?? []).slice(-RECENT_ROLLS).map(([a, b]) => a + b).reverse();
+  const hand = table && hands.count(table, rules);
+  const run = !hand ? '' : hand.isExact ? say([stage.newHand, stage.firstRoll][hand.rolls] ?? stage.hand, { n: hand.rolls })
+    : say(stage.hand, { n: `${hand.rolls}+` });
+  redraw(byId('history'), [totals, run], () => (totals.length
+    ? [h('span', {}, ...totals.map((n) => h('b', { class: n === 7 && 'seven' }, n))), h('small', {}, run || stage.history)]
+    : []));
+  tell(byId('point'), [point, run, totals.length && `${stage.history}: ${totals.join(', ')}`].filter(Boolean).join('. '));
 }
 
 /** Counts down the betting window, and then the shooter's time. @param {Game} game */

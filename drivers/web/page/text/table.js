@@ -41,17 +41,29 @@ export const words = {
     won: 'You won {n}',
     lost: 'You lost {n}',
     even: 'You broke even',
-    moved: 'Your bet moves to the {n}',
+    moved: 'Your bet moves to {n}',
     point: 'The point is {n}',
     noPoint: 'Come-out roll',
-    needs: 'Shooter needs another {n}',
+    needs: '{n} before a 7 wins',
     spoken: '{dice}. {call}. {result} Your balance is {balance}.',
-    history: 'Last rolls · {point}',
+    history: 'Last rolls',
+    newHand: 'New hand',
+    firstRoll: 'Hand: 1 roll',
+    hand: 'Hand: {n} rolls',
     betting: '{time} left to bet',
     house: 'The dice roll in {time}',
     noTimer: 'No timer is running',
     on: 'ON',
     off: 'OFF',
+  },
+
+  preview: {
+    label: 'What the next roll would win or lose for you',
+    none: 'Bet to see here what each roll would win or lose.',
+    wins: 'wins {n}',
+    loses: 'loses {n}',
+    even: 'wins nothing',
+    way: '{result} as {a} and {b}',
   },
 
   totals: ['', '', 'Two', 'Three', 'Four', 'Five', 'Six', 'Seven', 'Eight', 'Nine', 'Ten', 'Eleven', 'Twelve'],
@@ -63,8 +75,6 @@ export const words = {
     seven_out: 'Seven out',
     hard: 'Hard {total}',
     easy: 'Easy {total}',
-    5: 'No-field five',
-    9: 'Nine, centre field',
     11: 'Yo, eleven',
   },
 
@@ -147,7 +157,7 @@ export const words = {
     noDown: 'You have no bet that can come down.',
     noOff: 'Place, buy, lay, hardway and come odds bets can sit out a roll. You have none.',
     downHint: 'Tap a bet to take it down.',
-    explainHint: 'Tap a bet to see what it pays and its house edge.',
+    explainHint: 'Tap a bet to see when it wins and what it pays.',
   },
 
   felt: {
@@ -175,7 +185,7 @@ export const words = {
 
   more: {
     label: 'More bets',
-    tabs: /** @type {Record<string, string>} */ ({ centre: 'Centre', numbers: 'Numbers', roll: 'One roll', hand: 'Side bets' }),
+    tabs: /** @type {Record<string, string>} */ ({ centre: 'Centre', numbers: 'Numbers', roll: 'Specials', hand: 'Side bets' }),
     across: 'Across',
     acrossNote: 'Place every number',
     inside: 'Inside',
@@ -203,26 +213,6 @@ export const words = {
       order: 'The next rolls, in this order',
       other: 'Other bets',
     }),
-  },
-
-  details: {
-    pays: 'Pays',
-    edge: 'House edge',
-    yourEdge: 'Your edge',
-    none: 'None',
-    percent: '{n} %',
-    limits: 'You can bet',
-    range: '{minimum} to {maximum}',
-    steps: '{minimum} to {maximum}, in steps of {unit}',
-    price: 'Smallest bet with commission',
-    yours: 'Your bet',
-    off: '{n}, off for the next roll',
-    others: 'Also on it',
-    amount: 'Chips',
-    bet: 'Bet',
-    down: 'Take down',
-    turnOff: 'Turn off',
-    turnOn: 'Turn on',
   },
 
   did: {

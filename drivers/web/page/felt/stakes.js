@@ -1,0 +1,56 @@
+// @ts-check
+/**
+ * The players' stakes on a spot of the TV view, as tags with an initial and an amount. `tv.css` gives
+ * each spot a grid of slots.
+ *
+ * @module
+ */
+
+import { words } from '../text/table.js';
+import { colourOf, initialOf } from '../ui/avatar.js';
+import { h, redraw } from '../ui/dom.js';
+import { short } from '../ui/pieces.js';
+
+/** @typedef {{name: string, colour: number, amount: number}} Stake */
+
+/** Whether a bet wins on a 7 before its number. @param {string} bet */
+const isDont = (bet) => /dont_|^lay:|^place_to_lose:/.test(bet);
+
+/** @param {{amount: number}[]} stakes */
+const sumOf = (stakes) => stakes.reduce((sum, { amount }) => sum + amount, 0);
+
+/**
+ * Returns `false` if the screen is too small for tags.
+ *
+ * @param {HTMLElement} pile
+ * @param {import('../../types.js').ScenePlayer[]} players
+ * @param {string[]} covers The spot's bets. A player's bets on one side are added up.
+ */
+export function showStakes(pile, players, covers) {
+  const style = getComputedStyle(pile);
+  const [columns = 0, rows = 0] = ['--columns', '--rows'].map((name) => Number(style.getPropertyValue(name)));
+  if (!columns) return false;
+  const [dos = [], donts = []] = [false, true].map((side) => players.map(({ name, colour, bets }) => ({
+    name, colour, amount: sumOf(bets.filter(({ bet }) => covers.includes(bet) && isDont(bet) === side)),
+  })).filter(({ amount }) => amount));
+  // In a number's box, which takes both sides, a don't bet is labelled and fills a row.
+  const isShared = !covers.every(isDont);
+  const dontRows = isShared ? Math.min(donts.length, Math.max(1, rows - Math.ceil(dos.length / columns))) : rows;
+  redraw(pile, [dos, donts, columns, rows], () => [
+    ...tags(dos, (rows - dontRows) * columns, ''),
+    ...(isShared ? tags(donts, dontRows, 'dont wide', words.felt.captions.dont_come) : tags(donts, rows * columns, 'dont')),
+  ]);
+  return true;
+}
+
+/** If the stakes outnumber the slots, the last tag adds up the smallest ones. @param {Stake[]} stakes @param {number} slots @param {string} kind @param {string} [label] */
+function tags(stakes, slots, kind, label) {
+  const shown = stakes.length > slots ? stakes.toSorted((a, b) => b.amount - a.amount).slice(0, slots - 1) : stakes;
+  const rest = stakes.filter((stake) => !shown.includes(stake));
+  const tag = (/** @type {string} */ colour, /** @type {string} */ who, /** @type {string} */ amount) =>
+    h('span', { class: `tag ${kind} ${colour}` }, h('i', {}, who), h('b', { 'data-length': amount.length }, amount), label && h('em', {}, label));
+  return [
+    ...shown.map((stake) => tag(colourOf(stake), initialOf(stake), short(stake.amount))),
+    rest.length > 0 && tag('rest', `+${rest.length}`, short(sumOf(rest))),
+  ];
+}
