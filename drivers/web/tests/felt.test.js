@@ -226,7 +226,7 @@ test('the TV view shows everybody by name, fits the screen, and has no controls'
     await page.getByRole('button', { name: 'TV view' }).click();
     await page.locator('#net', { hasText: 'Maya +18 · Bert +7' }).waitFor();
     assert.equal(await page.locator('#rail bdi').first().textContent(), 'Maya');
-    const payouts = await page.locator(':is([data-bet="place:9"], [data-bet="hard:8"], [data-bet="yo"]) .print small').allTextContents();
+    const payouts = await page.locator(':is([data-bet="place:9"], [data-bet="hard:8"], [data-bet="yo"]) .print > small').allTextContents();
     assert.deepEqual(payouts, ['7 to 5', '9 to 1', '15 to 1']);
     const tags = (/** @type {string} */ spot) => page.locator(`${spot} .tag`).allTextContents();
     assert.deepEqual(await Promise.all(['[data-bet="pass"]', '[data-number="10"]', '[data-number="5"]'].map(tags)), [['M10', 'A25', 'B10', 'C5', 'E5'], ['M15'], ['A25', 'D10don’t']]);
