@@ -31,7 +31,7 @@ emptyHeader(sound);
 const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 
-const { node, table, greeting } = await enter(isSpectator);
+const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
 const game = new Game(node);
 const rebuy = new Rebuy(game);
 const members = new Members(game);
@@ -103,4 +103,5 @@ for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, his
 game.dispatchEvent(new Event('connected'));
 game.changed();
 /** @type {HTMLElement | null} */ (tapped)?.click();
+if (lacksSpareKey) void later(() => import('./menu/return-link.js')).then(({ offerReturnLink }) => offerReturnLink(game));
 void preload();

@@ -29,6 +29,7 @@ export class PageNode extends EventTarget {
   /** @type {import('../types.js').Membership | null} */
   member = null;
   invitation = null;
+  links = { unopenedMs: () => 0 };
   company = new Scenes(/** @type {any} */ (this), async (question) => this.#answer(/** @type {any} */ (question)));
 
   static async open() {

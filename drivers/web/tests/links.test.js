@@ -170,3 +170,29 @@ test('a page redials within seconds once it no longer lacks the network key', (c
   const [[first, second = Infinity]] = runShutOut(context, (now) => now < 30_000);
   assert.ok(first === 0 && second >= 30 && second <= 35, `dialled at ${first} and ${second}`);
 });
+
+test('a server whose address opens no WebSocket is dialled by name, on a local network only', (context) => {
+  let now = 0;
+  /** @type {string[]} */
+  const dialled = [];
+  class Socket {
+    /** @param {string} url */
+    constructor(url) {
+      dialled.push(url);
+    }
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  for (const server of ['http://192.168.1.20:7713/', 'https://craps.example/']) {
+    const owner = { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, lacksKey: () => false };
+    const links = new Links(new Routes({ read: () => null, write() {} }, new URL(server)), owner);
+    links.want(true);
+    context.mock.timers.tick(STEP_MS);
+    now += 3000;
+    assert.equal(links.unopenedMs(server), 3000);
+    links.suggest('bitcraps-87acb39d.local:7713');
+    context.mock.timers.tick(STEP_MS);
+  }
+  assert.deepEqual(dialled, ['ws://192.168.1.20:7713/link', 'ws://bitcraps-87acb39d.local:7713/link', 'wss://craps.example/link']);
+});

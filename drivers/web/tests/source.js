@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 
 /** Where a file is; `BITCRAPS_WEB_BUILT` names another folder for what is built, as it does for `build`. @param {string} path */
-function place(path) {
+export function pathOf(path) {
   const built = process.env.BITCRAPS_WEB_BUILT;
   return built && path.startsWith('built/') ? join(built, path.slice('built/'.length)) : new URL(`../${path}`, import.meta.url);
 }
@@ -21,7 +21,7 @@ function place(path) {
 /** The page's files, each by its name in the browser. */
 export async function pageFiles() {
   const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
-  return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, place(path)]));
+  return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, pathOf(path)]));
 }
 
 /** @param {number} port The node's. @returns {Promise<{port: number, close: () => void}>} */

@@ -135,7 +135,7 @@ impl Announcement {
         ];
         let named = tables.named.iter();
         properties.extend(named.map(|(id, name)| (format!("{TABLE}{id}"), name.clone())));
-        let host = format!("bitcraps-{}.local.", self.node);
+        let host = format!("{}.", host_name(&self.node));
         let (ip, port) = (self.listens_on.ip(), self.listens_on.port());
         if !ip.is_unspecified() {
             return ServiceInfo::new(SERVICE, &self.node, &host, ip, port, &properties[..]);
@@ -145,6 +145,11 @@ impl Announcement {
         service.set_interfaces(vec![addresses(ip)]);
         Ok(service)
     }
+}
+
+/// Returns the host name that a node announces, given the short form of its key.
+pub(crate) fn host_name(node: &str) -> String {
+    format!("bitcraps-{node}.local")
 }
 
 /// Returns the interfaces on which a wildcard socket of the family of `ip` is reachable. A socket

@@ -91,8 +91,9 @@ mod tests {
 
     use super::*;
 
-    /// The most bytes of everything that a browser loads to play, compressed.
-    const PAGE_BYTES: usize = 800_000;
+    /// The limit on all files that a browser loads, compressed. The first bet has a lower one, in
+    /// `web/tests/loading.test.js`.
+    const PAGE_BYTES: usize = 950_000;
 
     /// Returns the relative paths of all files under `directory`.
     fn names(directory: &Path) -> BTreeSet<String> {

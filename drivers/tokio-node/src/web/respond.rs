@@ -56,6 +56,9 @@ struct Network {
     network: String,
     name: String,
     work_bits: u8,
+    /// Another address for browsers that open no WebSocket to an IP address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    local_name: Option<String>,
 }
 
 impl Site {
@@ -71,6 +74,7 @@ impl Site {
             network: genesis.network().to_string(),
             name: genesis.name.to_string(),
             work_bits: genesis.proof_of_work_bits,
+            local_name: routes.as_ref().map(Routes::local_name),
         });
         let network = network.expect("names are plain data").into();
         // A proxy may expose the page to the internet, where anybody could use up the guesses.

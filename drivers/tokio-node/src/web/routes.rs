@@ -98,6 +98,10 @@ impl Routes {
         self.service.offers_short_codes(guard::is_local);
     }
 
+    pub(super) fn local_name(&self) -> String {
+        self.service.local_name()
+    }
+
     /// Handles a `POST` request.
     pub(super) async fn answer(
         &self,

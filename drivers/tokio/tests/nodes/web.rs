@@ -90,6 +90,10 @@ async fn the_page_is_served_whole_guarded_and_only_under_names_of_its_own() {
     let (_, network) = site.get("/network.json", "").await;
     let network: Value = serde_json::from_slice(&network).unwrap();
     assert_eq!(network["network"], site.client.status().await.unwrap().network);
+    let name = network["local_name"].as_str().unwrap();
+    assert_eq!(name, format!("bitcraps-{}.local", site.running.address().peer.short()));
+    let (head, _) = site.get("/", &format!("Host: {name}:7713\r\n")).await;
+    assert!(head.starts_with("http/1.1 200"), "{head}");
 
     for (path, headers, status) in [
         ("/none", "", "404"),

@@ -53,10 +53,10 @@ export class CodeEntry {
     else if (this.#mayAsk && (lasting.get('key') === null || lasting.get('genesis') === null)) await this.#ask(server.name);
   }
 
-  /** Asks a browser that has only watched before. A valid code reloads the page. @param {PageNode} node */
+  /** Asks a browser that has only watched before. A valid code reloads the page. @param {PageNode | null} node `null` if it is shut out. */
   async afterOpening(node) {
-    if (!this.#mayAsk || (await hasAccount(node))) return;
-    await this.#ask(node.condition.name);
+    if (!this.#mayAsk || (node && (await hasAccount(node)))) return;
+    await this.#ask(node?.condition.name ?? (await findServer(ROOT))?.name ?? '');
     if (!arrival.ticket) return;
     location.reload();
     await new Promise(() => {});

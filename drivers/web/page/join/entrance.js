@@ -26,11 +26,13 @@ import {
   askToPersist, chooseHost, consentOf, copyState, describe, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, switchNotice, wasCopyRemoved,
 } from './keys.js';
 import { isGameRestored, watchRestore } from './restored.js';
+import { penaltyMs, watchShutOut } from './shut-out.js';
+import { areSocketsBlocked, watchSockets } from './sockets.js';
 import { Welcome } from './welcome.js';
 
 /** @typedef {import('../../types.js').Claim} Claim */
 /** @typedef {import('../../types.js').Offer} Offer */
-/** @typedef {{table: number | null, greeting: string}} Entry */
+/** @typedef {{table: number | null, greeting: string, lacksSpareKey?: boolean}} Entry */
 
 /** The poll interval while the host's approval is pending. */
 const POLL_MS = 1000;
@@ -38,11 +40,15 @@ const POLL_MS = 1000;
 const SLOW_MS = 10_000;
 /** The stored values that a spectator's node does not share with the player's. */
 const OF_PLAYER = /\.(key|proof|claims)$/;
+/** The user agents of Android's and iOS's web views, and of apps that name themselves. */
+const EMBEDDED = /; wv\)|\bFB(AN|AV|_IAB)|Instagram|MicroMessenger|Snapchat|musical_ly|LinkedInApp|\bLine\/|(iPhone|iPad)(?!.*Safari\/)/;
 
 const words = doorText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
 /** Whether a newcomer can type their name while the node loads. */
 const asksNameEarly = !hadKey && !arrival.seed && Boolean(arrival.ticket || arrival.code || arrival.host) && !wantsTv();
+/** The key of a return link that the player has not decided on yet. It has left the address bar. */
+let undecidedSeed = arrival.seed;
 /** The ticket that the node was opened with. */
 let ticket = arrival.ticket;
 
@@ -56,7 +62,13 @@ async function openNode(isSpectator) {
   const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
   const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
   setScope(node.scope ?? '');
-  setReload(() => reloadWithKey(node));
+  const reload = () => {
+    if (undecidedSeed) history.replaceState(null, '', `#${[`key=${undecidedSeed}`, location.hash.slice(1)].filter(Boolean).join('&')}`);
+    reloadWithKey(node);
+  };
+  setReload(reload);
+  void watchSockets(node, reload);
+  if (!isSpectator) watchShutOut(node);
   watchRestore(node);
   // This drops a host link that cannot work here.
   if (node.isStandalone && hostLink.isHeld) await hostLink.read().catch(() => {});
@@ -69,8 +81,8 @@ async function openNode(isSpectator) {
  * the page when another invitation is opened in this tab, or a spectator leaves the TV view.
  *
  * @param {boolean} isSpectator A spectator, such as the TV view, is asked nothing and claims nothing.
- * @returns {Promise<{node: PageNode, table: number | null, greeting: string}>} `table` is `null` for the lobby.
- *   `greeting` is a message to show once, or empty.
+ * @returns {Promise<Entry & {node: PageNode}>} `table` is `null` for the lobby.
+ *   `greeting` is a message to show once, or empty. `lacksSpareKey` is set for a player who has just joined without one.
  */
 export async function enter(isSpectator) {
   const screen = new Welcome();
@@ -94,15 +106,25 @@ export async function enter(isSpectator) {
   try {
     // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
     if (window.top !== window) throw new Error(words.framed);
+    // The secrets of other links have left the address, which the next browser would get. A home screen app has no other browser.
+    if (asksNameEarly && !arrival.host && EMBEDDED.test(navigator.userAgent) && !(/** @type {any} */ (navigator).standalone)) {
+      await (await later(() => import('./embedded.js'))).suggestBrowser(screen);
+      screen.show({ asksName: true, button: words.connecting });
+    }
     const code = new CodeEntry(screen, !isSpectator && !hostLink.isHeld);
     // A browser that has been here knows what serves the page.
     if (lasting.get('server') === null) await untilLoaded(screen, () => findServer(ROOT));
     await code.beforeOpening();
     ticket = arrival.ticket;
+    if (!isSpectator && !hostLink.isHeld && penaltyMs()) {
+      await code.afterOpening(null);
+      screen.stop(words.privateTitle, words.private);
+      await sleep(penaltyMs());
+    }
     node = await untilLoaded(screen, () => openNode(isSpectator));
     await code.afterOpening(node);
     watchPrivacy(node, screen);
-    const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
+    const { table, greeting, lacksSpareKey } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
     // A link that is copied from the address bar must not carry the ticket on.
     const game = node.isStandalone ? node.condition.network : null;
     if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
@@ -112,7 +134,7 @@ export async function enter(isSpectator) {
     const shown = table ?? (await onlyTable(node));
     // With the table in the address, a spectator's reload asks for no code.
     if (code.isDeclined) tidyAddress(/^code=/i, shown);
-    return { node, table: shown, greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
+    return { node, lacksSpareKey, table: shown, greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
   } catch (error) {
     if (node && isGameRestored(node)) screen.close();
     else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
@@ -215,6 +237,7 @@ class Entrance {
   async pass() {
     const { node } = this;
     if (arrival.seed !== null) await this.#useReturnLink(arrival.seed);
+    undecidedSeed = null;
     if (!node.invitation) return { table: arrival.table, greeting: node.key.isKept ? '' : doorText.key.notKept };
     for (;;) {
       const entry = await this.#step();
@@ -239,7 +262,7 @@ class Entrance {
   /** Reads the invitation's state and acts on it. Returns `null` to start over. @returns {Promise<Entry | null>} */
   async #step() {
     const { node, screen } = this;
-    const slow = setTimeout(() => screen.error(node.isGatewayFull ? words.gatewayFull : node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
+    const slow = setTimeout(() => areSocketsBlocked() || screen.error(node.isGatewayFull ? words.gatewayFull : node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
     const [offer, own] = await Promise.all([retry(() => node.offer()), describe(node, node.key.peer)]);
     clearTimeout(slow);
     screen.error('');
@@ -334,11 +357,12 @@ class Entrance {
     if (isCopied) setConsent(node, 'wanted');
     let claim = await node.claim();
     const warnings = [];
+    let lacksSpareKey = false;
     if (['joined', 'member', 'waiting', 'received', 'received_before'].includes(claim.state)) {
       const naming = name && retry(() => execute(node, { type: 'set_name', name }));
       const [named, copied] = await Promise.allSettled([naming, isCopied && setCopy(node, true)]);
       if (named.status === 'rejected') warnings.push(say(words.unnamed, { why: sentence(named.reason) }));
-      if (consentOf(node) !== 'unwanted' && (copied.status === 'rejected' || consentOf(node) !== 'wanted')) warnings.push(words.uncopied);
+      lacksSpareKey = !this.#isRestored && (!isCopied || copied.status === 'rejected');
     }
     if (claim.state === 'waiting' && hostLink.isHeld) await hostLink.use({ type: 'admit', player: node.key.peer }).catch(() => {});
     while (claim.state === 'waiting') {
@@ -347,9 +371,9 @@ class Entrance {
       claim = await node.claim();
     }
     const table = 'table' in claim ? claim.table : offer.table;
-    if (claim.state === 'member' || claim.state === 'received_before') return { table, greeting: [words.welcomeBack, ...warnings].join(' ') };
+    if (claim.state === 'member' || claim.state === 'received_before') return { table, lacksSpareKey, greeting: [words.welcomeBack, ...warnings].join(' ') };
     if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim.state, table);
-    return { table, greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' ') };
+    return { table, lacksSpareKey, greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' ') };
   }
 
   /**

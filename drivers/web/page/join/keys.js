@@ -224,7 +224,7 @@ export async function switchKey(node, seed) {
   askToPersist();
 }
 
-/** Asks the browser not to evict the page's storage. */
+/** Asks the browser not to evict the page's storage. It may refuse, and over plain HTTP there is no way to ask. */
 export function askToPersist() {
   navigator.storage?.persist?.().catch(() => {});
 }

@@ -47,7 +47,7 @@ const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
 /** The delay after a node has disconnected a page without the network's key. Its penalty takes that long to decay. */
-const KEYLESS_RETRY_MS = 150_000;
+export const KEYLESS_RETRY_MS = 150_000;
 /** The interval at which the links' progress is checked. */
 const PROGRESS_CHECK_MS = 5000;
 /** How much further the newest block may fall behind the clock. A node could deliver old blocks slowly. */
@@ -64,6 +64,8 @@ export class Links {
   #failures = new WeakMap();
   /** When the node last closed each route's link after the handshake. @type {WeakMap<Route, number>} */
   #disconnects = new WeakMap();
+  /** When each URL was first dialled since a WebSocket to it last opened. @type {Map<string, number>} */
+  #unopened = new Map();
   #number = 0;
   #isWanted = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -91,6 +93,19 @@ export class Links {
   /** Whether every gateway refuses the page, but at least one only because it is full. */
   get areFull() {
     return !this.areRefused && this.#routes.all.every(({ url }) => this.#refusals.has(url));
+  }
+
+  /** Returns for how long no WebSocket to a URL has opened, or 0 while any link is up. @param {string} url */
+  unopenedMs(url) {
+    const now = performance.now();
+    const isNeeded = this.#isWanted && !this.#refusals.has(url) && ![...this.#links.values()].some(({ isUp }) => isUp);
+    return isNeeded ? now - (this.#unopened.get(url) ?? now) : 0;
+  }
+
+  /** Adds another address of the page's server, if a peer could name it too. @param {string} address */
+  suggest(address) {
+    if (this.#routes.server) this.#routes.addDirectory([{ peer: this.#routes.server.peer ?? '', address }]);
+    this.review();
   }
 
   /** Starts dialling, or closes all links without reporting them. @param {boolean} isWanted */
@@ -209,10 +224,12 @@ export class Links {
     /** @type {Link} */
     const link = { route, connection: null, since: now, isUp: false };
     this.#links.set(number, link);
+    if (!this.#unopened.has(url)) this.#unopened.set(url, now);
     /** @type {import('./relay.js').Listener} */
     const listener = {
       opened: (mtu) => {
         this.#refusals.delete(url);
+        this.#unopened.delete(url);
         this.#owner.opened(number, url + (door ?? ''), mtu);
       },
       received: (frame) => {

@@ -165,6 +165,11 @@ export class PageNode extends EventTarget {
     return !this.#routes.server;
   }
 
+  /** The connections to nodes. */
+  get links() {
+    return this.#links;
+  }
+
   /** Whether every gateway has denied access, and there is no other way to a node. */
   get isRefused() {
     return this.#links.areRefused;

@@ -5,7 +5,7 @@
  * @module
  */
 
-/** @typedef {{network: string, name: string, work_bits: number}} Network */
+/** @typedef {{network: string, name: string, work_bits: number, local_name?: string}} Network `local_name` is the node's mDNS name. */
 
 /** The directory of `index.html`. */
 export const ROOT = new URL('../', import.meta.url);

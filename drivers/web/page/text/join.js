@@ -33,6 +33,7 @@ export const doorText = {
     more: 'and {n} more',
     connecting: 'Finding the table…',
     notLoaded: 'The game didn’t load. Check your Wi-Fi, and that the host’s computer is on.',
+    noSocket: 'The page loads, but the game can’t connect. Try another browser. In Safari, updating or turning off iCloud Private Relay may help.',
     slow: 'Still connecting. Check that the host’s computer is on, and that you’re on the same Wi-Fi.',
     slowRelayed: 'Still connecting. Check your internet connection, and that the host’s computer is on.',
     join: 'Join with {n} chips',
@@ -59,7 +60,6 @@ export const doorText = {
     joined: 'You’re in. Good luck!',
     welcomeBack: 'Welcome back!',
     unnamed: 'Your name was not saved. {why}',
-    uncopied: 'To keep your chips safe, open More › Key and recovery in the menu.',
     refused: /** @type {Record<string, string>} */ ({
       none: 'This link comes without chips. You can watch, and ask a player to send you some.',
       taken_before: 'This invitation was already used. Ask for a new one.',
@@ -137,7 +137,7 @@ export const doorText = {
 
   key: {
     title: 'Key and recovery',
-    what: 'Your chips belong to a key in this browser. Use it in one place at a time.',
+    what: 'Your chips belong to a key in this browser, which may forget it when a private window closes, or after a week away. Use it in one place at a time.',
     notKept: 'This browser cannot save your key. Save your return link or 24 words from the menu before you close the page.',
     advice: 'Your chips exist only in this browser. Protect them in the menu, under More › Key and recovery.',
     copied: 'The host keeps a spare key, and can give it back to you in any browser. The host could also use it.',

@@ -10,7 +10,7 @@
 
 import { ROOT, download, servedVersion } from '../node/origin.js';
 import { text } from '../text/format.js';
-import { h, tell } from './dom.js';
+import { hideBar, showBar } from './bar.js';
 
 /** The delay before a player is told that a part is loading. */
 const NOTICE_MS = 1500;
@@ -29,13 +29,7 @@ let modules = [];
 /** The modules that a retry has loaded, by path. @type {Map<string | undefined, unknown>} */
 const copies = new Map();
 let retries = 0;
-/** The imports that the player is told of, and whether each has failed. @type {Map<object, boolean>} */
-const delayed = new Map();
 let reload = () => location.reload();
-
-const message = h('p', { role: 'status' });
-const button = h('button', { type: 'button', onclick: tryAgain }, text.again);
-const notice = h('div', { id: 'later' }, message, button);
 
 /** @param {number} ms @returns {Promise<undefined>} */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -48,11 +42,22 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
  * @returns {Promise<T>}
  */
 export async function later(load) {
-  const id = {};
-  const timer = setTimeout(() => showDelay(id, delayed.get(id) ?? false), NOTICE_MS);
-  const module = await importWithRetries(load, () => pathOf(load), () => showDelay(id, true));
+  const timer = setTimeout(() => showBar(timer, text.loading), NOTICE_MS);
+  let isLoaded = false;
+  const advise = (/** @type {string} */ words) => isLoaded || showBar(timer, words, [text.again, tryAgain]);
+  async function tryAgain() {
+    showBar(timer, text.loading);
+    // Without a server, a reload would replace the game with the browser's error page.
+    if ((await servedVersion()) === null) advise(text.noServer);
+    else if (!isLoaded) reload();
+  }
+  const module = await importWithRetries(load, () => pathOf(load), () => {
+    clearTimeout(timer);
+    advise(text.partFailed);
+  });
+  isLoaded = true;
   clearTimeout(timer);
-  if (delayed.delete(id)) draw();
+  hideBar(timer);
   return module;
 }
 
@@ -117,27 +122,4 @@ async function importWithRetries(load, findPath, onFailure) {
     copies.set(path, copy() ?? module);
     return /** @type {T} */ (copy());
   }
-}
-
-/** @param {object} id @param {boolean} hasFailed */
-function showDelay(id, hasFailed) {
-  delayed.set(id, hasFailed);
-  draw();
-}
-
-function draw() {
-  if (!delayed.size) return notice.remove();
-  // A modal dialog makes everything outside it inert.
-  const dialog = [...document.querySelectorAll('dialog[open]')].at(-1);
-  dialog?.addEventListener('close', draw, { once: true });
-  if (notice.parentNode !== (dialog ?? document.body)) (dialog ?? document.body).append(notice);
-  button.hidden = ![...delayed.values()].includes(true);
-  tell(message, button.hidden ? text.loading : text.partFailed);
-}
-
-/** A reload without a server would replace the game with the browser's error page. */
-async function tryAgain() {
-  tell(message, text.loading);
-  if ((await servedVersion()) === null) tell(message, text.noServer);
-  else reload();
 }

@@ -46,6 +46,12 @@ impl Service {
         let _ = self.short_codes.is_local.set(is_local);
     }
 
+    /// Returns the node's multicast DNS name, which resolves while the node announces itself on the
+    /// local network.
+    pub fn local_name(&self) -> String {
+        crate::net::lan::host_name(&self.handle.status().peer.short())
+    }
+
     /// Handles a page's request about the short code. The caller must check that it comes directly
     /// from `source`, on the local network.
     pub async fn answer_short_code(&self, body: &[u8], source: IpAddr) -> Result<Answer, Failure> {
