@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { words } from '../page/text/table.js';
 import { FRIENDS, STATES, after as afterRoll, scene } from './scenes.js';
 import { SIZES, Screens, audit, drawn, measure, sent, show, touch } from './screens.js';
 
@@ -157,6 +158,11 @@ test('the table shows what each total would win, the recent rolls, and one name 
 
 test('a newcomer can have a bet and the game explained while the guide runs', () =>
   screens.open(state('comeout'), { size: SIZES.small, isNew: true }, async (page) => {
+    const clipped = await page.locator('#guide').evaluate((line, sentences) => sentences.filter((sentence) => {
+      line.textContent = sentence.replace('{button}', 'Ready').replace(/\{\w+\}/g, '10');
+      return line.scrollHeight > line.clientHeight + 2;
+    }), Object.values(words.guide));
+    assert.deepEqual(clipped, []);
     await touch(page, '#explain');
     await touch(page, '[data-bet="odds:pass"]');
     await page.locator('#details', { hasText: /Point 6 or 8: 5 chips win6Point 5 or 9: 6 chips win9Point 4 or 10: 5 chips win10/ }).waitFor();

@@ -131,7 +131,7 @@ const sideTerms = (bet, { sides = {} }) =>
 function sideBet(bet, rules) {
   const terms = sideTerms(bet, rules);
   if (!terms) return null;
-  const fixed = 'It counts the rolls after you bet, and cannot come down after the first.';
+  const fixed = 'This bet counts the rolls after you make it, and cannot come down after the first one.';
   const beforeSeven = (/** @type {string} */ what) => explanation(`If ${what} before any 7.`, 'If a 7 comes first.', fixed);
   const inHand = (/** @type {string} */ what, /** @type {string} */ loses = 'If the hand ends sooner.') =>
     explanation(`If ${what} in this hand.`, loses, 'A hand ends when a 7 is rolled before the point.', fixed);
