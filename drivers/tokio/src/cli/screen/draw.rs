@@ -1,7 +1,7 @@
 //! Renders the screen state. The output depends only on that state.
 //!
 //! From top to bottom: the table and the player's chips; the dice, the call and the countdown; the
-//! felt, with players, rolls, votes and chat beside it; the status line; and the key hints.
+//! felt, with players, rolls and chat beside it; the status line; and the key hints.
 
 use bitcraps_protocol::craps::Dice;
 use ratatui::buffer::Buffer;

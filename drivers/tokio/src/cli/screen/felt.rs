@@ -1,4 +1,5 @@
-//! The felt: each common bet with its key (while it is open), its payout and the player's stake.
+//! The felt: each common bet with its key (while it is open), its payout, the player's stake and
+//! the other players' total.
 
 use bitcraps_protocol::craps::odds::Offer;
 use bitcraps_protocol::craps::{Bar, Bet, BetChoice, Number};
@@ -13,6 +14,8 @@ use super::theme::{BOLD, FAINT, REVERSED, Theme, write_both};
 const BOX_HEIGHT: usize = 5;
 
 pub(super) const HEIGHT: u16 = 17;
+/// The sign of other players' stakes.
+pub(super) const OTHERS: &str = "◇";
 
 /// A row of cells of equal height.
 struct Band(Vec<Cell>);
@@ -151,6 +154,26 @@ impl Felt<'_> {
         spans
     }
 
+    /// Returns the other players' total stake on each bet, in order of first appearance.
+    fn others_bets(&self) -> Vec<(&str, u64)> {
+        let mut totals: Vec<(&str, u64)> = Vec::new();
+        for up in self.game.table.bets.iter().filter(|up| up.player != self.game.seat.player) {
+            match totals.iter_mut().find(|(bet, _)| *bet == up.bet) {
+                Some((_, total)) => *total = total.saturating_add(up.amount),
+                None => totals.push((&up.bet, up.amount)),
+            }
+        }
+        totals
+    }
+
+    /// Returns the other players' total on a bet, followed by the player's stakes.
+    fn all_chips(&self, bet: &str) -> Vec<Span<'static>> {
+        let own = self.chips(bet);
+        let others = self.others_bets().into_iter().find(|(other, _)| *other == bet);
+        let gap = (others.is_some() && !own.is_empty()).then(|| Span::raw(" "));
+        others.map(|(_, total)| others_chips(total)).into_iter().chain(gap).chain(own).collect()
+    }
+
     fn number(&self, number: Number) -> Cell {
         let bet = Bet::Place(number);
         let is_point = self.game.seat.point == Some(number.total());
@@ -171,16 +194,20 @@ impl Felt<'_> {
         let mut cell =
             vec![(Line::from(Span::styled(name, BOLD)), puck), (Line::from(pays), Line::default())];
         let on = format!(":{}", number.total());
-        let bets = self.known_bets().into_iter().filter(|bet| is_in_box(bet) && bet.ends_with(&on));
-        for bet in bets.take(BOX_HEIGHT - 2) {
-            let label = match &bet[..bet.len() - on.len()] {
-                "place" => "",
-                "odds:come" | "odds:dont_come" | "odds:put" => "odds",
-                "dont_come" => "don't",
-                "place_to_lose" => "lose",
-                family => family,
-            };
-            cell.push((Line::from(label.to_owned()), Line::from(self.chips(&bet))));
+        let is_here = |bet: &str| is_in_box(bet) && bet.ends_with(&on);
+        let own = self.known_bets().into_iter().filter(|bet| is_here(bet));
+        cell.extend(own.map(|bet| (box_label(&bet), Line::from(self.chips(&bet)))));
+        let mut others = self.others_bets();
+        others.retain(|(bet, _)| is_here(bet));
+        // The last line sums up the other players' bets that do not fit.
+        let room = BOX_HEIGHT.saturating_sub(cell.len());
+        let listed = if others.len() > room { room.saturating_sub(1) } else { others.len() };
+        let (listed, rest) = others.split_at(listed);
+        cell.extend(
+            listed.iter().map(|(bet, total)| (box_label(bet), others_chips(*total).into())),
+        );
+        if let Some(total) = rest.iter().map(|(_, total)| *total).reduce(u64::saturating_add) {
+            cell.push((Line::from("rest"), others_chips(total).into()));
         }
         cell.resize(BOX_HEIGHT, (Line::default(), Line::default()));
         cell
@@ -212,7 +239,7 @@ impl Felt<'_> {
         if matches!(bet, Bet::DontPass | Bet::DontCome) {
             left.push(Span::styled(bar, FAINT));
         }
-        vec![(Line::from(left), Line::from(self.chips(&name)))]
+        vec![(Line::from(left), Line::from(self.all_chips(&name)))]
     }
 
     /// Returns the cell of a line bet and its odds.
@@ -223,7 +250,7 @@ impl Felt<'_> {
         if self.is_open(odds) {
             left.push(Span::styled(format!(" {}", self.pays(odds)), FAINT));
         }
-        cell.push((Line::from(left), Line::from(self.chips(&odds.to_string()))));
+        cell.push((Line::from(left), Line::from(self.all_chips(&odds.to_string()))));
         cell
     }
 
@@ -233,10 +260,10 @@ impl Felt<'_> {
         let mut left = self.name('f', "Field", Bet::Field);
         left.push(Span::raw(format!(" {numbers} ")));
         left.push(Span::styled(self.pays(Bet::Field), FAINT));
-        vec![(Line::from(left), Line::from(self.chips("field")))]
+        vec![(Line::from(left), Line::from(self.all_chips("field")))]
     }
 
-    /// Returns the cell for the hardways and for the player's bets that have no cell of their own.
+    /// Returns the cell for the hardways and for the bets that have no cell of their own.
     fn others(&self) -> Cell {
         let hard: Vec<Bet> =
             Bet::all().filter(|bet| matches!(bet, Bet::Hard(_)) && self.is_offered(*bet)).collect();
@@ -248,25 +275,46 @@ impl Felt<'_> {
             let name = bet.to_string();
             let number = name.rsplit(':').next().unwrap_or_default().to_owned();
             first.push(Span::raw(format!("  {number} ")));
-            let chips = self.chips(&name);
+            let chips = self.all_chips(&name);
             match chips.is_empty() {
                 true => first.push(Span::styled(self.pays(bet), FAINT)),
                 false => first.extend(chips),
             }
         }
-        let mine = self.known_bets().into_iter().filter(|bet| !is_placed(bet));
+        let mut bets = self.known_bets();
+        for (bet, _) in self.others_bets() {
+            if !bets.iter().any(|known| known == bet) {
+                bets.push(bet.to_owned());
+            }
+        }
         let open = more_bets(self.game).count();
         let mut second = Vec::new();
         if open > 0 {
             second.push(Span::styled("b", self.theme.key()));
             second.push(Span::styled(format!(" {open} more bets"), BOLD));
         }
-        for bet in mine {
+        for bet in bets.into_iter().filter(|bet| !is_placed(bet)) {
             second.push(Span::raw(format!("  {} ", bet_name(&bet))));
-            second.extend(self.chips(&bet));
+            second.extend(self.all_chips(&bet));
         }
         vec![(Line::from(first), Line::default()), (Line::from(second), Line::default())]
     }
+}
+
+fn others_chips(total: u64) -> Span<'static> {
+    Span::raw(format!("{OTHERS}{}", short(total)))
+}
+
+/// Returns the word before a stake in a number's box.
+fn box_label(bet: &str) -> Line<'static> {
+    let label = match bet.rsplit_once(':').map_or("", |(family, _)| family) {
+        "place" => "",
+        "odds:come" | "odds:dont_come" | "odds:put" => "odds",
+        "dont_come" => "don't",
+        "place_to_lose" => "lose",
+        family => family,
+    };
+    Line::from(label.to_owned())
 }
 
 /// Returns whether a bet is shown in its number's box.

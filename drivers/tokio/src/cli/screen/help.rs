@@ -29,7 +29,7 @@ const ALL_KEYS: [(&str, &str); 18] = [
     ("g", "pass the dice to the next player"),
     ("t", "send a chat message"),
     ("r s", "ask the host for a re-buy, or withdraw that; show the standings"),
-    ("H", "host tools: answer requests, remove, mute, pause, last hand"),
+    ("H", "host tools: answer requests, skip, remove, mute, pause, last hand"),
     ("S", "leave the table; contract bets play out, the others come down"),
     ("m", "list all tables"),
     ("Ctrl-L", "redraw the screen"),
@@ -45,7 +45,7 @@ const GAME: [&str; 5] = [
     "Odds behind a line bet pay true odds, with no house edge: they are the best bet on the table.",
     "Each roll has a betting window, which ends early once every seated player who is not away is \
      ready. If the shooter does not roll in time, the house does.",
-    "Anyone can verify a roll: bitcraps receipt.",
+    "On the felt, ● is your stake and ◇ the others' total. Anyone can verify a roll: bitcraps receipt.",
 ];
 
 /// Draws a page; page numbers wrap around.

@@ -1,4 +1,4 @@
-//! The panels around the felt: players, rolls, votes, chat and bet lists.
+//! The panels around the felt: players, rolls, chat and bet lists.
 
 use bitcraps_protocol::craps::BetChoice;
 use ratatui::buffer::Buffer;
@@ -7,7 +7,7 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::draw::faces;
-use super::felt::{brief, more_bets, short};
+use super::felt::{OTHERS, brief, more_bets, short};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
@@ -23,14 +23,11 @@ const DETAIL_HEIGHT: u16 = 24;
 const ROLL_WIDTH: usize = 4;
 /// The maximum number of lines of rolls.
 const MAX_ROLL_LINES: usize = 2;
-/// The maximum number of validators whose votes are shown individually.
-const MAX_VALIDATORS: u16 = 20;
 const BET_WIDTH: u16 = 24;
 
 pub(super) fn draw(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let mut row = players(game, theme, buffer, area);
     row += rolls(game, buffer, below(area, row));
-    row += votes(game, theme, buffer, below(area, row));
     chat(game, theme, buffer, below(area, row));
 }
 
@@ -67,7 +64,8 @@ fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
         });
         let state: String = labels.into_iter().flat_map(|label| [" ", label]).collect();
         let style = if player.player == seat.player { BOLD } else { Style::new() };
-        let right = if chips > 0 { format!("●{}", short(chips)) } else { String::new() };
+        let sign = if player.player == seat.player { "●" } else { OTHERS };
+        let right = if chips > 0 { format!("{sign}{}", short(chips)) } else { String::new() };
         let width = usize::from(area.width).saturating_sub(right.chars().count() + 2);
         let left = vec![
             Span::styled(if has_dice { "▶" } else { " " }, theme.key()),
@@ -109,28 +107,6 @@ fn rolls(game: &Game, buffer: &mut Buffer, area: Rect) -> u16 {
         row += 1;
     }
     row
-}
-
-/// Draws the votes received for the next block.
-fn votes(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
-    let (status, voted) = (&game.condition.status, &game.condition.voted);
-    if status.light {
-        return 0;
-    }
-    let row = heading(&format!("Votes, view {}", status.view), buffer, area);
-    let spans: Vec<Span<'_>> = if voted.is_empty() && status.waiting_for.is_empty() {
-        vec![Span::styled("idle", FAINT)]
-    } else if status.validators > MAX_VALIDATORS {
-        vec![Span::raw(format!("{} of {} validators", voted.len(), status.validators))]
-    } else {
-        let each = (0..status.validators).map(|index| match voted.contains(&index) {
-            true => Span::styled(format!("{index}✓ "), theme.good()),
-            false => Span::styled(format!("{index}· "), FAINT),
-        });
-        each.collect()
-    };
-    write(buffer, area, row, &Line::from(spans));
-    row + 1
 }
 
 /// Draws the newest messages that fit.

@@ -239,6 +239,17 @@ fn every_phase_of_a_hand_matches_its_snapshot() {
     let travelled =
         point().bet(&behind).bet(&[("come", 10)]).roll(2, 3).bet(&[("odds:come:5", 20)]);
     expect("come", &screen(&travelled));
+    let friends = [
+        ("bert odds:pass", 50),
+        ("bert place:6", 30),
+        ("bert buy:6", 20),
+        ("bert lay:6", 24),
+        ("bert place:8", 12),
+        ("bert field", 10),
+        ("bert hard:4", 3),
+        ("bert any7", 4),
+    ];
+    expect("others", &screen(&point().bet(&behind).bet(&friends)));
     expect("made", &screen(&point().bet(&behind).roll(6, 3)));
     expect("seven-out", &screen(&point().bet(&behind).roll(5, 2)));
 }
