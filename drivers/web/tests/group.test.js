@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, atTable, button, choose, closePages, hasChips, isUp } from './people.js';
+import { PHONE, WIDE, arrive, atTable, button, choose, go, closePages, hasChips, isUp } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -56,7 +56,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   const page = await arriveWith(night.link, 'navigator.storage.persist = async () => (window.persisted = true)');
   await button(page, 'Join with 500 chips').waitFor();
   const screen = await page.locator('#entrance').innerText();
-  for (const words of ['Anna invited you', 'Kitchen', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
+  for (const words of ['Anna invited you', 'Kitchen', 'Craps', 'play money', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
   await audit(page);
   await page.locator('#join-go').tap();
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
@@ -65,6 +65,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   await page.keyboard.type('Maya <b>');
   await page.locator('#join-go').tap();
   await hasChips(page, 500);
+  await page.locator('#rail [data-state="arrived"]', { hasText: 'You' }).waitFor();
   await page.locator('#felt [data-bet="field"]').tap();
   await isUp(page, 'field', 5);
   assert.equal(await page.evaluate('window.persisted'), true);
@@ -72,6 +73,8 @@ test('a name and three taps lead to a first bet, and a returning player is not a
 
   const friend = await arrive(browser, night.link, WIDE);
   await friend.locator('.welcome-players li', { hasText: 'Maya <b>' }).waitFor();
+  await button(friend, 'How to play').click();
+  await friend.locator('#rules-sheet .sheet-close').click();
   await friend.locator('#join-name').fill('anna');
   await friend.locator('#join-hint', { hasText: 'in use' }).waitFor();
   await friend.context().close();
@@ -198,6 +201,19 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   assert.deepEqual((await use('Unmute: Carl', 'Mute: Carl')).muted, []);
   assert.deepEqual((await use('Remove: Carl', 'Let back in: Carl', 2)).removed, carlOnly);
   assert.deepEqual((await use('Let back in: Carl', 'Remove: Carl')).removed, []);
+  assert.deepEqual(await host.getByRole('button', { name: /: Hosty$/ }).allTextContents(), ['Add 500']);
+  for (let tap = 0; tap < 2; tap += 1) await button(host, 'Add 500: Carl').click();
+  await hasChips(carl, 1500);
+
+  await go(carl, 'sit');
+  await carl.locator('.seat[data-state="shooter"]').waitFor();
+  await night.command('sit', '1');
+  for (let tap = 0; tap < 2; tap += 1) await button(host, 'Pass the dice on: Carl').click();
+  await shows(host, 'The dice have passed on.');
+  assert.deepEqual((await night.command('game', 'show')).removed, []);
+  await go(carl, 'sit');
+  await carl.locator('.seat[data-state="betting"]', { hasText: 'You' }).waitFor();
+  await night.command('stand', '1');
   assert.equal((await use('Pause', 'Resume')).paused, true);
   assert.equal((await use('Resume', 'Pause')).paused, false);
 

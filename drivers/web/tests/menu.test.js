@@ -123,6 +123,11 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await host.getByRole('button', { name: 'Send', exact: true }).click();
   await guest.locator('#purse', { hasText: '40 chips' }).waitFor();
   await host.keyboard.press('Escape');
+  await choose(guest, 'Send or receive chips');
+  await guest.locator('#field-to').fill('den');
+  await guest.locator('#field-amount').fill('15');
+  await guest.keyboard.press('Enter');
+  await host.locator('#purse', { hasText: '175 chips' }).waitFor();
   await guest.context().close();
 
   await choose(host, 'Your tables');

@@ -28,6 +28,12 @@ const paid = (page) => page.evaluate(() => /** @type {any} */ (window).node.sent
 /** @param {Page} page @param {number} seat @param {string} text */
 const says = (page, seat, text) => page.evaluate(([from, text]) => /** @type {any} */ (window).node.say(1, text, from), [keyOf(seat), text]);
 
+/** Holds back the timers that end messages until `held` is run, so that a slow machine cannot miss one. @param {Page} page */
+const holdTimers = (page) => page.addInitScript(() => {
+  const [start, held] = [setTimeout, /** @type {(() => void)[]} */ ([])];
+  Object.assign(window, { held, setTimeout: (/** @type {() => void} */ run, ms = 0) => (ms >= 3000 ? held.push(run) + 1e6 : start(run, ms)) });
+});
+
 test('members appear on the rail before they sit, unless they are removed or have played and left', () => {
   const answers = scene('comeout', { players: [], hosting: { removed: [keyOf(3)] } });
   const names = ['Maya', 'Host', 'Bert', 'Removed', 'Gone', ''];
@@ -96,12 +102,7 @@ test('a typed name is paid only if it cannot mean another player, and a picked p
 test('chat and reactions appear at the avatar as text, stay on the rail, and go away', async () => {
   const long = `<i>Come on, shooter!</i> ${'Z\u0301\u0302\u0303 wwwwwwwwww'.repeat(20)}`;
   for (const [size, hash] of /** @type {const} */ ([[SIZES.small, ''], [SIZES.sideways, ''], [SIZES.laptop, '&tv']])) {
-    // The bubbles' timers are held back, so that a slow machine cannot miss them.
-    const prepare = (/** @type {Page} */ page) => page.addInitScript(() => {
-      const [start, held] = [setTimeout, /** @type {(() => void)[]} */ ([])];
-      Object.assign(window, { held, setTimeout: (/** @type {() => void} */ run, ms = 0) => (ms >= 3000 && ms <= 7000 ? held.push(run) : start(run, ms)) });
-    });
-    await screens.open(scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(4)] } }), { size, hash, prepare }, async (page) => {
+    await screens.open(scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(4)] } }), { size, hash, prepare: holdTimers }, async (page) => {
       for (const [seat, text] of /** @type {const} */ ([[4, 'muted'], [4, '🔥'], [2, 'first'], [0, '👍'], [0, '🎉'], [1, long]])) await says(page, seat, text);
       await page.locator('#bubbles', { hasText: 'Come on' }).waitFor();
       assert.deepEqual(await page.locator('#bubbles p').allTextContents(), ['🎉', `Anna ${long}`]);
@@ -128,4 +129,14 @@ test('a reaction is one ordinary chat line, and the standings are one tap away o
     await page.keyboard.press('Escape');
     await page.locator('#standings').tap();
     await page.locator('#standings-sheet[open]').waitFor();
+  }));
+
+test('a shooter whose dice the host passes on is not told of a removal, unless it lasts', () =>
+  screens.open(scene('point', { shooter: 0 }), { size: SIZES.small, prepare: holdTimers }, async (page) => {
+    await show(page, scene('point', { isWatching: true, hosting: { removed: [keyOf(0)] } }));
+    await page.locator('#toast', { hasText: /^The host passed the dice on, which freed your seat\. .* Returned to you: / }).waitFor();
+    await page.locator('#go[data-action="sit"]').waitFor();
+    await shoot(page, 'skipped');
+    await page.evaluate('held.forEach((run) => run())');
+    await page.locator('#go', { hasText: 'The host removed you' }).waitFor();
   }));

@@ -83,6 +83,8 @@ pub(super) enum HostTool {
     Admit { player: String },
     Decline { player: String },
     Rebuy { player: String },
+    Give { player: String },
+    Skip { player: String },
     Remove { player: String },
     Readmit { player: String },
     Mute { player: String },
@@ -122,6 +124,8 @@ pub(super) struct HostedGame {
     pub(super) rebuys: Vec<PersonView>,
     /// The members and the seated, removed and muted players, without the host.
     pub(super) players: Vec<PersonView>,
+    /// The shooter's key.
+    pub(super) shooter: Option<String>,
     pub(super) removed: Vec<PersonView>,
     pub(super) muted: Vec<PersonView>,
 }
@@ -139,6 +143,7 @@ mod tests {
             r#"{"type":"grant","player":"a","amount":1}"#,
             r#"{"type":"draw","table":1,"amount":1}"#,
             r#"{"type":"rebuy","player":"a","amount":1}"#,
+            r#"{"type":"give","player":"a","amount":1}"#,
             r#"{"type":"renew","new_link":true,"buy_in":1}"#,
             r#"{"type":"pause","table":2}"#,
         ] {

@@ -97,12 +97,30 @@ impl Submitter {
         self.run(|reply| Job::Submit { key, prepared, deadline, reply }).await
     }
 
+    /// Queues an operation before it returns, so that dropping the future cannot stop it.
+    pub(super) fn submit_now(
+        &self,
+        operation: Operation,
+    ) -> impl Future<Output = Result<Accepted, Failure>> {
+        let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
+        let deadline = Instant::now() + WAIT;
+        let queued = self.enqueue(|reply| Job::Submit { key: None, prepared, deadline, reply });
+        async { queued?.await.map_err(|_| Failure::halted())? }
+    }
+
     /// Waits for queued submissions, and records that their nonces are about to be signed again.
     pub(super) async fn before_cancel(&self) -> Result<(), Failure> {
         self.run(Job::BeforeCancel).await
     }
 
     async fn run<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, Failure> {
+        self.enqueue(job)?.await.map_err(|_| Failure::halted())?
+    }
+
+    fn enqueue<T>(
+        &self,
+        job: impl FnOnce(Reply<T>) -> Job,
+    ) -> Result<oneshot::Receiver<Result<T, Failure>>, Failure> {
         let (reply, result) = oneshot::channel();
         self.jobs.try_send(job(reply)).map_err(|error| match error {
             TrySendError::Full(_) => {
@@ -113,7 +131,7 @@ impl Submitter {
         if let Some(thread) = &self.thread {
             thread.thread().unpark();
         }
-        result.await.map_err(|_| Failure::halted())?
+        Ok(result)
     }
 
     async fn lock_key(&self, key: &ScopedKey) -> KeyLock<'_> {

@@ -125,6 +125,17 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     assert!(shown.contains(&format!("\nremoved   {label}")), "{shown}");
     run(home, &["game", "readmit", &key]).await;
     run(away, &["sit", number]).await;
+
+    // The host passes the dice on, and the player can sit down again at once.
+    assert_refused(home, &["game", "skip"], "nobody else is seated").await;
+    run(home, &["sit", number]).await;
+    let skipped = run(home, &["game", "skip"]).await;
+    assert!(skipped.starts_with(&format!("passed the dice on from {label};")), "{skipped}");
+    assert_eq!(host.client.table(table).await.unwrap().shooter.as_deref(), Some(owner));
+    run(away, &["sit", number]).await;
+    assert_eq!(run(home, &["game", "skip"]).await, "passed the dice on");
+    run(home, &["stand", number]).await;
+
     assert_eq!(run(home, &["game", "admit", "--all"]).await, "nobody is waiting to join");
     assert_refused(home, &["game", "admit", &key], "no such request").await;
     assert_refused(home, &["game", "revoke"], "invitation").await;

@@ -24,6 +24,7 @@ import { ofTab } from '../ui/stored.js';
  * @property {Player[]} waiting
  * @property {Player[]} rebuys
  * @property {Player[]} players
+ * @property {string | null} shooter
  * @property {Player[]} removed
  * @property {Player[]} muted
  */

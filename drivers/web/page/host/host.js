@@ -90,16 +90,22 @@ export class HostTools extends EventTarget {
     this.#drawReturns(state.returns);
     for (const section of [this.#table, this.#players, this.#link]) section.hidden = !game;
     if (!game) return;
-    redraw(this.#table, [game.is_open, game.paused, game.last_hand], () => [
+    const isOwn = (/** @type {Player} */ player) => player.peer === this.game.node.key.peer;
+    // The host's own player passes the dice from the menu, and keeps the seat.
+    const shooter = game.players.find((player) => player.peer === game.shooter && !isOwn(player));
+    redraw(this.#table, [game.is_open, game.paused, game.last_hand, shooter], () => [
       h('h3', {}, words.table),
       game.is_open
         ? h('div', { class: 'row' }, this.#tool(game.paused ? 'resume' : 'pause'), game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'))
         : h('p', {}, words.closed),
+      game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),
     ]);
-    redraw(this.#players, [game.players, game.muted, game.removed, game.is_open], () => [
+    /** @param {Player} player @returns {Tool[]} */
+    const toolsFor = (player) => /** @type {Tool[]} */ (['give', includes(game.muted, player) ? 'unmute' : 'mute', includes(game.removed, player) ? 'readmit' : 'remove'])
+      .filter((tool) => !isOwn(player) || (tool !== 'mute' && tool !== 'remove'));
+    redraw(this.#players, [game.players, game.buy_in, game.muted, game.removed, game.is_open], () => [
       h('h3', {}, words.players),
-      ...game.players.map((player) => this.#row(player.called, player, game.is_open
-        ? [includes(game.muted, player) ? 'unmute' : 'mute', includes(game.removed, player) ? 'readmit' : 'remove'] : [])),
+      ...game.players.map((player) => this.#row(isOwn(player) ? say(words.you, { name: player.called }) : player.called, player, game.is_open ? toolsFor(player) : [])),
     ]);
     redraw(this.#link, [state.ticket, game.invitation], () => this.#invitation(state, game));
   }
@@ -144,34 +150,38 @@ export class HostTools extends EventTarget {
 
   /** @param {string} label @param {Player} player @param {Tool[]} tools */
   #row(label, player, tools) {
-    const buttons = tools.map((tool) => (tool === 'remove' ? this.#confirmed(tool, player) : this.#tool(tool, player)));
+    const buttons = tools.map((tool) => (words.tools[tool].length > 2 ? this.#confirmed(tool, player) : this.#tool(tool, player)));
     return h('div', { class: 'host-row' }, h('bdi', {}, label), h('div', { class: 'row' }, ...buttons));
   }
 
-  /** @param {Tool} tool @param {Player} [player] */
-  #tool(tool, player) {
+  /** @param {Tool} tool @param {Player} [player] @param {() => void} [finish] Runs after a success. */
+  #tool(tool, player, finish) {
     const values = { name: player?.called ?? '', n: chips(hostLink.state?.game?.buy_in ?? 0) };
     const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
     const request = tool === 'renew' || tool === 'replace' ? { type: 'renew', new_link: tool === 'replace' } : { type: tool, player: player?.peer };
-    return action(this.#alerts, label, () => this.#use(request, done), {
+    return action(this.#alerts, label, () => this.#use(request, done).then(finish), {
       class: tool === 'admit' || tool === 'rebuy' ? 'primary' : null, 'aria-label': player && `${label}: ${player.called}`,
     });
   }
 
   /** A tool that takes a second tap, because it cannot be undone. @param {Tool} tool @param {Player} [player] */
   #confirmed(tool, player) {
-    const [holder, real] = [h('span', { class: 'confirm' }), this.#tool(tool, player)];
+    const holder = h('span', { class: 'confirm' });
+    const reset = () => {
+      put(holder, first);
+      first.focus();
+    };
+    const real = this.#tool(tool, player, reset);
     const first = h('button', { type: 'button', 'aria-label': real.getAttribute('aria-label') }, real.textContent);
     const cancel = h('button', { type: 'button' }, words.cancel);
     real.classList.add('danger');
+    // The second half of a double tap is no confirmation.
+    holder.addEventListener('click', (event) => event.detail > 1 && event.stopPropagation(), true);
     first.addEventListener('click', () => {
       put(holder, h('span', { role: 'alert' }, say(words.tools[tool][2] ?? '', { name: player?.called ?? '' })), real, cancel);
       cancel.focus();
     });
-    cancel.addEventListener('click', () => {
-      put(holder, first);
-      first.focus();
-    });
+    cancel.addEventListener('click', reset);
     put(holder, first);
     return holder;
   }

@@ -23,6 +23,8 @@ import { execute } from '../ui/forms.js';
 const OFFLINE_MS = 1500;
 /** The most rolls that are replayed when one scene is several rolls ahead of the last. */
 const MAX_REPLAYED = 4;
+/** The host passes the dice on by removing and readmitting the shooter, so a shooter's removal counts only after this time. */
+const READMISSION_MS = 6000;
 /** How long a closed table's last roll is shown. */
 const LAST_ROLL_MS = 5000;
 
@@ -113,6 +115,8 @@ export class Game extends EventTarget {
   #settledRound = 0;
   /** @type {Promise<boolean> | null} */
   #sitting = null;
+  /** Runs while the player's readmission is expected. */
+  #readmission = 0;
 
   /** @param {PageNode} node */
   constructor(node) {
@@ -157,6 +161,11 @@ export class Game extends EventTarget {
   get isBroke() {
     const { balance = 0, choices = [] } = this.seat ?? {};
     return !balance || (choices.length > 0 && choices.every(({ minimum_price: price }) => price > balance));
+  }
+
+  /** Whether the host has barred the player. */
+  get isRemoved() {
+    return !this.#readmission && Boolean(this.seat?.hosting?.removed.includes(this.seat.player));
   }
 
   /** Whether bets are closed for a roll. */
@@ -250,18 +259,31 @@ export class Game extends EventTarget {
   /** Announces the steps that a hosted table took for this player. @param {PlayerView} before @param {PlayerView} now */
   #tellChanges(before, now) {
     const { hosting, player } = now;
+    const isRemoved = Boolean(hosting?.removed.includes(player));
+    const [isNewlyRemoved, wasShooter] = [isRemoved && !before.hosting?.removed.includes(player), before.shooter === player];
+    if (isNewlyRemoved && wasShooter) this.#awaitReadmission();
     if (!hosting || this.doing.has('stand') || this.doing.has('take_down')) return;
-    const isRemoved = hosting.removed.includes(player);
     const isAbsent = before.away && !now.seated && !hosting.closing && !isRemoved;
-    const returned = undecided(before, now).filter((up) => isAbsent || isRemoved || hosting.closing || !up.working);
+    const isSkipped = wasShooter && before.seated && !now.seated && !hosting.closing && !isAbsent;
+    const returned = undecided(before, now).filter((up) => isAbsent || isSkipped || isRemoved || hosting.closing || !up.working);
     const sentences = [
       now.away && !before.away && words.status.away,
       isAbsent && words.did.unseated,
-      isRemoved && !before.hosting?.removed.includes(player) && words.status.removed,
+      isSkipped && words.did.skipped,
+      isNewlyRemoved && !wasShooter && words.status.removed,
       hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && words.did.muted,
       returned.length && say(words.did.returned, { bets: listOf(returned) }),
     ].filter(Boolean);
     if (sentences.length) this.tell(sentences.join(' '), true);
+  }
+
+  #awaitReadmission() {
+    clearTimeout(this.#readmission);
+    this.#readmission = window.setTimeout(() => {
+      this.#readmission = 0;
+      if (this.isRemoved) this.tell(words.status.removed, true);
+      this.changed();
+    }, READMISSION_MS);
   }
 
   /** @param {Throw} detail */

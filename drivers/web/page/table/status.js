@@ -73,7 +73,7 @@ export function publicStatusOf(game) {
 function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
   if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
-  if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
+  if (game.isRemoved) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
   // With a point on, a shooter needs no chips to roll for the others.

@@ -231,6 +231,7 @@ export const words = {
     allOn: '{n} chips are on, also on come-out rolls.',
     unsent: 'Not placed yet: {bets}. Reconnecting…',
     late: 'Too late for that roll. Not placed: {bets}.',
+    skipped: 'The host passed the dice on, which freed your seat. Tap a bet to play on.',
     unseated: 'You were away and lost your seat. Tap a bet to play again.',
     returned: 'Returned to you: {bets}.',
     muted: 'The host has muted you in the chat.',

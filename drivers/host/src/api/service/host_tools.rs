@@ -9,6 +9,8 @@ use std::pin::pin;
 
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::{Operation, TableAction, TableId};
+use bitcraps_protocol::craps::{Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
 use subtle::ConstantTimeEq as _;
@@ -16,12 +18,14 @@ use subtle::ConstantTimeEq as _;
 use super::keys::no_page;
 use super::{Answer, Code, Failure, Outcome, Service, Timeout, parse};
 use crate::api::page::{HostState, HostTool, HostedGame};
-use crate::api::submitter::{Accepted, Prepared};
+use crate::api::submitter::Accepted;
 use crate::api::{
     GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest, PersonView,
     ask, hex, peer,
 };
 use crate::sys::sync::lock;
+
+const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
 
 /// The secrets of the host links.
 #[derive(Default)]
@@ -122,16 +126,72 @@ impl Service {
             self.invite_group(renewal, None, timeout).await?;
             return Ok(Answer::of(&()));
         }
-        let operation = operation(tool, &game)?.operation()?;
-        let prepared = Prepared { operation, reserved: None, invitation: None };
-        let Accepted { id, .. } = self.submitter.submit(None, async { Ok(prepared) }).await?;
-        let reason = match self.hub.settled(id, timeout).await {
-            Outcome::Final { .. } => return Ok(Answer::of(&())),
+        if let HostTool::Skip { player } = tool {
+            self.skip_shooter(game.table, peer(&player)?, timeout).await?;
+            return Ok(Answer::of(&()));
+        }
+        let accepted = self.submitter.submit_now(operation(tool, &game)?.operation()?).await;
+        self.wait_for(accepted, timeout).await?;
+        Ok(Answer::of(&()))
+    }
+
+    /// Passes the dice on from `player`. Only the shooter has an operation for that, so the player
+    /// is removed and readmitted. Both are queued at once, so that a page that disconnects cannot
+    /// leave the player removed.
+    async fn skip_shooter(
+        &self,
+        table: TableId,
+        player: PeerId,
+        mut timeout: Timeout<'_>,
+    ) -> Result<(), Failure> {
+        let shooter = Player(player.0);
+        let read = move |node: &Node| node.state().table(table).map(|entry| entry.table.clone());
+        if let Some(why) = skip_refusal(ask::query(&self.handle, read).await?.as_ref(), shooter) {
+            return Err(Failure::new(Code::Refused, why));
+        }
+        let [removal, readmission] =
+            [TableAction::Remove { player }, TableAction::Readmit { player }]
+                .map(|action| self.submitter.submit_now(Operation::Manage { table, action }));
+        self.wait_for(removal.await, timeout.as_mut()).await?;
+        self.wait_for(readmission.await, timeout).await.map_err(
+            |Failure { code, message, .. }| {
+                Failure::new(
+                    code,
+                    format!("{message}; if the player stays removed, let them back in"),
+                )
+            },
+        )?;
+        // A table unseats nobody during a roll, and one may have begun meanwhile.
+        match ask::query(&self.handle, read).await?.and_then(|table| table.shooter()) {
+            Some(now) if now == shooter => Err(Failure::new(Code::Refused, ROLLING)),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    async fn wait_for(
+        &self,
+        accepted: Result<Accepted, Failure>,
+        timeout: Timeout<'_>,
+    ) -> Result<(), Failure> {
+        let reason = match self.hub.settled(accepted?.id, timeout).await {
+            Outcome::Final { .. } => return Ok(()),
             Outcome::Failed { reason } => reason,
             Outcome::Waiting | Outcome::Unknown => "it is still waiting for the network".into(),
         };
         Err(Failure::new(Code::Failed, reason))
     }
+}
+
+/// Returns the reason why the dice cannot be passed on from `shooter`, if there is one.
+fn skip_refusal(table: Option<&Table>, shooter: Player) -> Option<&'static str> {
+    let Some(table) = table.filter(|table| table.shooter() == Some(shooter)) else {
+        return Some("the dice have already passed on");
+    };
+    if matches!(table.phase(), Phase::Rolling { .. }) {
+        return Some(ROLLING);
+    }
+    let is_alone = table.seats().iter().all(|seat| seat.leaving || seat.player == shooter);
+    is_alone.then_some("nobody else is seated to take the dice")
 }
 
 fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
@@ -145,6 +205,13 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
             }
             OperationRequest::Grant { player, amount: game.buy_in.0 }
         }
+        HostTool::Give { player } => {
+            if !game.members.contains_key(&peer(&player)?) {
+                let message = "this player is not in your game: send them the invitation";
+                return Err(Failure::new(Code::Refused, message));
+            }
+            OperationRequest::Grant { player, amount: game.buy_in.0 }
+        }
         HostTool::Remove { player } => OperationRequest::Remove { table, player },
         HostTool::Readmit { player } => OperationRequest::Readmit { table, player },
         HostTool::Mute { player } => OperationRequest::Mute { table, player },
@@ -154,7 +221,7 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
         HostTool::LastHand {} => OperationRequest::LastHand { table },
         HostTool::CancelLastHand {} => OperationRequest::CancelLastHand { table },
         HostTool::Revoke {} => OperationRequest::Revoke {},
-        HostTool::Renew { .. } | HostTool::ReturnKey { .. } => {
+        HostTool::Renew { .. } | HostTool::ReturnKey { .. } | HostTool::Skip { .. } => {
             unreachable!("the caller handles the tools that are not one operation")
         }
     })
@@ -164,7 +231,8 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
     let (state, host) = (node.state(), node.address().peer);
     let view = bitcraps_api::game(state, host, node.header().time).ok()?;
     let labels = bitcraps_api::names::Directory::of(state);
-    let seats = state.table(state.game(&host)?.table).into_iter().flat_map(|it| it.table.seats());
+    let table = state.table(state.game(&host)?.table).map(|entry| &entry.table);
+    let seats = table.into_iter().flat_map(Table::seats);
     let seated = seats.map(|seat| PeerId(seat.player.0));
     let seated = seated.map(|key| PersonView::new(key, labels.label(&key)));
     let members = view.overall.players.iter().map(|row| &row.player);
@@ -183,6 +251,7 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
         waiting: view.waiting,
         rebuys: view.rebuys,
         players: players.into_values().collect(),
+        shooter: table.and_then(Table::shooter).map(|shooter| PeerId(shooter.0).to_string()),
         removed: view.removed,
         muted: view.muted,
     })

@@ -9,14 +9,13 @@ use super::{Change, any_chips};
 /// Appended to the help of `game`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  bitcraps game show                    the invitation and the open requests
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game rebuy anna              pay anna the usual buy-in
   bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
   bitcraps game last-hand               close the table after the seven-out
 
-remove, readmit, mute, unmute, pause, resume and last-hand work at any table that you own, also
-without a game.";
+remove, readmit, skip, mute, unmute, pause, resume and last-hand work at any table that you own,
+also without a game.";
 
 /// Appended to the help of `standings`.
 pub(super) const STANDINGS_HELP: &str = "\
@@ -82,6 +81,12 @@ pub(crate) enum Game {
     Remove(AtTable),
     /// Let a removed player sit again
     Readmit(AtTable),
+    /// Pass the dice on; the shooter's seat is freed and removable bets are returned
+    Skip {
+        /// The table's number or name [default: your game's table, or the only one that you own]
+        #[arg(long)]
+        table: Option<u32>,
+    },
     /// Mute a player in the table's chat
     Mute(AtTable),
     /// Let a muted player chat again
@@ -138,6 +143,7 @@ impl Game {
             | Self::Pause(at)
             | Self::Resume(at)
             | Self::LastHand { at, .. } => Some(&mut at.table),
+            Self::Skip { table } => Some(table),
             Self::Show(_)
             | Self::Admit { .. }
             | Self::Decline(_)

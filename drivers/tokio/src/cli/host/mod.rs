@@ -16,6 +16,7 @@ pub(super) mod rescue;
 mod sleep;
 pub(super) mod standings;
 pub(super) mod table;
+pub(super) mod unseat;
 
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;

@@ -1,6 +1,5 @@
 //! Starts or continues a night: its table, the game and the group invitation. Each step reads the
-//! chain first, so an interrupted start is completed by the next one. The exception is unseating a
-//! player, who stays removed if the start is interrupted before the readmission.
+//! chain first, so an interrupted start is completed by the next one.
 
 pub(super) mod plan;
 
@@ -20,6 +19,7 @@ use tokio::time::{Instant, sleep};
 
 use self::plan::{Funds, Plan};
 use super::invite;
+use super::unseat::{self, unseat};
 use crate::cli::args::Host;
 use crate::cli::exit::Usage;
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
@@ -268,7 +268,9 @@ async fn prepare_table(
         if may_reuse && table.bank <= planned.max_bank {
             reopen(client, table, game.as_ref(), planned.bank).await?;
             if !table.bets.is_empty() {
-                unseat(client, own, table.id, seated(client, table.id).await?).await?;
+                for player in seated(client, table.id).await? {
+                    unseat(client, own, table.id, &player).await?;
+                }
                 wait_for_bets(client, table.id).await?;
             }
             if table.rules.limits != planned.rules.limits {
@@ -359,39 +361,19 @@ async fn unseat_strangers(client: &Client, game: &GameView) -> anyhow::Result<()
     if !strangers.is_empty() {
         aside("Players whom you have not admitted were seated, and have lost their seats.");
     }
-    unseat(client, &game.host.peer, game.table, strangers).await
-}
-
-async fn seated(client: &Client, table: u32) -> anyhow::Result<Vec<String>> {
-    let seats = found(client.table(table).await)?.into_iter().flat_map(|view| view.seats);
-    Ok(seats.filter(|seat| !seat.leaving).map(|seat| seat.player).collect())
-}
-
-/// Unseats `players` without barring them. Their bets are returned, or play out.
-async fn unseat(
-    client: &Client,
-    own: &str,
-    table: u32,
-    players: Vec<String>,
-) -> anyhow::Result<()> {
-    for player in players {
-        let is_own = player == own;
-        if !is_own {
-            execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
-        }
-        // The table unseats nobody while the dice are in the air.
-        let deadline = Instant::now() + CLOSING_TIMEOUT;
-        while seated(client, table).await?.contains(&player) && Instant::now() < deadline {
-            if is_own && execute(client, OperationRequest::Stand { table }).await.is_ok() {
-                break;
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        if !is_own && Instant::now() < deadline && found(client.table(table).await)?.is_some() {
-            execute(client, OperationRequest::Readmit { table, player }).await?;
+    for player in strangers {
+        // A stranger must not keep a seat by rolling without a pause.
+        if !unseat(client, &game.host.peer, game.table, &player).await? {
+            aside(&format!("warning: a player is removed; to undo that, type: readmit {player}"));
+            execute(client, OperationRequest::Remove { table: game.table, player }).await?;
         }
     }
     Ok(())
+}
+
+async fn seated(client: &Client, table: u32) -> anyhow::Result<Vec<String>> {
+    let view = found(client.table(table).await)?;
+    Ok(view.iter().flat_map(unseat::seated).map(str::to_owned).collect())
 }
 
 /// Warns of options that did not apply, and of terms under which some players cannot play.

@@ -61,6 +61,9 @@ pub(crate) fn changes(before: &PlayerView, now: &PlayerView, sit: &str) -> Vec<S
     let (was_muted, is_muted) = (is_listed(&old.muted), is_listed(&new.muted));
     let (was_removed, is_removed) = (is_listed(&old.removed), is_listed(&new.removed));
     let is_absent = before.away && has_lost_seat && !new.closing && !is_removed;
+    // The owner passes the dice on by freeing the seat, which looks the same as standing up.
+    let was_shooter = before.shooter.as_ref() == Some(&now.player);
+    let has_lost_dice = was_shooter && has_lost_seat && !new.closing && !is_removed;
     let sentences = [
         (!old.paused && new.paused, "The table's owner has paused play."),
         (old.paused && !new.paused && !new.closing, "Play has resumed."),
@@ -73,13 +76,16 @@ pub(crate) fn changes(before: &PlayerView, now: &PlayerView, sit: &str) -> Vec<S
     ];
     let sentences = sentences.into_iter().filter(|(applies, _)| *applies);
     let mut sentences: Vec<String> = sentences.map(|(_, text)| text.to_owned()).collect();
-    let returned = returned(before, now, is_absent || new.closing || is_removed);
+    let returned = returned(before, now, is_absent || has_lost_dice || new.closing || is_removed);
     if !returned.is_empty() {
         sentences.push(format!("Returned to your account: {}.", returned.join(", ")));
     }
     // No full stop after a command, so that it can be copied to the end of the line.
     if is_absent {
         sentences.push(format!("You were away and lost your seat. To play again: {sit}"));
+    } else if has_lost_dice {
+        sentences
+            .push(format!("The dice have passed on, and your seat is free. To play again: {sit}"));
     } else if was_removed && !is_removed {
         sentences.push(format!("The table's owner has readmitted you. To play again: {sit}"));
     } else if now.away && !before.away {
@@ -151,6 +157,11 @@ mod tests {
         assert_eq!(
             changes(&here, &view(unseated.clone(), json!({"removed": ["anna"]})), "sit"),
             ["The table's owner has removed you.", returned]
+        );
+        let shooting = view(json!({"shooter": "anna"}), json!({}));
+        assert_eq!(
+            changes(&shooting, &view(unseated.clone(), json!({})), "sit"),
+            [returned, "The dice have passed on, and your seat is free. To play again: sit"]
         );
         assert_eq!(changes(&here, &view(unseated, json!({})), "sit"), [""; 0], "she stood up");
         let later = view(json!({"seated": false, "bets": [], "round": 12}), json!({}));

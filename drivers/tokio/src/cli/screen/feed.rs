@@ -14,6 +14,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::Game;
 use crate::cli::events::non_table_event;
+use crate::cli::host::unseat::skip_shooter;
 use crate::cli::output::absence;
 use crate::cli::session::wait_until_final;
 
@@ -181,6 +182,11 @@ pub(super) enum Payload {
     /// Operations, each of which depends on the previous one.
     Play(Vec<OperationRequest>),
     Say(ChatRequest),
+    /// The owner passes the dice on from this shooter.
+    Skip {
+        table: u32,
+        shooter: String,
+    },
 }
 
 impl Submitter {
@@ -192,6 +198,12 @@ impl Submitter {
                 let submitted = match payload {
                     Payload::Play(operations) => submit_all(&client, operations).await,
                     Payload::Say(line) => client.chat(&line).await.map(|_| None),
+                    Payload::Skip { table, shooter } => {
+                        let skipped = skip_shooter(&client, table, Some(&shooter)).await;
+                        let outcome = skipped.map(drop).map_err(|error| format!("{error:#}"));
+                        let _ = sender.send(Completion { id, label, outcome });
+                        continue;
+                    }
                 };
                 let (client, sender) = (client.clone(), sender.clone());
                 // Submit the next action without waiting for this one to become final.

@@ -191,6 +191,10 @@ impl App {
             Request::Act { id, label, operations } => {
                 self.submitter.act(Action { id, label, payload: Payload::Play(operations) });
             }
+            Request::Skip { id, label, shooter } => {
+                let Some(table) = self.table else { return Ok(false) };
+                self.submitter.act(Action { id, label, payload: Payload::Skip { table, shooter } });
+            }
             Request::Say { id, text } => {
                 let Some(table) = self.table else { return Ok(false) };
                 let payload = Payload::Say(ChatRequest::at(table, text));

@@ -100,6 +100,12 @@ pub(super) enum Request {
         label: String,
         operations: Vec<OperationRequest>,
     },
+    /// Pass the dice on from this shooter, as the table's owner.
+    Skip {
+        id: u64,
+        label: String,
+        shooter: String,
+    },
     /// Send a chat message to the table.
     Say {
         id: u64,
@@ -505,6 +511,12 @@ impl Screen {
 
     pub(super) fn act(&mut self, label: &str, operation: OperationRequest) -> Option<Request> {
         self.send(label.to_owned(), vec![operation])
+    }
+
+    pub(super) fn skip(&mut self, label: String, shooter: String) -> Request {
+        self.last_id += 1;
+        self.show_info(&format!("{label}: sent"));
+        Request::Skip { id: self.last_id, label, shooter }
     }
 
     fn send(&mut self, label: String, operations: Vec<OperationRequest>) -> Option<Request> {

@@ -36,6 +36,7 @@ For the table's owner (put a name with spaces in double quotes):
 admit anna, decline … answer a request to join; also: admit --all
 rebuy anna [CHIPS]    pay a re-buy
 remove anna, mute …   remove or mute a player; readmit and unmute undo that
+skip                  pass the dice on from the shooter, whose seat is freed
 pause, resume         stop and continue play
 last-hand [--cancel]  close the table after the seven-out";
 

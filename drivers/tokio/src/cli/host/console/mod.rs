@@ -215,6 +215,8 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
     words.first_mut()?.make_ascii_lowercase();
     if words[0] == "?" {
         words[0] = "help".into();
+    } else if words[0] == "pass-dice" {
+        words[0] = "skip".into();
     } else if words[0] == "invite" && !words.iter().any(|word| word == "--group") {
         words.push("--group".into());
     } else if words[0] == "last" && words.get(1).is_some_and(|word| word == "hand") {
@@ -265,6 +267,8 @@ mod tests {
         assert_eq!(admitted(" \n"), None);
         let last_hand = parse("last hand").unwrap().unwrap().command;
         assert!(matches!(last_hand, Command::Game(Game::LastHand { .. })));
+        let skip = parse("pass-dice").unwrap().unwrap().command;
+        assert!(matches!(skip, Command::Game(Game::Skip { table: None })));
     }
 
     #[test]

@@ -75,6 +75,14 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let done = format!("{label} may sit at table {table} again");
             (OperationRequest::Readmit { table, player: key }, change, done)
         }
+        Game::Skip { table } => {
+            let (table, _) = find::own_table(client, table).await?;
+            let (view, done) = tokio::select! {
+                skipped = super::unseat::skip_shooter(client, table, None) => skipped?,
+                never = session.report_stalls() => match never {},
+            };
+            return session.output.answer(&view, || done);
+        }
         Game::Mute(at) => {
             let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
             let done = format!("muted {label} at table {table}");

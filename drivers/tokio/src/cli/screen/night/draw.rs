@@ -127,6 +127,7 @@ fn tools(
         if row.wish.is_some() {
             player.extend([("a", "approve"), ("d", "decline")]);
         }
+        player.extend(row.is_shooter.then_some(("g", "pass the dice")));
         player.push(("r", if row.is_removed { "readmit" } else { "remove" }));
         player.push(("m", if row.is_muted { "unmute" } else { "mute" }));
     }
@@ -144,7 +145,11 @@ fn state(row: &Row, buy_in: u64) -> String {
         Wish::Rebuy => format!("asks for a re-buy of {}", grouped(buy_in)),
     });
     let is_only_seated = row.is_seated && !row.is_removed && wish.is_none();
-    let flags = [(is_only_seated, "seated"), (row.is_muted, "muted"), (row.is_removed, "removed")];
+    let flags = [
+        (is_only_seated, if row.is_shooter { "shooter" } else { "seated" }),
+        (row.is_muted, "muted"),
+        (row.is_removed, "removed"),
+    ];
     let flags = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word.to_owned());
     wish.into_iter().chain(flags).collect::<Vec<_>>().join(", ")
 }

@@ -48,6 +48,7 @@ struct Row {
     label: String,
     wish: Option<Wish>,
     is_seated: bool,
+    is_shooter: bool,
     is_muted: bool,
     is_removed: bool,
 }
@@ -211,6 +212,18 @@ impl Screen {
                 None
             }
             ('l', _) => self.act("calling the last hand", OperationRequest::LastHand { table }),
+            ('g', Some(row)) if row.is_shooter => {
+                let label = format!(
+                    "passing the dice on, which frees the seat of {} and returns their \
+                     removable bets",
+                    row.label
+                );
+                Some(self.skip(label, row.key.clone()))
+            }
+            ('g', _) => {
+                self.show_error("first choose the shooter with the arrow keys");
+                None
+            }
             ('a' | 'd' | 'r' | 'm', Some(row)) => self.use_tool(letter, table, row),
             ('a' | 'd' | 'r' | 'm', None) => {
                 self.show_error("first choose a player with the arrow keys");
@@ -272,6 +285,7 @@ impl Screen {
                 label: person.map_or_else(|| who(seat, key), |it| it.called.clone()),
                 wish: self.night.wish(key),
                 is_seated: seated.clone().any(|it| it == key),
+                is_shooter: table.shooter.as_ref() == Some(key),
                 is_muted: hosting.muted.contains(key),
                 is_removed: hosting.removed.contains(key),
             });

@@ -112,6 +112,15 @@ fn tools_toggle_and_work_without_a_game() {
 }
 
 #[test]
+fn dice_are_passed_on_only_from_the_chosen_shooter() {
+    let mut screen = screen(ANNA);
+    assert_eq!(press(&mut screen, "Hg"), None);
+    screen.game.as_mut().unwrap().table.shooter = Some(BERT.to_string());
+    let Some(Request::Skip { shooter, .. }) = press(&mut screen, "g") else { panic!() };
+    assert_eq!(shooter, BERT.to_string());
+}
+
+#[test]
 fn player_can_ask_for_a_rebuy_but_has_no_tools() {
     let (mut screen, host) = (screen(BERT), || BERT.to_string());
     show(&mut screen, game(BERT, &[], &[], 500));

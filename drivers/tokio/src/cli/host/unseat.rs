@@ -1,0 +1,108 @@
+//! Frees a player's seat without barring them, which also passes the dice on.
+//!
+//! A table's owner has no such operation, so the player is removed and readmitted. Both are
+//! submitted before either is awaited: the node then completes them even if this command ends.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+use bitcraps_host::api::{OperationRequest, TableView, TransactionState, TransactionView};
+use bitcraps_tokio::client::Client;
+use tokio::time::{Instant, sleep};
+
+use super::night::{RETRIES, execute, found};
+use crate::cli::output::labels::label;
+use crate::cli::session::wait_until_final;
+
+/// The time after which [`unseat`] stops waiting for a pause between two rolls.
+const TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
+
+/// Passes the dice on from the shooter, who must be `expected` if that is given. Returns the last
+/// transaction, and a description of the result.
+pub(crate) async fn skip_shooter(
+    client: &Client,
+    table: u32,
+    expected: Option<&str>,
+) -> anyhow::Result<(TransactionView, String)> {
+    let view = client.table(table).await?;
+    let shooter = view.shooter.as_deref().context("nobody has the dice")?;
+    ensure!(expected.is_none_or(|key| key == shooter), "the dice have already passed on");
+    ensure!(!view.rolling, ROLLING);
+    ensure!(seated(&view).any(|key| key != shooter), "nobody else is seated to take the dice");
+    if shooter == client.status().await?.peer {
+        let pass = client.submit(OperationRequest::PassDice { table, round: view.round }, false);
+        let passed = wait_for(client, &pass.await?).await?;
+        return Ok((passed, "passed the dice on".to_owned()));
+    }
+    let readmitted = remove_and_readmit(client, table, shooter).await?;
+    ensure!(client.table(table).await?.shooter != view.shooter, ROLLING);
+    let done = format!(
+        "passed the dice on from {}; their seat is free and their removable bets are returned, \
+         and they can sit down again at once",
+        label(client, shooter).await
+    );
+    Ok((readmitted, done))
+}
+
+/// Unseats `player`, whose bets are returned or play out. Returns `false` if the dice were in the
+/// air at every attempt.
+pub(super) async fn unseat(
+    client: &Client,
+    own: &str,
+    table: u32,
+    player: &str,
+) -> anyhow::Result<bool> {
+    let deadline = Instant::now() + TIMEOUT;
+    while let Some(view) = found(client.table(table).await)?
+        && seated(&view).any(|key| key == player)
+    {
+        if Instant::now() >= deadline {
+            return Ok(false);
+        }
+        if player == own {
+            // This is refused during a roll, and then repeated.
+            let _ = execute(client, OperationRequest::Stand { table }).await;
+        } else if !view.rolling
+            && let Err(error) = remove_and_readmit(client, table, player).await
+            && found(client.table(table).await)?.is_some()
+        {
+            return Err(error);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(true)
+}
+
+/// Returns the keys of the players who have a seat and have not left.
+pub(super) fn seated(view: &TableView) -> impl Iterator<Item = &str> {
+    view.seats.iter().filter(|seat| !seat.leaving).map(|seat| seat.player.as_str())
+}
+
+/// Has no effect if both operations fall into one roll, during which a table unseats nobody.
+async fn remove_and_readmit(
+    client: &Client,
+    table: u32,
+    player: &str,
+) -> anyhow::Result<TransactionView> {
+    let remove = OperationRequest::Remove { table, player: player.to_owned() };
+    let readmit = OperationRequest::Readmit { table, player: player.to_owned() };
+    let removal = client.submit(remove, false).await;
+    // This follows even an error, because a request that timed out may have been accepted.
+    let readmission = client.with_retries(RETRIES).submit(readmit, false).await;
+    let removal = removal?;
+    let advice =
+        || format!("the player may still be removed: run `bitcraps game readmit {player}`");
+    let readmitted = wait_for(client, &readmission.with_context(advice)?).await;
+    wait_for(client, &removal).await?;
+    readmitted.with_context(advice)
+}
+
+async fn wait_for(client: &Client, sent: &TransactionView) -> anyhow::Result<TransactionView> {
+    let view = wait_until_final(client, &sent.id).await?.transaction;
+    if let TransactionState::Failed { reason } = view.state {
+        bail!(reason);
+    }
+    Ok(view)
+}
