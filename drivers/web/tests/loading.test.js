@@ -89,7 +89,14 @@ async function spoil(page, name, how, left) {
 /** Waits for the table, with all its styles. @param {Page} page */
 async function isComplete(page) {
   await atTable(page);
-  await page.waitForFunction(() => [...document.querySelectorAll('link')].every(({ rel, sheet }) => rel !== 'stylesheet' || sheet?.cssRules.length));
+  await page.waitForFunction(() => {
+    try {
+      return [...document.querySelectorAll('link')].every(({ rel, sheet }) => rel !== 'stylesheet' || sheet?.cssRules.length);
+    } catch {
+      // The rules of a style that has failed cannot be read.
+      return false;
+    }
+  });
   await page.locator('#loading').waitFor({ state: 'hidden' });
 }
 

@@ -1,0 +1,89 @@
+// @ts-check
+/**
+ * One player's journey in WebKitGTK, which shares Safari's engine, for `.ci/long`. It speaks WebDriver to Debian's
+ * `webkit2gtk-driver`, and needs a display: `xvfb-run -a node --test tests/webkit.js`.
+ */
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { find } from './browser.js';
+import { Night, freePort } from './network.js';
+import { playAlone } from './one-player.js';
+import { PATIENCE } from './people.js';
+import { SIZES } from './screens.js';
+
+/** The loopback address in a form that is not a secure context, as a LAN address is not. */
+const INSECURE_HOST = '[::ffff:127.0.0.1]';
+/** Without a GPU, compositing takes seconds per frame. */
+const ENVIRONMENT = { WEBKIT_DISABLE_COMPOSITING_MODE: '1', WEBKIT_DISABLE_DMABUF_RENDERER: '1' };
+
+/** @type {import('node:child_process').ChildProcess} */
+let driver;
+/** The URL of the driver, and then of its session. */
+let base = '';
+/** @type {Night} */
+let night;
+
+/** Sends a WebDriver command. @param {string} path @param {object} [body] @param {string} [method] @returns {Promise<any>} */
+async function send(path, body, method = body ? 'POST' : 'GET') {
+  const response = await fetch(base + path, { method, body: JSON.stringify(body) });
+  const { value } = await response.json();
+  if (!response.ok) throw new Error(`${path}: ${value.error}: ${value.message}`);
+  return value;
+}
+
+before(async () => {
+  night = await Night.start();
+  const port = await freePort();
+  base = `http://127.0.0.1:${port}`;
+  driver = spawn(find('webkit2gtk-driver', 'WebKitWebDriver'), [`--port=${port}`], { stdio: 'ignore', env: { ...process.env, ...ENVIRONMENT } });
+  for (const end = Date.now() + PATIENCE; Date.now() < end && !(await send('/status').catch(() => null)); ) await sleep(100);
+  base += `/session/${(await send('/session', { capabilities: { alwaysMatch: { proxy: { proxyType: 'direct' } } } })).sessionId}`;
+});
+after(async () => {
+  await send('', undefined, 'DELETE').catch(() => {});
+  driver?.kill();
+  await night?.close();
+});
+
+/** @type {import('./one-player.js').Tab['evaluate']} */
+const evaluate = (run, ...args) => send('/execute/sync', { script: `return (${run})(...arguments)`, args });
+
+/** WebDriver has no console, so the page collects its errors from now on. */
+const collectErrors = () => evaluate(() => {
+  const { errors } = Object.assign(window, { errors: /** @type {string[]} */ ([]) });
+  addEventListener('error', ({ message }) => errors.push(message));
+  addEventListener('unhandledrejection', ({ reason }) => errors.push(String(reason)));
+  addEventListener('securitypolicyviolation', ({ violatedDirective }) => errors.push(violatedDirective));
+  console.error = (error) => errors.push(String(error));
+});
+
+const hasNoErrors = async () => assert.deepEqual(await evaluate(() => /** @type {any} */ (window).errors), []);
+
+test('a player joins, bets, rolls, checks the proof and reloads in WebKit, over plain HTTP', async () => {
+  // The window's size includes its toolbar.
+  const { width, height } = await send('/window/rect');
+  const [innerWidth, innerHeight] = await evaluate(() => [window.innerWidth, window.innerHeight]);
+  await send('/window/rect', { width: SIZES.laptop.width + width - innerWidth, height: SIZES.laptop.height + height - innerHeight });
+  await send('/url', { url: night.link.replace('127.0.0.1', INSECURE_HOST) });
+  await collectErrors();
+  assert.equal(await evaluate(() => isSecureContext), false);
+  await playAlone({
+    name: 'webkit',
+    evaluate,
+    click(x, y) {
+      const actions = [{ type: 'pointerMove', x, y }, { type: 'pointerDown', button: 0 }, { type: 'pointerUp', button: 0 }];
+      return send('/actions', { actions: [{ type: 'pointer', id: 'mouse', parameters: { pointerType: 'mouse' }, actions }] });
+    },
+    type: async (text) => send(`/element/${Object.values(await send('/element/active'))[0]}/value`, { text }),
+    async reload() {
+      await hasNoErrors();
+      await send('/refresh', {});
+      await collectErrors();
+    },
+    screenshot: async (path) => writeFile(path, await send('/screenshot'), 'base64'),
+  }, night).finally(hasNoErrors);
+});
