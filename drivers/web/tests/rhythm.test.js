@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after as afterAll, before, test } from 'node:test';
+import { words } from '../page/text/table.js';
 import { Night } from './network.js';
 import { PHONE, closePages, go, hasChips, isUp, place, press, roll, visit } from './people.js';
 import { after, keyOf, scene } from './scenes.js';
@@ -240,6 +241,16 @@ test('the shooter’s turn shows without sound or animation', () =>
     assert.deepEqual((await look()).filter((style) => waiting.includes(style)), []);
     assert.deepEqual((await measure(page)).faults, []);
     await audit(page);
+  }));
+
+test('every text of the main button fits the smallest phone', () =>
+  screens.open(scene('point'), { size }, async (page) => {
+    const clipped = await page.locator('#go').evaluate((button, states) => states.flatMap((texts) => texts.filter((text, index) => {
+      const line = /** @type {Element} */ (button.children[index]);
+      line.textContent = text.replace('{who}', 'Maya').replace('{n}', '100');
+      return line.scrollWidth > line.clientWidth;
+    })), Object.values(words.go));
+    assert.deepEqual(clipped, []);
   }));
 
 test('the screen stays on while seated and in the TV view', async () => {

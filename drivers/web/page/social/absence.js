@@ -22,8 +22,8 @@ export class Absence {
   #next;
   #game;
 
-  /** @param {number} first @param {number} last @param {Pick<import('../table/game.js').Game, 'unplaced'>} [game] */
-  constructor(first, last, game = { unplaced: [] }) {
+  /** @param {number} first @param {number} last @param {Pick<import('../table/game.js').Game, 'unplaced'>} game */
+  constructor(first, last, game) {
     this.#game = game;
     this.first = first;
     this.last = last;

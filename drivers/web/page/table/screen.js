@@ -95,11 +95,10 @@ export class Screen {
     this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
     this.#followGame();
     this.#followPlayer();
-    // Without this module, the screen only locks as usual.
-    later(() => import('../ui/awake.js')).then(({ Awake }) => {
+    void later(() => import('../ui/awake.js')).then(({ Awake }) => {
       this.#awake = new Awake();
       this.#stayAwake();
-    }, () => {});
+    });
   }
 
   /** Sitting down counts already, because Safari needs the tap that does it. */

@@ -8,7 +8,7 @@
  */
 
 import { canBeCalled, isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
-import { chips, say, sentence } from '../text/format.js';
+import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { later } from '../ui/later.js';
 import { CHIPS } from '../ui/pieces.js';
@@ -159,21 +159,16 @@ export class Wagers extends EventTarget {
   async #confirmAllIn(stakes) {
     const { game } = this;
     const round = game.seat?.round;
+    if (this.#isAsking) return false;
     this.#isAsking = true;
-    try {
-      const { askAllIn } = await later(() => import('./all-in.js'));
-      return game.seat?.round === round && (await askAllIn(game, stakes, this.#spendable));
-    } catch (error) {
-      game.tell(sentence(error), true);
-      return false;
-    } finally {
-      this.#isAsking = false;
-    }
+    const { askAllIn } = await later(() => import('./all-in.js'));
+    const isWanted = game.seat?.round === round && (await askAllIn(game, stakes, this.#spendable));
+    this.#isAsking = false;
+    return isWanted;
   }
 
   /** Bets as one move, and sits down first if necessary. @param {Stake[]} stakes @param {string} [message] */
   async #move(stakes, message) {
-    if (this.#isAsking) return false;
     // The node refuses a typed amount above the balance, and says why.
     const isAllIn = totalOf(stakes) >= ALL_IN * this.#spendable && totalOf(stakes) <= this.#spendable;
     if (isAllIn && !(await this.#confirmAllIn(stakes))) return false;
@@ -206,6 +201,8 @@ export class Wagers extends EventTarget {
     const hasSeat = seated || (await game.sit());
     if (!hasSeat) failed(null);
     const isFinal = hasSeat && (await game.act({ type: 'bet', table, round, bet, amount }, '', failed)) !== null;
+    // The player has tried again, and succeeded.
+    if (isFinal) game.unplaced = game.unplaced.filter((other) => other.round !== round || other.bet !== bet);
     this.#sent = this.#sent.filter((other) => other !== sent);
     return isFinal;
   }
