@@ -114,7 +114,7 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
 test('keys act on the focused spot wherever the mouse rests, and a press survives a redraw', () =>
   screens.open(scene('point'), { size: SIZES.laptop }, async (page) => {
     await page.mouse.move(...(await centre(page, spot('place:9'))), { steps: 10 });
-    for (let presses = 0; presses < 12 && !(await page.locator('.spot:focus').count()); presses += 1) await page.keyboard.press('Tab');
+    for (let presses = 0; presses < 30 && !(await page.locator('.spot:focus').count()); presses += 1) await page.keyboard.press('Tab');
     for (const key of ['ArrowUp', 'ArrowUp', 'Delete', 'ArrowUp']) await page.keyboard.press(key);
     for (let repeats = 0; repeats < 3; repeats += 1) await page.keyboard.down('Enter');
     await page.keyboard.up('Enter');
@@ -222,8 +222,8 @@ test('the guide follows a first hand, and can be skipped and restarted', () => {
     const first = ['New to craps? Tap the pass line to bet with the shooter.', 'pass'];
     /** @type {[import('./scenes.js').Answers, ...string[]][]} */
     const hand = [
-      [at('point', 7), 'The pass line opens again after a 9 or a 7. Tap Come, which works the same way.', 'come'],
-      [at('point', 7, { come: 5 }), 'Your come bet wins on a 7 or 11, loses on 2, 3 or 12, and else moves to the number.', ''],
+      [at('point', 7), 'The pass line is closed for now. Tap Come, which works the same way.', 'come'],
+      [at('point', 7, { come: 5 }), 'On Come, 7 or 11 wins and 2, 3 or 12 loses. Other numbers move the bet.', ''],
       [at('point', 7, { 'come:4': 5 }), 'Your come bet wins if another 4 comes before a 7.', ''],
       [after(at('point', 7), [2, 2], 'point_stays', { Maya: { 'come:4': 5 } }), 'Your come bet won, so tap Come to go again.', 'come'],
       [after(at('comeout', 8), [3, 4], 'seven_out'), ...first],

@@ -23,7 +23,7 @@ const UNATTENDED_MS = 30 * 60_000;
 
 /** Whether the player is a shooter who needs a line bet and cannot pay for one. @param {Game} game */
 export function lacksLineBet({ seat, isShooter }) {
-  if (!isShooter || seat?.cannot_roll_cause?.code !== 'shooter_needs_line_bet') return false;
+  if (!isShooter || seat?.point || seat?.cannot_roll_cause?.code !== 'shooter_needs_line_bet') return false;
   return !seat.choices.some(({ bet, minimum_price: price }) => (bet === 'pass' || bet === 'dont_pass') && price <= seat.balance);
 }
 
