@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, atTable, button, choose, go, closePages, hasChips, isUp } from './people.js';
+import { PHONE, WIDE, arrive, atTable, button, choose, closePages, go, hasChips, isUp } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -209,7 +209,7 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   await carl.locator('.seat[data-state="shooter"]').waitFor();
   await night.command('sit', '1');
   for (let tap = 0; tap < 2; tap += 1) await button(host, 'Pass the dice on: Carl').click();
-  await shows(host, 'The dice have passed on.');
+  await host.getByText('The dice have passed on.').waitFor();
   assert.deepEqual((await night.command('game', 'show')).removed, []);
   await go(carl, 'sit');
   await carl.locator('.seat[data-state="betting"]', { hasText: 'You' }).waitFor();

@@ -9,6 +9,7 @@ use super::{Change, any_chips};
 /// Appended to the help of `game`.
 pub(super) const EXAMPLES: &str = "\
 Examples:
+  bitcraps game show                    the invitation and the open requests
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game rebuy anna              pay anna the usual buy-in
   bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
