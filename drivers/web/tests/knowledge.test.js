@@ -46,7 +46,7 @@ test('names cost nothing while nothing changes, and a changed name shows up afte
 });
 
 test('an absence says which results are gone and which are not loaded yet', async () => {
-  const absence = new Absence(1, 30);
+  const absence = new Absence(1, 30, { unplaced: [] });
   let failsAt = 28;
   const fetchResult = (/** @type {number} */ round) => {
     const code = round <= 2 ? 'not_found' : round === failsAt ? 'busy' : '';
