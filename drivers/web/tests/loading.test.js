@@ -123,9 +123,9 @@ test('the first bet needs no other file, and a player without a spare key is off
 
   for (const release of held) release();
   await page.unroute(isLater);
-  await button(page, 'Keep them safe').waitFor();
+  await button(page, 'Back up').waitFor();
   await save(page, 'offer');
-  await button(page, 'Keep them safe').tap();
+  await button(page, 'Back up').tap();
   const link = await page.locator('#return-link').inputValue();
   await audit(page);
   await save(page, 'return-link');

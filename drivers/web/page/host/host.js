@@ -7,7 +7,7 @@
 
 import { shareable, shortCode } from '../menu/invite.js';
 import { chips, say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { h, put, redraw } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
@@ -16,9 +16,9 @@ import { hostLink } from './host-link.js';
 /** @typedef {import('./host-link.js').HostedGame} HostedGame */
 /** @typedef {import('./host-link.js').HostState} HostState */
 /** @typedef {import('./host-link.js').Player} Player */
-/** @typedef {keyof typeof doorText.host.tools} Tool */
+/** @typedef {keyof typeof menuText.host.tools} Tool */
 
-const words = doorText.host;
+const words = menuText.host;
 
 /** @param {Player[]} players @param {Player} player */
 const includes = (players, { peer }) => players.some((other) => other.peer === peer);

@@ -9,7 +9,6 @@ import { copyable } from '../ui/device.js';
 import { h } from '../ui/dom.js';
 
 const words = {
-  title: 'Open this in your browser',
   why: 'This app’s built-in browser may forget your chips. Choose “Open in browser” in its menu, or copy the link.',
   link: 'Link',
   stay: 'Continue here',
@@ -17,9 +16,8 @@ const words = {
 
 /** Resolves if the player wants to stay. @param {import('./welcome.js').Welcome} screen */
 export function suggestBrowser(screen) {
-  screen.describe({ lead: '', title: words.title });
   return new Promise((resolve) => {
     const stay = h('button', { id: 'join-here', type: 'button', class: 'bare', onclick: resolve }, words.stay);
     screen.show({ status: words.why, others: [copyable('browser-link', words.link, location.href), stay] });
-  }).then(() => screen.describe({ lead: '', title: 'BitCraps' }));
+  });
 }

@@ -11,6 +11,7 @@ import { groupLink } from '../join/group-link.js';
 import { ticketFor } from '../join/keys.js';
 import { post, retry } from '../node/server.js';
 import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { copyable } from '../ui/device.js';
 import { h, put, s } from '../ui/dom.js';
 
@@ -19,7 +20,7 @@ import { h, put, s } from '../ui/dom.js';
 /** The light border that scanners need, in modules. */
 const QUIET_ZONE = 4;
 
-const words = doorText.invite;
+const words = menuText.invite;
 
 /**
  * Returns the group link and its QR code, or `null` if this page does not know a link that admits players.

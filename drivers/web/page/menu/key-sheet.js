@@ -10,7 +10,7 @@ import { inheritedKeys, sharedWith } from '../join/inherited.js';
 import { chooseHost, consentOf, copyState, describe, isKeeper, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
 import { Recovery } from '../join/recovery.js';
 import { chips, say, sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { copyable, save } from '../ui/device.js';
 import { h, put } from '../ui/dom.js';
 import { action } from '../ui/forms.js';
@@ -19,7 +19,7 @@ import { qrCode } from './invite.js';
 
 /** @typedef {import('../ui/dom.js').Child} Child */
 
-const words = doorText.key;
+const words = menuText.key;
 
 export class KeySheet {
   #sheet = new Sheet('key-sheet', words.title);

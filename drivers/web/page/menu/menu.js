@@ -9,6 +9,7 @@
 import { HostTools } from '../host/host.js';
 import { chips, say } from '../text/format.js';
 import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { byId, h, put, redraw } from '../ui/dom.js';
 import { action, checkName, execute, field, form } from '../ui/forms.js';
 import { later } from '../ui/later.js';
@@ -20,7 +21,7 @@ import { OwnedTables } from './owned.js';
 /** @typedef {import('../table/game.js').Game} Game */
 /** @typedef {{label: string, open: () => unknown, place?: 'top' | 'more'}} Entry */
 
-const words = doorText.menu;
+const words = menuText.menu;
 
 export class Menu {
   #sheet = new Sheet('menu-sheet', words.title);
@@ -75,20 +76,20 @@ export class Menu {
     /** @type {(Entry | false | null | undefined)[]} */
     const play = [
       ...further('top'),
-      host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : doorText.host.title, open: () => host.open() },
+      host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : menuText.host.title, open: () => host.open() },
       rebuy.isPossible && (rebuy.isPending ? { label: doorText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: doorText.rebuy.ask, open: () => rebuy.request() }),
       game.balance === 0 && !rebuy.isPossible && { label: doorText.join.returning, open: () => this.#key.restore() },
-      { label: doorText.pay.title, open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members) },
-      { label: doorText.invite.entry, open: async () => this.#show(doorText.invite.title, ...(await invitation(game.node, game.id))) },
+      { label: menuText.pay.title, open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members) },
+      { label: menuText.invite.entry, open: async () => this.#show(menuText.invite.title, ...(await invitation(game.node, game.id))) },
       ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
     const more = [
       { label: doorText.name.label, open: () => this.#rename() },
-      { label: doorText.key.title, open: () => this.#key.open() },
+      { label: menuText.key.title, open: () => this.#key.open() },
       ...further('more'),
-      { label: doorText.owned.title, open: () => this.#owned.open() },
-      { label: doorText.about.title, open: () => this.#about() },
+      { label: menuText.owned.title, open: () => this.#owned.open() },
+      { label: menuText.about.title, open: () => this.#about() },
     ];
     const entries = this.#isMoreOpen ? more : play;
     // The menu closes first, so that the next sheet returns the focus to the menu's button.
@@ -137,7 +138,7 @@ export class Menu {
   }
 
   #about() {
-    const { about } = doorText;
+    const { about } = menuText;
     const { name, network, height, validators, quorum, trust, waiting_for: cause } = this.game.node.condition;
     const facts = [
       [about.network, `${name} (${network.slice(0, 8)})`], [about.height, chips(height)],

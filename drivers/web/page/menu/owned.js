@@ -6,7 +6,7 @@
  */
 
 import { chips, say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { h } from '../ui/dom.js';
 import { action, execute, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
@@ -14,7 +14,7 @@ import { Sheet } from '../ui/sheet.js';
 /** The kinds of limits in house rules. */
 const LIMITS = ['line', 'place', 'field', 'hardways', 'props', 'sides', 'own'];
 
-const words = doorText.owned;
+const words = menuText.owned;
 
 export class OwnedTables {
   #sheet = new Sheet('owned', words.title);

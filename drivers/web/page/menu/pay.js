@@ -8,7 +8,7 @@
 import { Refused } from '../node/node.js';
 import { hasNamesake, lookUp } from '../social/names.js';
 import { say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { menuText } from '../text/menu.js';
 import { listOf } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { copyable } from '../ui/device.js';
@@ -55,7 +55,7 @@ export async function pay(node, recipient, amount) {
 export async function openPay(node, members) {
   const { company } = node;
   const people = await company.people(members.keys);
-  const own = (sheet ??= new Sheet('pay-sheet', doorText.pay.title));
+  const own = (sheet ??= new Sheet('pay-sheet', menuText.pay.title));
   /** The player who was picked. Their key decides, whoever has the name by now. @type {Person | null} */
   let picked = null;
   const [to, amount] = [field(words.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }), field(words.amount, { name: 'amount', inputmode: 'numeric' })];

@@ -12,9 +12,9 @@ import { h, put } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
 
 const words = {
-  offer: 'Only this browser has your chips, and it may forget them.',
-  save: 'Keep them safe',
-  dismiss: 'Not now',
+  offer: 'This browser may forget your chips.',
+  save: 'Back up',
+  dismiss: 'Later',
   title: 'Your return link',
   how: 'Copy this link into your notes. It brings your chips back in any browser.',
   label: 'Return link',
