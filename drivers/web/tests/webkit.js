@@ -6,7 +6,8 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { find } from './browser.js';
@@ -29,7 +30,7 @@ let night;
 
 /** Sends a WebDriver command. @param {string} path @param {object} [body] @param {string} [method] @returns {Promise<any>} */
 async function send(path, body, method = body ? 'POST' : 'GET') {
-  const response = await fetch(base + path, { method, body: JSON.stringify(body) });
+  const response = await fetch(base + path, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(PATIENCE) });
   const { value } = await response.json();
   if (!response.ok) throw new Error(`${path}: ${value.error}: ${value.message}`);
   return value;
@@ -37,9 +38,13 @@ async function send(path, body, method = body ? 'POST' : 'GET') {
 
 before(async () => {
   night = await Night.start();
+  // This turns on reduced motion. Animations are as slow as compositing.
+  await mkdir(join(night.folder, 'gtk-3.0'));
+  await writeFile(join(night.folder, 'gtk-3.0', 'settings.ini'), '[Settings]\ngtk-enable-animations=false\n');
+  const env = { ...process.env, ...ENVIRONMENT, XDG_CONFIG_HOME: night.folder };
   const port = await freePort();
   base = `http://127.0.0.1:${port}`;
-  driver = spawn(find('webkit2gtk-driver', 'WebKitWebDriver'), [`--port=${port}`], { stdio: 'ignore', env: { ...process.env, ...ENVIRONMENT } });
+  driver = spawn(find('webkit2gtk-driver', 'WebKitWebDriver'), [`--port=${port}`], { stdio: 'ignore', env });
   for (const end = Date.now() + PATIENCE; Date.now() < end && !(await send('/status').catch(() => null)); ) await sleep(100);
   base += `/session/${(await send('/session', { capabilities: { alwaysMatch: { proxy: { proxyType: 'direct' } } } })).sessionId}`;
 });
@@ -71,6 +76,7 @@ test('a player joins, bets, rolls, checks the proof and reloads in WebKit, over 
   await send('/url', { url: night.link.replace('127.0.0.1', INSECURE_HOST) });
   await collectErrors();
   assert.equal(await evaluate(() => isSecureContext), false);
+  assert.ok(await evaluate(() => matchMedia('(prefers-reduced-motion: reduce)').matches));
   await playAlone({
     name: 'webkit',
     evaluate,
