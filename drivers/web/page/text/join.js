@@ -27,7 +27,7 @@ export const doorText = {
     invitedBy: '{name} invited you to play',
     invitedTo: 'You’re invited to {name}’s table',
     hosting: 'You’re hosting',
-    about: 'Craps, the dice game. The chips are free play money.',
+    about: 'Craps with friends, for free play money.',
     rules: 'How to play',
     playing: 'Already here',
     more: 'and {n} more',
