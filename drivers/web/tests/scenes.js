@@ -102,7 +102,7 @@ export const STATES = {
   crowded: () => after(scene('point', { players: CROWD, shooter: 12, round: 9, seat: { balance: 1_234_567 } }), [5, 5], 'point_stays', { [CROWD[0]?.name ?? '']: { field: 125_000 } }),
   made: () => after(scene('comeout', { round: 9 }), [6, 6], 'point_made', { Maya: { pass: 1250 } }),
   ten: () => {
-    const answers = after(scene('point', { round: 3, seat: { point: 10 } }), [6, 4], 'point_set');
+    const answers = after(scene('point', { round: 9, seat: { point: 10 } }), [6, 4], 'point_set');
     return { ...answers, table: { ...answers.table, point: 10 } };
   },
   rolling: () => scene('point', { round: 9, seat: { rolling: true } }),

@@ -157,7 +157,8 @@ export const measure = (page) =>
       const pieces = [...element.querySelectorAll('.chip, .tag, .puck')].map((piece) => piece.getBoundingClientRect());
       const frame = new DOMRect(box.x - 1, box.y - 1, box.width + 1, box.height + 1);
       if (![...print, ...pieces].every((part) => isInside(part, frame))) faults.push(`something crosses the border of ${name}`);
-      if (pieces.some((piece) => print.some((letters) => overlap(piece, letters)))) faults.push(`a piece covers the print of ${name}`);
+      const results = [...element.querySelectorAll('.gain:not(:empty)')].map((gain) => gain.getBoundingClientRect());
+      if ([...pieces, ...results].some((piece) => print.some((letters) => overlap(piece, letters)))) faults.push(`a piece covers the print of ${name}`);
     }
     for (const puck of essentials.filter(({ element }) => element.matches('.puck'))) {
       if (boxesOf('#notice, #toast, #preview, .pile .chip, .tag').some(({ box }) => overlap(box, puck.box))) faults.push('the puck overlaps something');
