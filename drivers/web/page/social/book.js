@@ -6,7 +6,6 @@
  */
 
 import { nameOf } from '../felt/bets.js';
-import { callOf } from '../table/stage.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/social.js';
 import { loadList, storeList } from '../ui/stored.js';
@@ -82,7 +81,7 @@ export class Book {
       return `"${plain.replaceAll('"', '""')}"`;
     };
     const rows = this.pages.map(({ at, table, name, roll, balance }) => [
-      new Date(at).toISOString(), table, name, roll.round, ...roll.dice, callOf(roll), roll.net, balance ?? '', details(roll).join('; '),
+      new Date(at).toISOString(), table, name, roll.round, ...roll.dice, roll.words, roll.net, balance ?? '', details(roll).join('; '),
     ]);
     const head = ['time', 'table', 'name', 'roll', 'die 1', 'die 2', 'call', 'net', 'balance', 'bets'];
     // Without the byte order mark, Excel does not read the file as UTF-8.
