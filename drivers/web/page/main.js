@@ -38,7 +38,7 @@ const members = new Members(game);
 /** Resolves when the parts at the end of this file are connected. */
 const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
 const openLobby = () => void connected.then(() => lobby.open());
-const openPlayer = async (/** @type {string} */ key) => (await later(() => import('./social/player.js'))).openPlayer(game, key);
+const openPlayer = async (/** @type {string} */ key) => (await later(() => import('./social/player.js'))).openPlayer(game, members, key);
 const screen = new Screen(furniture, game, { sound, members, openPlayer, rebuy, openStandings: () => void connected.then(() => standings.open()), openLobby });
 connectHeader(game);
 

@@ -64,6 +64,31 @@ test('an avatar opens a player’s chips and bets, and a double tap sends chips 
     assert.deepEqual(await paid(page), [`25 to address of ${keyOf(2)}`]);
   }));
 
+test('a payment that is on its way is not sent again from a reopened sheet', () =>
+  screens.open(scene('point'), { size: SIZES.small }, async (page) => {
+    await page.evaluate('node.isSlow = true');
+    for (const name of ['Bert', 'Anna', 'Bert']) {
+      await page.keyboard.press('Escape');
+      await button(page, `${name}: chips and bets`).press('Enter');
+      await page.getByLabel(`Chips to send to ${name}`).fill('25');
+      await page.keyboard.press('Enter');
+    }
+    assert.deepEqual(await paid(page), [2, 1].map((seat) => `25 to address of ${keyOf(seat)}`));
+    await page.getByText('The payment to Bert is still on its way.').waitFor();
+  }));
+
+test('an avatar’s sheet warns of a player with the name of a member who has left the table', () => {
+  const answers = scene('comeout', { players: [{ name: 'Maya' }, { name: 'Anna' }, { name: 'Bert' }] });
+  const players = [{ player: { peer: keyOf(3) }, bought_in: 500, net: 5 }];
+  const game = { table: 1, tonight: { players }, overall: { players } };
+  return screens.open({ ...answers, game, names: { ...answers.names, [keyOf(3)]: 'Bert' } }, { size: SIZES.small }, async (page) => {
+    await page.locator(`[data-player="${keyOf(2)}"] button`).click();
+    await page.locator('#field-gift').waitFor();
+    assert.equal(await page.locator('#player-sheet h2').textContent(), 'Bert#1212');
+    await page.getByText('Another player has a name like this.').waitFor();
+  });
+});
+
 test('a typed name is paid only if it cannot mean another player, and a picked player is paid by key', () => {
   const address = `craps1${'a'.repeat(58)}`;
   const names = ['Maya', 'Zoë', 'Cleo', 'C1eo', 'Be1la', 'Cleo#1212', address, 'Анна'];

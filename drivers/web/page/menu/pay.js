@@ -37,6 +37,8 @@ const words = {
 
 /** @type {Sheet | undefined} */
 let sheet;
+/** The recipients of payments that are not final. A sheet that is opened again has a new form, which knows nothing of them. @type {Set<string>} */
+const pending = new Set();
 
 /** A warning if a player could be mistaken for another, or an empty string. @param {string} key */
 export const namesakeWarning = (key) => (hasNamesake(key) ? words.namesake : '');
@@ -45,10 +47,16 @@ export const namesakeWarning = (key) => (hasNamesake(key) ? words.namesake : '')
 export async function pay(node, recipient, amount) {
   const [name, id] = typeof recipient === 'string' ? [words.anAddress, recipient] : [recipient.name, recipient.key];
   if (id === node.key.peer || id === node.key.address) throw new Refused('bad_request', words.own);
-  // An address that is made from a key lacks the proof of work that a new account needs.
-  if (id !== recipient && !(await node.account(id)).exists) throw new Refused('not_found', say(words.noAccount, { name }));
-  const { state } = await execute(node, { type: 'transfer', to: id === recipient ? id : node.tool({ tool: 'address', peer: id }), amount });
-  return say(state === 'final' ? words.sent : words.pending, { n: amount.replace(/\s*chips?$/i, ''), name });
+  if (pending.has(id)) throw new Refused('busy', say(words.pending, { name }));
+  pending.add(id);
+  try {
+    // An address that is made from a key lacks the proof of work that a new account needs.
+    if (id !== recipient && !(await node.account(id)).exists) throw new Refused('not_found', say(words.noAccount, { name }));
+    const { state } = await execute(node, { type: 'transfer', to: id === recipient ? id : node.tool({ tool: 'address', peer: id }), amount });
+    return say(state === 'final' ? words.sent : words.pending, { n: amount.replace(/\s*chips?$/i, ''), name });
+  } finally {
+    pending.delete(id);
+  }
 }
 
 /** Opens the sheet "Send or receive chips". @param {PageNode} node @param {import('../social/members.js').Members} members */

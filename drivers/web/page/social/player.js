@@ -29,9 +29,9 @@ const words = {
 /** @type {PlayerSheet | undefined} */
 let shared;
 
-/** @param {Game} game @param {string} key */
-export function openPlayer(game, key) {
-  (shared ??= new PlayerSheet(game)).open(key);
+/** @param {Game} game @param {import('./members.js').Members} members @param {string} key */
+export function openPlayer(game, members, key) {
+  (shared ??= new PlayerSheet(game)).open(key, members.keys);
 }
 
 class PlayerSheet {
@@ -51,11 +51,10 @@ class PlayerSheet {
     game.addEventListener('change', () => this.#sheet.isOpen && this.#update());
   }
 
-  /** @param {string} key */
-  open(key) {
+  /** @param {string} key @param {string[]} members */
+  open(key, members) {
     const { node } = this.#game;
     [this.#key, this.#balance, this.#requested] = [key, null, ''];
-    const person = node.company.person(key);
     const send = async (/** @type {Record<string, string>} */ { gift = '' }, /** @type {HTMLFormElement} */ element) => {
       const done = await pay(node, node.company.person(key), gift);
       // A second tap then finds nothing to send.
@@ -64,9 +63,17 @@ class PlayerSheet {
       this.#requested = '';
       this.#update();
     };
-    put(this.#sheet.footer, !person.isYou && form(this.#sheet, words.go, send, this.#warning, field(say(words.amount, { name: person.name }), { name: 'gift', inputmode: 'numeric' })));
+    const offer = () => {
+      const { name, isYou } = node.company.person(key);
+      if (isYou || key !== this.#key) return;
+      put(this.#sheet.footer, form(this.#sheet, words.go, send, this.#warning, field(say(words.amount, { name }), { name: 'gift', inputmode: 'numeric' })));
+      this.#update();
+    };
+    put(this.#sheet.footer);
     this.#update();
     this.#sheet.open(this.#facts);
+    // The player may have taken the name of a member who is not at the table, which the page has not needed so far.
+    void node.company.people(members).then(offer);
   }
 
   #update() {
