@@ -154,6 +154,12 @@ mod tests {
     }
 
     #[test]
+    fn address_of_a_key_pays_that_key() {
+        let text = run(json!({ "tool": "address", "peer": "07".repeat(32) })).unwrap();
+        assert_eq!(text.as_str().unwrap().parse::<Address>().unwrap().peer, PeerId([7; 32]));
+    }
+
+    #[test]
     fn damaged_input_is_an_error() {
         assert!(run(json!({ "tool": "key", "seed": "07".repeat(32) })).is_ok());
         assert!(run(json!({ "tool": "key", "seed": "07".repeat(31) })).is_err());

@@ -49,6 +49,8 @@ export class Chat extends EventTarget {
     h('button', { type: 'button', class: 'bare', 'aria-label': name, onclick: () => void this.#react(emoji) }, emoji)));
   /** @type {typeof import('./bubbles.js') | undefined} */
   #bubbles;
+  /** Keeps the bubbles in order while their module or a name is loading. */
+  #announced = Promise.resolve();
   #readOnly = h('p', { class: 'quiet' });
   #isSending = false;
 
@@ -124,7 +126,7 @@ export class Chat extends EventTarget {
     const known = new Set(this.#lines.map(idOf));
     const added = node.chat(table).filter((line) => !known.has(idOf(line)));
     this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(-MAX_LINES);
-    for (const line of added) void this.#announce(line);
+    for (const line of added) this.#announced = this.#announced.then(() => this.#announce(line));
     const read = this.#sheet.isOpen && !document.hidden ? this.#lines.filter(({ isUnread }) => isUnread) : [];
     for (const line of read) line.isUnread = false;
     if (!added.length && !read.length) return;
@@ -135,12 +137,8 @@ export class Chat extends EventTarget {
   /** Shows a new message at its author's avatar. @param {Omit<Line, 'isUnread'>} line */
   async #announce({ from, text }) {
     const { company } = this.#game.node;
-    try {
-      [this.#bubbles] = await Promise.all([later(() => import('./bubbles.js')), company.people([from])]);
-      if (!this.#silenced.includes(from)) this.#bubbles.showBubble(company.person(from), text);
-    } catch {
-      // The message is still in the chat.
-    }
+    [this.#bubbles] = await Promise.all([this.#bubbles ?? later(() => import('./bubbles.js')), company.people([from])]);
+    if (!this.#silenced.includes(from)) this.#bubbles.showBubble(company.person(from), text);
   }
 
   /** @param {Line[]} lines */
