@@ -140,7 +140,7 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await own.getByText('den <1> · bank 350').waitFor();
   await own.getByRole('button', { name: 'Close the table' }).click();
   await host.getByText('You have no table open.').waitFor();
-  await host.locator('#purse', { hasText: '460 chips' }).waitFor();
+  await host.locator('#purse', { hasText: '475 chips' }).waitFor();
   await host.context().close();
   assert.deepEqual(wrong, []);
 });
