@@ -36,6 +36,21 @@
 /** @typedef {import('./api.js').HostedSummary} TableSummary */
 /** @typedef {import('./api.js').HostedTable} TableView */
 /** @typedef {import('./api.js').GameView} GameView */
+
+/**
+ * A game's latest night. Once `is_open` is false, its results are final.
+ *
+ * @typedef {object} Night
+ * @property {number} table
+ * @property {boolean} is_open
+ * @property {number} night
+ * @property {number} started_ms
+ * @property {number} link_expires_ms 0 without a group link.
+ * @property {NightResults} tonight
+ * @property {NightResults} overall
+ */
+/** @typedef {{players: {key: string, bought_in: number, net: number}[], others_net: number, bank_net: number}} NightResults Highest `net` first. */
+
 /** @typedef {{tables: TableSummary[], open: number, next: number | null}} TablePage */
 /** @typedef {import('./api.js').BetChoice} BetChoice */
 /** @typedef {import('./api.js').RollResult} RollResult */

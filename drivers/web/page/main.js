@@ -5,7 +5,7 @@
  * @module
  */
 
-import { askForTv, parseLink, wantsTv } from './join/address.js';
+import { askForTv, parseLink, wantsLobby, wantsTv } from './join/address.js';
 import { byId, h } from './ui/dom.js';
 import { enter } from './join/entrance.js';
 import { isGameRestored } from './join/restored.js';
@@ -57,7 +57,15 @@ addEventListener('hashchange', () => {
 
 // A phone that slept has missed events.
 document.addEventListener('visibilitychange', () => !document.hidden && void game.refresh());
-game.addEventListener('closed', openLobby);
+game.addEventListener('closed', (event) => void resume(/** @type {CustomEvent} */ (event).detail));
+
+/** Shows what has become of the game at a closed table, or else the lobby. @param {number | null} id `null` for any game. */
+async function resume(id) {
+  await connected;
+  if (await nights.resume(id)) return;
+  lobby.open();
+  if (id !== null) game.tell(words.did.closed, true);
+}
 
 /** Only a reload recovers a node that has halted. @type {Sheet | undefined} */
 let halted;
@@ -70,17 +78,18 @@ node.addEventListener('change', () => {
 });
 
 showView();
-if (table === null) openLobby();
+if (table === null) void (wantsLobby() ? openLobby() : resume(null));
 void game.visit(table).then(() => greeting && game.tell(greeting));
 
 // The first bet needs nothing below. A button that is tapped before its part has loaded is tapped again afterwards.
 /** @type {HTMLElement | null} */
 let tapped = null;
 for (const id of ['menu', 'chat', 'standings', 'verified', 'history']) byId(id).addEventListener('click', () => (tapped = byId(id)));
-const [{ Chat }, { Lobby }, { Menu }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] = await Promise.all([
+const [{ Chat }, { Lobby }, { Menu }, { Nights }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] = await Promise.all([
   later(() => import('./social/chat.js')),
   later(() => import('./social/lobby.js')),
   later(() => import('./menu/menu.js')),
+  later(() => import('./night/nights.js')),
   later(() => import('./social/proof.js')),
   later(() => import('./social/rolls.js')),
   later(() => import('./social/standings.js')),
@@ -97,6 +106,8 @@ new Menu(game, rebuy, members, () => [
   { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
 const tv = new Tv(node, standings);
+const nights = new Nights(game);
+game.addEventListener('invitation', () => void tv.showCode());
 connectChat(chat);
 void watchVersion(node);
 for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls })) byId(id).addEventListener('click', () => sheet.open());

@@ -43,8 +43,12 @@ export class PageNode extends EventTarget {
     await this.company.refresh(Object.keys(answers.names));
   }
 
-  /** @param {{ask: string}} question */
-  #answer({ ask }) {
+  /** @param {{ask: string, round: number}} question */
+  #answer({ ask, round }) {
+    const { night, rolls } = this.answers;
+    if (ask === 'night') return structuredClone(night ?? null);
+    if (ask === 'roll' && rolls?.[round]) return rolls[round];
+    if (ask === 'scene' && night?.is_open === false) throw new Refused('not_found', 'the table has closed');
     if (ask === 'scene') return structuredClone(this.answers);
     if (ask === 'validators') return Object.keys(this.answers.names).slice(1, 3);
     if (ask === 'standings') return this.answers.game ?? null;

@@ -130,5 +130,5 @@ test('the roll that ends the last hand is shown before the table closes', async 
   await night.command('game', 'last-hand');
   let round = await rollOnce();
   while ((await page.locator('body').getAttribute('data-seven-out')) !== round) round = await rollOnce();
-  await page.locator('dialog#lobby-sheet[open]').waitFor();
+  await page.locator('#closing[data-state="complete"]').waitFor();
 });

@@ -215,13 +215,13 @@ export class Night {
     return night;
   }
 
-  /** Starts the host, or starts it again. Each start has a new port, which browsers treat as a new address. */
-  async run() {
-    const port = await freePort();
+  /** Starts the host, or starts it again. Browsers treat a new port as a new address. @param {boolean} [keepsAddress] */
+  async run(keepsAddress = false) {
+    const port = keepsAddress ? this.#port : await freePort();
     this.#port = port;
     const options = ['--as', 'Anna', '--buy-in', '500', '--listen', '127.0.0.1:0', '--lan', 'off', '--web', `127.0.0.1:${port}`];
     this.#running = await start(node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags), '"hosting"');
-    if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port);
+    if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port, keepsAddress ? this.#front?.port : 0);
     this.origin = `http://127.0.0.1:${this.#front?.port ?? port}/`;
     const { link, host_link: hostLink, short_code: shortCode } = JSON.parse(this.#running.line);
     this.shortCode = shortCode;

@@ -24,8 +24,8 @@ export async function pageFiles() {
   return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, pathOf(path)]));
 }
 
-/** @param {number} port The node's. @returns {Promise<{port: number, close: () => void}>} */
-export async function fromSource(port) {
+/** @param {number} port The node's. @param {number} [own] @returns {Promise<{port: number, close: () => void}>} */
+export async function fromSource(port, own = 0) {
   const files = await pageFiles();
   const server = createServer((request, response) => {
     const name = (request.url ?? '').slice(1).replace(/[?#].*/, '') || 'index.html';
@@ -62,7 +62,7 @@ export async function fromSource(port) {
       socket.destroy();
     });
   });
-  await new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(null)));
+  await new Promise((resolve) => server.listen(own, '127.0.0.1', () => resolve(null)));
   const address = /** @type {import('node:net').AddressInfo} */ (server.address());
   return { port: address.port, close: () => server.close() };
 }

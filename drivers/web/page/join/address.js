@@ -51,6 +51,9 @@ const ownParts = () => partsOf(location.hash);
 /** Whether the address asks for the TV view. */
 export const wantsTv = () => ownParts().includes('tv');
 
+/** Whether the address asks for the list of tables. */
+export const wantsLobby = () => ownParts().includes('tables');
+
 /** Adds `tv` to the address or removes it. @param {boolean} isOn */
 export function askForTv(isOn) {
   location.hash = [...ownParts().filter((part) => part !== 'tv'), ...(isOn ? ['tv'] : [])].join('&');

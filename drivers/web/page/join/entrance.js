@@ -18,9 +18,9 @@ import { h } from '../ui/dom.js';
 import { checkName, execute } from '../ui/forms.js';
 import { later, setReload } from '../ui/later.js';
 import { lasting, ofTab, setScope } from '../ui/stored.js';
-import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
+import { arrival, pageUrl, parseLink, tidyAddress, wantsLobby, wantsTv } from './address.js';
 import { CodeEntry } from './code.js';
-import { rememberLink } from './group-link.js';
+import { groupLink, rememberLink } from './group-link.js';
 import { inheritedKeys } from './inherited.js';
 import {
   askToPersist, chooseHost, consentOf, copyState, describe, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, switchNotice, wasCopyRemoved,
@@ -193,7 +193,7 @@ function watchPrivacy(node, screen) {
 
 /** Returns the only open table, unless the address asks for the lobby. @param {PageNode} node */
 async function onlyTable(node) {
-  if (/[#&]tables\b/.test(location.hash)) return null;
+  if (wantsLobby()) return null;
   const { findTables } = await later(() => import('../social/lobby.js'));
   const page = await retry(() => findTables(node.company, null)).catch(() => null);
   return page?.open === 1 ? (page.tables[0]?.id ?? null) : null;
@@ -201,6 +201,8 @@ async function onlyTable(node) {
 
 /** Finds a spectator's table. @param {PageNode} node @returns {Promise<Entry>} */
 async function watch(node) {
+  // A screen that was here before shows its stored standings even if the host is offline.
+  if (arrival.table && arrival.ticket && groupLink()?.endsWith(arrival.ticket)) return { table: arrival.table, greeting: '' };
   const offer = node.invitation && (await retry(() => node.offer()));
   await keepLink(node);
   return { table: arrival.table ?? offer?.table ?? null, greeting: '' };

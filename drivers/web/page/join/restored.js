@@ -38,6 +38,7 @@ async function rejoin(node) {
   const { Book } = await later(() => import('../social/book.js'));
   ofGame.set('trail', null);
   ofGame.set('claims', null);
+  ofGame.set('night', null);
   new Book(node.condition.network, node.key.peer).clear();
   // The player's joining may be undone too.
   const { ticket } = parseLink(ofGame.get('link') ?? '');

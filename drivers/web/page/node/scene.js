@@ -20,6 +20,8 @@ const REFRESHED_PER_ROLL = 2;
 const REFRESHED_PER_CHANGE = 2;
 /** The number of changes per roll that do so. */
 const REFRESHES_PER_ROUND = 4;
+/** The rate limit for receipts, at two thirds of a link's budget: a burst, then one per interval. */
+const [RECEIPT_BURST, RECEIPT_MS] = [24, 300];
 
 /** The page's knowledge of people. The node fires `change` when a name arrives or the network stalls. */
 export class Scenes {
@@ -36,6 +38,10 @@ export class Scenes {
   #own = '';
   /** @type {Scene | null} */
   #latest = null;
+  /** The time at which a full burst of receipts is allowed again. */
+  #refilledAt = 0;
+  /** The final standings, while the closing screen is shown. @type {import('../../types.js').GameView | null} */
+  ended = null;
 
   /** @param {import('./node.js').PageNode} node @param {(question: object) => Promise<any>} ask */
   constructor(node, ask) {
@@ -121,9 +127,31 @@ export class Scenes {
     if (await relearn(keys, this.#fetchName)) this.#changed();
   }
 
-  /** Fetches a settled roll. @param {number} table @param {number} round @returns {Promise<Roll>} */
-  roll(table, round) {
-    return this.#ask({ ask: 'roll', table, round });
+  /**
+   * Fetches a settled roll, also of a closed table. The node fires `roll` with `{table, roll}`.
+   *
+   * @param {number} table
+   * @param {number} round
+   * @returns {Promise<Roll>}
+   */
+  async roll(table, round) {
+    await this.#throttle();
+    const roll = await this.#ask({ ask: 'roll', table, round });
+    this.#node.dispatchEvent(new CustomEvent('roll', { detail: { table, roll } }));
+    return roll;
+  }
+
+  /** Waits until another receipt may be requested. A node drops requests that exceed the link's budget. */
+  async #throttle() {
+    const now = performance.now();
+    this.#refilledAt = Math.max(this.#refilledAt, now) + RECEIPT_MS;
+    const wait = this.#refilledAt - now - RECEIPT_BURST * RECEIPT_MS;
+    if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
+  }
+
+  /** Fetches the latest night of a host's game, if there is one. @param {string} host @returns {Promise<import('../../types.js').Night | null>} */
+  night(host) {
+    return this.#ask({ ask: 'night', host });
   }
 
   /**

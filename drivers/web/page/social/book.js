@@ -29,6 +29,18 @@ export const details = ({ bets, moved }) => [
 /** @param {any} page */
 const isPage = ({ at, roll }) => Number.isFinite(at) && [roll?.dice, roll?.bets, roll?.moved].every(Array.isArray);
 
+/** Returns a CSV file in which text stays text. @param {(string | number)[][]} rows */
+export function csvOf(rows) {
+  const quoted = (/** @type {string | number} */ value) => {
+    const text = String(value).replace(/\p{Bidi_Control}/gu, '');
+    // Spreadsheets run cells that look like a formula, and names come from other players.
+    const plain = typeof value === 'string' && /^\s*[=+\-@＝＋－＠]|^[\t\r]/.test(text) ? `'${text}` : text;
+    return `"${plain.replaceAll('"', '""')}"`;
+  };
+  // Without the byte order mark, Excel does not read the file as UTF-8.
+  return `\ufeff${rows.map((row) => row.map(quoted).join(',')).join('\r\n')}\r\n`;
+}
+
 export class Book {
   #id;
 
@@ -74,17 +86,10 @@ export class Book {
 
   /** Returns all rolls as CSV. */
   csv() {
-    const quoted = (/** @type {string | number} */ value) => {
-      const text = String(value).replace(/\p{Bidi_Control}/gu, '');
-      // Spreadsheets run cells that look like a formula, and a table's name comes from somebody else.
-      const plain = typeof value === 'string' && /^\s*[=+\-@＝＋－＠]|^[\t\r]/.test(text) ? `'${text}` : text;
-      return `"${plain.replaceAll('"', '""')}"`;
-    };
     const rows = this.pages.map(({ at, table, name, roll, balance }) => [
       new Date(at).toISOString(), table, name, roll.round, ...roll.dice, roll.words, roll.net, balance ?? '', details(roll).join('; '),
     ]);
     const head = ['time', 'table', 'name', 'roll', 'die 1', 'die 2', 'call', 'net', 'balance', 'bets'];
-    // Without the byte order mark, Excel does not read the file as UTF-8.
-    return `\ufeff${[head, ...rows].map((row) => row.map(quoted).join(',')).join('\r\n')}\r\n`;
+    return csvOf([head, ...rows]);
   }
 }

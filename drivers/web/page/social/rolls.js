@@ -22,8 +22,6 @@ import { Book, details } from './book.js';
 const text = words.rolls;
 /** The number of listed rolls. */
 const LISTED = 40;
-/** The rate limit for receipts, at about half of a link's budget: a burst, then one per interval. */
-const [RECEIPT_BURST, RECEIPT_MS] = [24, 400];
 
 /** Its Proof buttons fire `prove` on the game, with the round as `detail`. */
 export class Rolls {
@@ -37,8 +35,6 @@ export class Rolls {
   /** Whether the page was hidden or offline since that roll. */
   #wasAway = false;
   #isFetching = false;
-  /** The time at which a full burst of receipts is allowed again. */
-  #refilledAt = 0;
 
   /** @param {Game} game */
   constructor(game) {
@@ -91,20 +87,11 @@ export class Rolls {
     await absence.load(async (round) => {
       const stored = book.find(id, round);
       if (stored) return stored.roll;
-      await this.#throttle();
       const { own, time_ms: at } = await this.#game.node.company.roll(id, round);
       book.add({ table: id, name, at, balance: null, roll: own });
       return own;
     });
     this.#isFetching = false;
-  }
-
-  /** Waits until another receipt may be requested. A node disconnects a page that exceeds its budget. */
-  async #throttle() {
-    const now = performance.now();
-    this.#refilledAt = Math.max(this.#refilledAt, now) + RECEIPT_MS;
-    const wait = this.#refilledAt - now - RECEIPT_BURST * RECEIPT_MS;
-    if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
   }
 
   /** Opens a sheet if the player's chips were or may have been in play. @param {Absence} absence @param {Scene['table']} table @param {Book} book */

@@ -118,7 +118,8 @@ export class Standings {
   }
 
   #draw() {
-    const view = this.#known?.id === this.#game.id ? this.#known.view : this.#game.id === null ? null : undefined;
+    const { id, node } = this.#game;
+    const view = id === null ? node.company.ended : this.#known?.id === id ? this.#known.view : undefined;
     const people = view?.overall.players.map(({ player }) => this.#game.node.company.person(player.peer));
     const missing = () => [h('p', { class: 'quiet' }, view === null ? text.noGame : words.loading)];
     this.#switch.hidden = !view;
@@ -145,7 +146,7 @@ export class Standings {
         h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(person), h('span', {},
           h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
           !isBoard && row.bought_in > 0 && h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) }))))),
-        h('td', { class: row.chips >= LONG && 'long' }, isPrivate ? '' : held), netCell(row.net));
+        h('td', { class: row.chips >= LONG && 'long' }, isPrivate || Number.isNaN(row.chips) ? '' : held), netCell(row.net));
     });
     const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
       h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));

@@ -84,7 +84,7 @@ class Countdown {
  * * `dice`: a {@link Throw}, once for each new roll, as soon as its dice are known.
  * * `roll`: the player's `RollResult` of a new roll. `scene.roll` has everybody's.
  * * `found`: the same for a roll from before the page came to the table.
- * * `closed`: the table no longer exists.
+ * * `closed`: the id of the table, which no longer exists.
  * * `tell`: `{words, isBad}`, a message to show for a moment.
  */
 export class Game extends EventTarget {
@@ -238,8 +238,7 @@ export class Game extends EventTarget {
     await this.#showLastRoll(id).catch(() => {});
     if (id !== this.#id) return;
     void this.visit(null);
-    this.dispatchEvent(new Event('closed'));
-    this.tell(words.did.closed, true);
+    this.dispatchEvent(new CustomEvent('closed', { detail: id }));
   }
 
   /** Shows the roll that closed the table, of which only the receipt is left. @param {number} id */

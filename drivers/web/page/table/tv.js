@@ -31,6 +31,13 @@ export class Tv {
     if (!isOn) return;
     const { tv } = words;
     put(byId('tv'), this.#code, h('div', { id: 'tv-standings' }, h('h2', {}, tv.standings), this.standings.element));
+    await this.showCode();
+  }
+
+  /** Shows the group link's code, if the link admits players. */
+  async showCode() {
+    if (!this.#isOn) return;
+    const { tv } = words;
     const join = await joinCode(this.node).catch(() => null);
     put(this.#code, ...(join ? [h('h2', {}, tv.scan), join.code, shortCode(join.link), h('p', {}, tv.note)] : [h('p', {}, tv.noLink)]));
   }

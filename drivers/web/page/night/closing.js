@@ -1,0 +1,218 @@
+// @ts-check
+/**
+ * The closing screen, which replaces the table after a night: the winner, the standings, the records and the charts.
+ * The header and its sheets stay usable.
+ *
+ * @module
+ */
+
+import { chips, say, signed } from '../text/format.js';
+import { words } from '../text/night.js';
+import { counted, words as social } from '../text/social.js';
+import { avatar } from '../ui/avatar.js';
+import { byId, h, mark, put, s, tell } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+import { Sheet } from '../ui/sheet.js';
+import { MAX_LINES, TEXT, charted, diceChart, seriesChart } from './charts.js';
+import { saveCsv, savePicture } from './files.js';
+
+/** @typedef {import('./summary.js').Summary} Summary */
+/** @typedef {import('./charts.js').Shape} Shape */
+/** @typedef {import('../ui/dom.js').Child} Child */
+
+const STYLES_RETRY_MS = 3000;
+const MESSAGE_MS = 8000;
+const CONFETTI = 12;
+/** An amount that would crowd out the names. */
+const LONG = 1_000_000;
+
+/** Loads the styles long before they are needed, because the server may stop when the night ends. */
+function loadStyles() {
+  const link = h('link', { rel: 'stylesheet', href: new URL('closing.css', import.meta.url).href });
+  link.addEventListener('error', () => {
+    link.remove();
+    setTimeout(loadStyles, STYLES_RETRY_MS);
+  });
+  document.head.append(link);
+}
+
+export class Closing {
+  #game;
+  /** @type {Summary | null} */
+  #summary = null;
+  #hero = h('div', { id: 'closing-winner' });
+  #standings = h('div', { id: 'closing-standings', class: 'standings' });
+  #figures = h('div', { id: 'closing-figures' });
+  #note = h('p', { id: 'closing-note', role: 'status' });
+  #progress = h('progress', { 'aria-labelledby': 'closing-note' });
+  #status = h('div', { id: 'closing-status' }, this.#note, this.#progress);
+  #message = h('p', { id: 'closing-message', role: 'status' });
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #messageTimer;
+  #footer = h('div', { id: 'closing-footer' },
+    h('button', { id: 'closing-picture', type: 'button', class: 'primary', onclick: () => void this.#savePicture() }, words.savePicture),
+    h('button', { id: 'closing-csv', type: 'button', onclick: () => this.#summary && saveCsv(this.#summary) }, words.saveCsv),
+    h('p', { class: 'quiet' }, words.next));
+  #element = h('main', { id: 'closing' }, this.#hero, this.#standings, this.#status, this.#figures, this.#footer, this.#message);
+  /** What each part shows. @type {Map<Element, string>} */
+  #shown = new Map();
+  /** The shapes of each chart, for its size. @type {WeakMap<Element, (width: number, height: number) => Shape[]>} */
+  #charts = new WeakMap();
+  #sizes = new ResizeObserver((entries) => entries.forEach(({ target }) => this.#plot(target)));
+
+  /** @param {import('../table/game.js').Game} game */
+  constructor(game) {
+    this.#game = game;
+    loadStyles();
+    // The table's own message line is hidden.
+    game.addEventListener('tell', (event) => this.isShown && !Sheet.top && this.#tell(/** @type {CustomEvent} */ (event).detail.words));
+    game.node.addEventListener('change', () => this.#summary && this.#drawStatus(this.#summary));
+  }
+
+  get isShown() {
+    return this.#summary !== null;
+  }
+
+  /** @param {Summary} summary */
+  show(summary) {
+    const isNew = !this.isShown;
+    this.#summary = summary;
+    const { night, table, subject, title, detail, winners, rows, others, bank, state, figures, records } = summary;
+    mark(this.#element, { 'data-night': night, 'data-table': table, 'data-state': state, 'data-rolls': state === 'complete' && summary.progress.done });
+    this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + (others ? 2 : 1)));
+    this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
+    this.#redraw(this.#standings, [rows, others, bank], () => standingsOf(summary));
+    this.#redraw(this.#figures, [rows.map(({ key, name, colour }) => [key, name, colour]), records, figures?.rolls], () => this.#figuresOf(summary));
+    this.#drawStatus(summary);
+    if (!isNew) return;
+    byId('play').after(this.#element);
+    byId('play').hidden = true;
+    document.body.classList.add('closing');
+    if (!Sheet.top) byId('closing-title').focus({ preventScroll: true });
+  }
+
+  hide() {
+    if (!this.isShown) return;
+    this.#summary = null;
+    this.#element.remove();
+    byId('play').hidden = false;
+    document.body.classList.remove('closing');
+  }
+
+  /** @param {HTMLElement} element @param {unknown} shown @param {() => Child[]} build */
+  #redraw(element, shown, build) {
+    const key = JSON.stringify(shown);
+    if (this.#shown.get(element) === key) return;
+    this.#shown.set(element, key);
+    const focused = element.contains(document.activeElement) ? document.activeElement?.id : '';
+    put(element, ...build());
+    if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+  }
+
+  /** @param {Summary} summary */
+  #drawStatus({ state, progress, figures }) {
+    const isFetching = state === 'loading' && this.#game.node.condition.online;
+    const notes = { complete: figures ? '' : words.noRolls, loading: isFetching ? words.loading : words.waiting, missing: words.missing };
+    tell(this.#note, notes[state]);
+    this.#status.hidden = !notes[state];
+    mark(this.#progress, { hidden: !isFetching, max: progress.of || null, value: progress.of ? progress.done : null });
+  }
+
+  /** @param {Summary} summary */
+  #figuresOf({ figures, rows, records }) {
+    this.#sizes.disconnect();
+    if (!figures) return [];
+    const { series, dice } = words;
+    const extremes = rows.map(({ key, name, net }) => {
+      const values = figures.series.get(key) ?? [];
+      return tableRow({ 'data-player': key }, h('bdi', {}, name), ...[Math.max(...values), Math.min(...values), net].map(signed));
+    });
+    const counts = figures.dice.map(({ total, count, expected }) => tableRow({ 'data-total': total, 'data-count': count }, total, chips(count), expected.toFixed(1)));
+    return [
+      h('dl', { id: 'closing-records' }, ...records.map(({ id, label, value, text, key, note }) =>
+        h('div', { id: `closing-${id}`, 'data-value': value, 'data-player': key }, h('dt', {}, label), h('dd', {}, h('b', {}, text), h('bdi', {}, note))))),
+      this.#figure('closing-series', series.title, say(series.label, { rolls: counted(figures.rolls, 'roll') }), series.columns, extremes,
+        (width, height) => seriesChart(figures, charted(rows), width, height)),
+      this.#figure('closing-dice', dice.title, dice.label, [dice.total, dice.rolled, dice.expected], counts, (width, height) => diceChart(figures, width, height)),
+    ];
+  }
+
+  /**
+   * A chart with its numbers as a table.
+   *
+   * @param {string} id @param {string} title @param {string} label @param {string[]} columns @param {HTMLElement[]} rows
+   * @param {(width: number, height: number) => Shape[]} shapes
+   */
+  #figure(id, title, label, columns, rows, shapes) {
+    const chart = h('div', { class: 'closing-chart', role: 'img', 'aria-label': label });
+    this.#charts.set(chart, shapes);
+    this.#sizes.observe(chart);
+    return h('section', { id, 'aria-labelledby': `${id}-title` }, h('h3', { id: `${id}-title` }, title), chart,
+      h('details', {}, h('summary', { id: `${id}-numbers` }, words.numbers),
+        h('table', {}, h('thead', {}, h('tr', {}, ...columns.map((column) => h('th', { scope: 'col' }, column)))), h('tbody', {}, ...rows))));
+  }
+
+  /** Draws a chart so that its text has the element's font size. @param {Element} chart */
+  #plot(chart) {
+    const scale = TEXT / Number.parseFloat(getComputedStyle(chart).fontSize);
+    const [width, height] = [chart.clientWidth * scale, chart.clientHeight * scale];
+    if (!(width > 0 && height > 0)) return;
+    put(chart, s('svg', { viewBox: `0 0 ${width} ${height}`, 'font-size': TEXT }, ...(this.#charts.get(chart)?.(width, height) ?? []).map(svgOf)));
+  }
+
+  async #savePicture() {
+    if (this.#summary && !(await savePicture(this.#summary))) this.#tell(words.noPicture);
+  }
+
+  /** @param {string} message */
+  #tell(message) {
+    tell(this.#message, message);
+    clearTimeout(this.#messageTimer);
+    this.#messageTimer = setTimeout(() => tell(this.#message, ''), MESSAGE_MS);
+  }
+}
+
+/** @param {Summary} summary */
+function heroOf({ subject, title, detail, winners }) {
+  return [
+    winners.length > 0 && h('div', { class: 'confetti', 'aria-hidden': 'true' }, ...Array.from({ length: CONFETTI }, (_, index) => h('i', { class: `colour-${index}` }))),
+    h('p', { class: 'quiet' }, subject),
+    winners.length > 0 && h('div', { class: 'laurels' }, icon('trophy'), ...winners.slice(0, 3).map(avatar), icon('trophy')),
+    h('h2', { id: 'closing-title', tabindex: -1 }, title),
+    detail && h('p', { id: 'closing-detail' }, detail),
+  ];
+}
+
+/** @param {Summary} summary */
+function standingsOf({ rows, others, bank, winners }) {
+  const text = social.standings;
+  const netCell = (/** @type {number} */ net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
+  const rest = (/** @type {string} */ id, /** @type {string} */ name, /** @type {number} */ net) =>
+    h('tr', { id, 'data-net': net }, h('td'), h('th', { scope: 'row' }, name), h('td'), netCell(net));
+  const heads = [h('span', { class: 'heard' }, text.rank), text.player, text.chips, text.net];
+  const players = rows.map((row) => h('tr', {
+    class: row.isYou && 'own', 'data-player': row.key, 'data-rank': row.rank, 'data-net': row.net, 'data-chips': row.chips, 'data-bought-in': row.boughtIn,
+    'data-winner': winners.includes(row), 'data-host': row.isHost,
+  },
+  h('td', { class: 'rank' }, row.rank),
+  h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(row), h('bdi', {}, row.isYou ? say(text.you, { name: row.name }) : row.name))),
+  h('td', { class: (row.chips ?? 0) >= LONG && 'long' }, h('span', { class: 'held' }, row.chips === null ? '–' : chips(row.chips))),
+  netCell(row.net)));
+  return [
+    rows.length > 0 && h('table', {},
+      h('caption', { class: 'heard' }, words.standings),
+      h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head)))),
+      h('tbody', {}, ...players),
+      h('tfoot', {}, others !== 0 && rest('closing-others', text.others, others), rest('closing-bank', text.bank, bank))),
+    rows.length > MAX_LINES && h('p', { class: 'quiet unlisted' }, say(text.more, { n: rows.length - MAX_LINES })),
+  ];
+}
+
+/** @param {Record<string, unknown>} attributes @param {Child} head @param {Child[]} cells */
+const tableRow = (attributes, head, ...cells) => h('tr', attributes, h('th', { scope: 'row' }, head), ...cells.map((cell) => h('td', {}, cell)));
+
+/** @param {Shape} shape */
+function svgOf(shape) {
+  if ('text' in shape) return s('text', { class: shape.tone, x: shape.x, y: shape.y, dy: '.35em', 'text-anchor': shape.align }, shape.text);
+  return s('path', { class: shape.tone, d: shape.path, 'stroke-width': shape.width, 'stroke-dasharray': shape.dash?.join(' ') || null });
+}

@@ -1,0 +1,160 @@
+// @ts-check
+/**
+ * Saves a night as a picture or as CSV.
+ *
+ * @module
+ */
+
+import { csvOf } from '../social/book.js';
+import { say, signed } from '../text/format.js';
+import { words } from '../text/night.js';
+import { words as social } from '../text/social.js';
+import { colourOf, initialOf } from '../ui/avatar.js';
+import { save } from '../ui/device.js';
+import { h } from '../ui/dom.js';
+import { TEXT, charted, diceChart, seriesChart } from './charts.js';
+
+/** @typedef {import('./summary.js').Summary} Summary */
+
+/** The picture's layout, in the units of the charts. */
+const [WIDTH, MARGIN, HERO, ROW, RECORDS, SERIES, DICE, HEADING] = [360, 18, 104, 24, 66, 190, 120, 34];
+const PIXELS_PER_UNIT = 3;
+/** The most rows of the picture; phones limit the size of a canvas. */
+const MAX_ROWS = 32;
+
+/** @param {Summary} summary @param {string} extension */
+const fileName = ({ night }, extension) => `bitcraps-night-${night}.${extension}`;
+
+/** Returns the standings, with the columns of `bitcraps standings --csv` that a closed table has. @param {Summary} summary */
+export function standingsCsv({ night, rows, others, bank }) {
+  const period = `night ${night}`;
+  return csvOf([
+    ['period', 'kind', 'rank', 'player', 'key', 'bought_in', 'chips', 'net'],
+    ...rows.map(({ rank, name, key, boughtIn, chips, net }) => [period, 'player', rank, name, key, boughtIn, chips ?? '', net]),
+    ...(others ? [[period, 'others', '', '', '', '', '', others]] : []),
+    [period, 'bank', '', '', '', '', '', bank],
+  ]);
+}
+
+/** @param {Summary} summary */
+export const saveCsv = (summary) => save(fileName(summary, 'csv'), standingsCsv(summary), 'text/csv;charset=utf-8');
+
+/** Returns whether the browser could make the picture. @param {Summary} summary */
+export async function savePicture(summary) {
+  const { figures, rows } = summary;
+  const standings = (Math.min(rows.length, MAX_ROWS + 1) + (summary.others ? 2 : 1)) * ROW + MARGIN;
+  const height = HERO + standings + (figures ? RECORDS + 2 * HEADING + SERIES + DICE : 0) + MARGIN;
+  const canvas = h('canvas', { width: WIDTH * PIXELS_PER_UNIT, height: height * PIXELS_PER_UNIT });
+  const context = canvas.getContext('2d');
+  if (!context) return false;
+  const painter = new Painter(context);
+  painter.fill('tone-ground', `M0 0H${WIDTH}V${height}H0z`);
+  paintHero(painter, summary);
+  context.translate(MARGIN, HERO + MARGIN / 2);
+  paintStandings(painter, summary);
+  context.translate(0, standings);
+  if (figures) {
+    const width = WIDTH - 2 * MARGIN;
+    paintRecords(painter, summary);
+    context.translate(0, RECORDS);
+    painter.chart(words.series.title, seriesChart(figures, charted(rows), width, SERIES));
+    context.translate(0, SERIES);
+    painter.chart(words.dice.title, diceChart(figures, width, DICE));
+  }
+  /** @type {Blob | null} */
+  const picture = await new Promise((resolve) => canvas.toBlob(resolve));
+  if (picture) save(fileName(summary, 'png'), new Uint8Array(await picture.arrayBuffer()), picture.type);
+  return picture !== null;
+}
+
+/** @param {Painter} painter @param {Summary} summary */
+function paintHero(painter, { name, subject, title, detail }) {
+  const centred = { x: WIDTH / 2, align: /** @type {const} */ ('middle'), room: WIDTH - 2 * MARGIN };
+  painter.fill('tone-felt', `M0 0H${WIDTH}V${HERO}H0z`);
+  painter.text({ ...centred, tone: 'tone-quiet', text: `${name} · ${subject}`, y: 22, size: 11 });
+  painter.text({ ...centred, tone: 'tone-gold', text: title, y: 54, size: title.length > 28 ? 17 : 24, isHeading: true });
+  painter.text({ ...centred, tone: 'tone-ink', text: detail, y: 82, size: 13 });
+}
+
+/** @param {Painter} painter @param {Summary} summary */
+function paintStandings(painter, { rows, others, bank }) {
+  const [width, text] = [WIDTH - 2 * MARGIN, social.standings];
+  const lines = [
+    ...rows.slice(0, MAX_ROWS),
+    ...(rows.length > MAX_ROWS ? [{ name: say(text.more, { n: rows.length - MAX_ROWS }), net: null }] : []),
+    ...(others ? [{ name: text.others, net: others }] : []),
+    { name: text.bank, net: bank },
+  ];
+  lines.forEach((line, index) => {
+    const [y, { name, net }] = [(index + 0.5) * ROW, line];
+    if ('rank' in line) {
+      painter.text({ tone: 'tone-quiet', text: String(line.rank), x: 14, y, align: 'end', size: 12 });
+      painter.fill(colourOf(line), `M22 ${y}a9 9 0 0 0 18 0a9 9 0 0 0-18 0`);
+      painter.text({ tone: 'tone-ground', text: initialOf(line), x: 31, y, align: 'middle' });
+      painter.fill('tone-line', `M0 ${y + ROW / 2}h${width}v.5H0z`);
+    }
+    painter.text({ tone: 'rank' in line ? 'tone-ink' : 'tone-quiet', text: name, x: 48, y, align: 'start', size: 13, room: width - 140 });
+    if (net !== null) painter.text({ tone: net > 0 ? 'tone-good' : net < 0 ? 'tone-bad' : 'tone-ink', text: signed(net), x: width, y, align: 'end', size: 13, room: 85 });
+  });
+}
+
+/** @param {Painter} painter @param {Summary} summary */
+function paintRecords(painter, { records }) {
+  const step = (WIDTH - 2 * MARGIN + 6) / records.length;
+  records.forEach(({ label, text, note }, index) => {
+    const centred = { x: (index + 0.5) * step - 3, align: /** @type {const} */ ('middle'), room: step - 14 };
+    painter.fill('tone-raised', `M${index * step} 0h${step - 6}v${RECORDS - 4}h${6 - step}z`);
+    painter.text({ ...centred, tone: 'tone-quiet', text: label, y: 13 });
+    painter.text({ ...centred, tone: 'tone-gold', text, y: 32, size: 17, isHeading: true });
+    painter.text({ ...centred, tone: 'tone-ink', text: note, y: 50 });
+  });
+}
+
+/** Draws on a canvas with the page's fonts and colours. */
+class Painter {
+  /** @param {CanvasRenderingContext2D} context */
+  constructor(context) {
+    this.context = context;
+    context.scale(PIXELS_PER_UNIT, PIXELS_PER_UNIT);
+    [context.textBaseline, context.lineJoin, context.lineCap] = ['middle', 'round', 'round'];
+  }
+
+  /** Returns a custom property of an element with this class. @param {string} property @param {string} tone */
+  #style(property, tone) {
+    const probe = document.body.appendChild(h('span', { class: tone, hidden: true }));
+    const value = getComputedStyle(probe).getPropertyValue(property);
+    probe.remove();
+    return value;
+  }
+
+  /** @param {string} tone @param {string} path */
+  fill(tone, path) {
+    this.context.fillStyle = this.#style('--colour', tone);
+    this.context.fill(new Path2D(path));
+  }
+
+  /** @param {Extract<import('./charts.js').Shape, {text: string}> & {size?: number, room?: number, isHeading?: boolean}} shape Text that exceeds `room` is condensed. */
+  text({ tone, text, x, y, align, size = TEXT, room, isHeading = false }) {
+    const { context } = this;
+    context.fillStyle = this.#style('--colour', tone);
+    context.font = `${isHeading ? 700 : 500} ${size}px ${this.#style(isHeading ? '--serif' : '--sans', tone)}`;
+    context.textAlign = align === 'middle' ? 'center' : align;
+    context.fillText(text, x, y, room);
+  }
+
+  /** Draws a heading and a chart, and moves the origin to the top of the chart. @param {string} title @param {import('./charts.js').Shape[]} shapes */
+  chart(title, shapes) {
+    const { context } = this;
+    this.text({ tone: 'tone-ink', text: title, x: 0, y: HEADING / 2 + 2, align: 'start', size: 15, isHeading: true });
+    context.translate(0, HEADING);
+    for (const shape of shapes) {
+      if ('text' in shape) this.text(shape);
+      else if (!shape.width) this.fill(shape.tone, shape.path);
+      else {
+        [context.strokeStyle, context.lineWidth] = [this.#style('--colour', shape.tone), shape.width];
+        context.setLineDash(shape.dash ?? []);
+        context.stroke(new Path2D(shape.path));
+      }
+    }
+  }
+}

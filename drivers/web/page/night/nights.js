@@ -1,0 +1,276 @@
+// @ts-check
+/**
+ * Follows a hosted game from night to night. It records the rolls while the table is open, shows the closing screen
+ * once it has closed, and goes to the next night's table.
+ *
+ * @module
+ */
+
+import { tidyAddress } from '../join/address.js';
+import { hasCode, retry, sleep } from '../node/server.js';
+import { findTables } from '../social/lobby.js';
+import { isNamed } from '../social/names.js';
+import { words } from '../text/night.js';
+import { COLOURS } from '../ui/avatar.js';
+import { Closing } from './closing.js';
+import { NightRecord } from './record.js';
+import { summaryOf } from './summary.js';
+
+/** @typedef {import('../../types.js').Night} Night */
+/** @typedef {import('../../types.js').Roll} Roll */
+
+/** The least interval between requests for a game whose table has closed, and which nodes therefore do not push. */
+const POLL_MS = 2000;
+/** The most time that the table gets for showing its last roll. */
+const LAST_ROLL_MS = 6000;
+/** How long a page waits for the network before it shows stored standings, which may be of an earlier night. */
+const STORED_MS = 2500;
+/** The number of validators that are tried as hosts. */
+const MAX_VALIDATORS = 8;
+/** The number of accounts that are requested at once; below the node's limit on pending requests. */
+const BATCH = 8;
+
+/** It fires `invitation` on the game when the group link may have changed. */
+export class Nights {
+  #game;
+  #closing;
+  /** @type {NightRecord | null} */
+  #record;
+  #isReading = false;
+  #isStale = false;
+  /** The table and round at which there was no game. */
+  #unhosted = '';
+  #isFilling = false;
+  /** The record, table state and span for which all available rolls were fetched. */
+  #filled = '';
+  /** The standings for which the members were fetched. */
+  #described = '';
+
+  /** @param {import('../table/game.js').Game} game */
+  constructor(game) {
+    const { node } = (this.#game = game);
+    this.#closing = new Closing(game);
+    this.#record = NightRecord.load(node.condition.network);
+    game.addEventListener('change', () => this.#onChange());
+    node.addEventListener('event', (event) => /** @type {CustomEvent} */ (event).detail.type === 'finalized' && void this.#readOn());
+    node.addEventListener('roll', (event) => {
+      const { table, roll } = /** @type {CustomEvent} */ (event).detail;
+      this.#add(table, roll);
+    });
+    setTimeout(() => game.scene || this.#end(), STORED_MS);
+  }
+
+  /**
+   * Goes to the table or the closing screen of the game that was played at a closed table.
+   *
+   * @param {number | null} table `null` for any game.
+   * @returns {Promise<boolean>} False if the page is left without a table.
+   */
+  async resume(table) {
+    const [game, known] = [this.#game, this.#record];
+    const hasEnded = known?.night.is_open === false && (table ?? known.night.table) === known.night.table;
+    // A page that has just seen the table need not wait for the network.
+    const stored = setTimeout(() => hasEnded && this.#show(), game.node.company.latest(table) ? 0 : STORED_MS);
+    const found = await this.#find(table).catch(() => null);
+    clearTimeout(stored);
+    if (found && game.id === null) {
+      this.#adopt(found.host, found.night);
+      this.#follow();
+    }
+    return game.id !== null || this.#closing.isShown;
+  }
+
+  /** Proofs cannot list games, so this tries the likely hosts. @param {number | null} table */
+  async #find(table) {
+    const { node } = this.#game;
+    /** @type {(() => Promise<(string | null | undefined)[]>)[]} */
+    const sources = [
+      async () => [node.company.latest(table)?.table.owner, this.#record?.host],
+      async () => [node.invitation?.group ? (await node.offer()).host : null],
+      async () => (await node.company.validators()).slice(0, MAX_VALIDATORS),
+      async () => findTables(node.company, null).then(({ open, tables }) => (open === 1 ? [tables[0]?.owner] : [])),
+    ];
+    const tried = new Set();
+    for (const source of sources) {
+      for (const host of await retry(source)) {
+        const night = host && !tried.has(host) && (await retry(() => node.company.night(host)));
+        tried.add(host);
+        // Table numbers only grow, so a higher one was not this game's.
+        if (night && (night.table >= (table ?? 0) || (host === this.#record?.host && table === this.#record.night.table))) return { host, night };
+      }
+    }
+    return null;
+  }
+
+  #onChange() {
+    const { id, scene } = this.#game;
+    if (id !== null) this.#hide();
+    if (scene?.roll) this.#add(scene.table.id, scene.roll);
+    if (scene) void this.#readOn();
+  }
+
+  /** Blocks that arrive during a reading share the next one. After an error, the next block is the retry. */
+  async #readOn() {
+    this.#isStale = true;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    while (this.#isStale) {
+      this.#isStale = false;
+      await (this.#closing.isShown ? this.#readClosed() : this.#readOpen()).catch(() => {});
+    }
+    this.#isReading = false;
+  }
+
+  async #readOpen() {
+    const game = this.#game;
+    const { table } = game;
+    if (!table?.hosting || this.#unhosted === `${table.id} ${table.round}`) return;
+    const night = await game.node.company.night(table.owner);
+    if (night?.table !== table.id) {
+      this.#unhosted = `${table.id} ${table.round}`;
+      return;
+    }
+    const wasOpen = this.#record?.night.is_open;
+    this.#adopt(table.owner, night, table.name);
+    if (game.scene?.roll) this.#add(game.scene.table.id, game.scene.roll);
+    // The host may stop the node soon after the last hand.
+    if (!night.is_open || table.hosting.last_hand || table.hosting.closing) void this.#fill();
+    if (wasOpen && !night.is_open) setTimeout(() => this.#end(), LAST_ROLL_MS);
+  }
+
+  async #readClosed() {
+    const host = this.#record?.host ?? '';
+    const night = await this.#game.node.company.night(host);
+    if (!night || !this.#closing.isShown) return;
+    this.#adopt(host, night);
+    this.#follow();
+    if (!night.is_open) await sleep(POLL_MS);
+  }
+
+  /** Updates the record, or starts one for another night. @param {string} host @param {Night} night @param {string} [name] */
+  #adopt(host, night, name) {
+    const before = this.#record;
+    const record = before?.isOf(host, night) ? before : new NightRecord(this.#game.node.condition.network, host, night);
+    const isNews = record !== before || JSON.stringify(night) !== JSON.stringify(record.night);
+    const hasNewLink = before !== null && before.night.link_expires_ms !== night.link_expires_ms;
+    [this.#record, record.night, record.name] = [record, night, name ?? record.name];
+    if (isNews) record.store();
+    if (hasNewLink) this.#game.dispatchEvent(new Event('invitation'));
+    void this.#describe(record);
+  }
+
+  /** Shows the record's table, or else its closing screen. */
+  #follow() {
+    const [game, night] = [this.#game, this.#record?.night];
+    if (!night?.is_open) return this.#show();
+    const wasClosed = this.#closing.isShown;
+    this.#hide();
+    tidyAddress(/^tables$/, night.table);
+    void game.visit(night.table).then(() => wasClosed && game.tell(words.newNight));
+  }
+
+  /** Leaves a table that is known to have closed, if the page has lost its connection before it noticed. */
+  #end() {
+    const night = this.#record?.night;
+    if (night?.is_open !== false || this.#game.id !== night.table) return;
+    void this.#game.visit(null);
+    this.#show();
+  }
+
+  #show() {
+    if (!this.#record || this.#game.id !== null) return;
+    if (!this.#closing.isShown) tidyAddress(/^tables$/, this.#record.night.table);
+    void this.#fill();
+    this.#draw(this.#record);
+  }
+
+  #hide() {
+    this.#closing.hide();
+    this.#game.node.company.ended = null;
+  }
+
+  /** @param {NightRecord} record */
+  #draw(record) {
+    const { node } = this.#game;
+    const { standings } = record;
+    const isNews = JSON.stringify(standings) !== JSON.stringify(node.company.ended);
+    node.company.ended = standings;
+    const isLoading = this.#filled !== this.#fillKey(record);
+    this.#closing.show(summaryOf(record, { own: node.key.peer, name: node.condition.name, isLoading }));
+    if (isNews) this.#game.changed();
+  }
+
+  /** Stores and redraws a record that has changed. @param {NightRecord} record */
+  #changed(record) {
+    if (record !== this.#record) return;
+    record.store();
+    if (this.#closing.isShown) this.#draw(record);
+  }
+
+  /** @param {number} table @param {Roll} roll */
+  #add(table, roll) {
+    if (this.#record?.night.table === table && this.#record.log.add(roll)) this.#changed(this.#record);
+  }
+
+  /** @param {NightRecord} record */
+  #fillKey({ night, log }) {
+    return `${night.table} ${night.started_ms} ${night.is_open && log.span}`;
+  }
+
+  /** Fetches the rolls that the page has not seen. The node's `roll` events store and draw them. */
+  async #fill() {
+    const record = this.#record;
+    if (!record || this.#isFilling || this.#filled === this.#fillKey(record)) return;
+    const { table, is_open: wasOpen } = record.night;
+    const fetchRoll = async (/** @type {number} */ round) => {
+      if (record !== this.#record) throw new Error('the night is over');
+      return this.#game.node.company.roll(table, round).catch((error) => (hasCode(error, 'not_found') ? null : Promise.reject(error)));
+    };
+    this.#isFilling = true;
+    const isDone = await record.log.fill(fetchRoll, !wasOpen).then(() => true, () => false);
+    this.#isFilling = false;
+    if (wasOpen !== record.night.is_open) return void this.#fill();
+    if (isDone) this.#filled = this.#fillKey(record);
+    this.#changed(record);
+  }
+
+  /** Fetches the members' names, and after the close their balances. @param {NightRecord} record */
+  async #describe(record) {
+    const { node } = this.#game;
+    const { is_open: isOpen, started_ms: started, tonight, overall } = record.night;
+    // Tonight's players come first, because only the first twelve get distinct colours.
+    const keys = [...new Set([...tonight.players, ...(isOpen ? [] : overall.players)].map(({ key }) => key))];
+    const state = JSON.stringify([started, isOpen ? [...keys].sort() : overall]);
+    if (this.#described === state) return;
+    this.#described = state;
+    this.#name(record, keys);
+    await node.company.people(keys);
+    this.#name(record, keys);
+    try {
+      for (let first = 0; !isOpen && first < keys.length; first += BATCH) {
+        await Promise.all(keys.slice(first, first + BATCH).map(async (key) => {
+          const [{ balance }, member] = [await node.account(key), record.members.get(key)];
+          if (member) member.balance = balance;
+        }));
+      }
+    } catch {
+      this.#described = '';
+    }
+    // A late arrival sets a name after buying in.
+    if (!isOpen && !keys.every(isNamed)) await node.company.refresh(keys.filter((key) => !isNamed(key)).slice(0, BATCH));
+    this.#name(record, keys);
+  }
+
+  /** Copies the page's names and colours into the record. A stored name outlasts a failed request. @param {NightRecord} record @param {string[]} keys */
+  #name(record, keys) {
+    const taken = new Set();
+    record.members = new Map(keys.map((key) => {
+      const [person, known] = [this.#game.node.company.person(key), record.members.get(key)];
+      let colour = this.#game.scene || !known ? person.colour : known.colour;
+      while (taken.size < COLOURS && taken.has(colour)) colour = (colour + 1) % COLOURS;
+      taken.add(colour);
+      return [key, { name: isNamed(key) || !known ? person.name : known.name, colour, balance: known?.balance ?? null }];
+    }));
+    this.#changed(record);
+  }
+}
