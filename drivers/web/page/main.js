@@ -52,7 +52,7 @@ function showView() {
 addEventListener('hashchange', () => {
   showView();
   const id = parseLink(location.hash).table;
-  if (id !== null) void game.visit(id);
+  if (id !== null && id !== node.company.ended?.table) void game.visit(id);
 });
 
 // A phone that slept has missed events.

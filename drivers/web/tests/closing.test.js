@@ -19,7 +19,7 @@ import { SIZES, Screens, audit, drawn, show } from './screens.js';
 
 const STARTED_MS = 1_800_000_000_000;
 const HOST = keyOf(1);
-const TV = { width: 1920, height: 1080 };
+const TVS = [{ width: 960, height: 540 }, { width: 1920, height: 1080 }];
 const NAMES = ['Maya', 'Anna', 'Bert', 'Chloe', 'Dev', 'Eli', 'Wilhelmina Wolfeschlegelstein', 'Gus', 'Hana', 'Ivo', 'Jo', 'Kim', 'Lu', 'Max'];
 
 /** @type {Screens} */
@@ -187,9 +187,12 @@ for (const [players, count] of /** @type {const} */ ([[1, 1], [4, 60], [14, 500]
         await audit(page);
         assert.equal((await saved(page, '#closing-picture')).toString('latin1', 1, 4), 'PNG');
       }
-      await page.setViewportSize(TV);
-      await page.evaluate(() => document.body.classList.add('tv'));
-      await inspect(page, `${players}-tv`);
+      await page.evaluate(() => (location.hash += '&tv'));
+      await page.locator('.tv #closing').waitFor();
+      for (const size of TVS) {
+        await page.setViewportSize(size);
+        await inspect(page, `${players}-tv-${size.height}`);
+      }
     });
   });
 }
@@ -204,7 +207,7 @@ test('without all rolls, the closing screen has standings but no records', async
     await page.locator('#closing-note', { hasText: 'no longer available' }).waitFor();
     await page.locator('#closing [data-chips]').nth(1).waitFor();
     await inspect(page, 'missing');
-    const lines = night.tonight.players.map(({ key, net }, index) => `"night 3","player","${index + 1}","${key === HOST ? 'Anna' : '\'=1+1#1010'}","${key}","500","546","${net}"`);
+    const lines = night.tonight.players.map(({ key, net }, _, all) => `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : '\'=1+1#1010'}","${key}","500","546","${net}"`);
     assert.deepEqual(String(await saved(page, '#closing-csv')).split('\r\n').slice(1), [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}"`, '']);
   });
 });

@@ -23,6 +23,8 @@ import { saveCsv, savePicture } from './files.js';
 const STYLES_RETRY_MS = 3000;
 const MESSAGE_MS = 8000;
 const CONFETTI = 12;
+/** A longer headline gets a smaller font. */
+const LONG_TITLE = 32;
 /** An amount that would crowd out the names. */
 const LONG = 1_000_000;
 
@@ -178,7 +180,7 @@ function heroOf({ subject, title, detail, winners }) {
     winners.length > 0 && h('div', { class: 'confetti', 'aria-hidden': 'true' }, ...Array.from({ length: CONFETTI }, (_, index) => h('i', { class: `colour-${index}` }))),
     h('p', { class: 'quiet' }, subject),
     winners.length > 0 && h('div', { class: 'laurels' }, icon('trophy'), ...winners.slice(0, 3).map(avatar), icon('trophy')),
-    h('h2', { id: 'closing-title', tabindex: -1 }, title),
+    h('h2', { id: 'closing-title', class: title.length > LONG_TITLE && 'long', tabindex: -1 }, title),
     detail && h('p', { id: 'closing-detail' }, detail),
   ];
 }

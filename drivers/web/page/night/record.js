@@ -63,7 +63,7 @@ export class NightRecord {
       bank_chips: 0,
       players: results.players.map(({ key, ...row }) => ({ ...row, player: { peer: key }, on_table: 0, chips: this.members.get(key)?.balance ?? NaN })),
     });
-    const { night, tonight, overall } = this.night;
-    return /** @type {import('../../types.js').GameView} */ (/** @type {unknown} */ ({ host: { peer: this.host }, night, tonight: convert(tonight), overall: convert(overall) }));
+    const { table, night, tonight, overall } = this.night;
+    return /** @type {import('../../types.js').GameView} */ (/** @type {unknown} */ ({ host: { peer: this.host }, table, night, tonight: convert(tonight), overall: convert(overall) }));
   }
 }

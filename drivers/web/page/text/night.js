@@ -52,6 +52,6 @@ export const words = {
   savePicture: 'Save picture',
   saveCsv: 'Save CSV',
   noPicture: 'This browser cannot make the picture. Take a screenshot instead.',
-  next: 'This page goes to the table when the next night starts.',
+  next: 'The next night will open on this page.',
   newNight: 'A new night has started.',
 };
