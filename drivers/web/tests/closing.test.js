@@ -266,5 +266,11 @@ test('pages show the final standings, keep them, and go to the next night', asyn
   await page.goto(`${night.origin}#table=1`);
   await page.waitForURL(/#table=2/);
   await place(page, 'pass');
+
+  // Between hands, the table closes at once. The host stops as soon as the page has heard of it.
+  await night.command('game', 'last-hand');
+  await page.waitForFunction(() => JSON.parse(localStorage.getItem('bitcraps.night') ?? '{}').night?.is_open === false);
+  await night.stop();
+  await page.locator('#closing[data-night="2"] #closing-title').waitFor();
   assert.deepEqual(wrong, []);
 });
