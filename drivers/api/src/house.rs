@@ -20,7 +20,7 @@ use crate::saved_text::{Piece, Values};
 pub struct House {
     #[serde(skip_serializing_if = "Option::is_none")]
     preset: Option<String>,
-    #[serde(skip_serializing_if = "Map::is_empty")]
+    #[serde(skip_serializing_if = "Map::is_empty", serialize_with = "crate::rounding::serialize")]
     overrides: Map<String, Value>,
     /// Whether the overrides were at the top level rather than under `overrides`.
     #[serde(skip)]
@@ -194,6 +194,9 @@ impl House {
 impl<'de> Deserialize<'de> for House {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut fields = Map::<String, Value>::deserialize(deserializer)?;
+        for (name, field) in &mut fields {
+            crate::rounding::restore(name, field).map_err(D::Error::custom)?;
+        }
         let preset = match fields.remove("preset") {
             None | Some(Value::Null) => None,
             Some(Value::String(name)) => Some(name),

@@ -33,6 +33,7 @@ pub mod phrase;
 pub mod proved;
 mod receipt;
 mod request;
+pub mod rounding;
 #[cfg(feature = "std")]
 pub mod saved_text;
 #[cfg(feature = "schema")]

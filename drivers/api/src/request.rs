@@ -68,7 +68,11 @@ pub enum OperationRequest {
         /// The table's name.
         name: String,
         /// The house rules, in the format of a rules file. Defaults to the standard rules.
-        #[serde(default, deserialize_with = "rules")]
+        #[serde(
+            default,
+            deserialize_with = "rules",
+            serialize_with = "crate::rounding::serialize"
+        )]
         #[cfg_attr(feature = "schema", schemars(with = "Option<House>"))]
         rules: Option<Box<Rules>>,
         /// The initial bank, in chips.

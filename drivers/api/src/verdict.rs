@@ -47,13 +47,22 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
         Err(Failed { step, why }) => failed(&step.to_string(), why.to_string(), passed),
         Ok(proven) => {
             let shows = ReceiptView::of(&receipt, &proven);
-            if stated.is_some_and(|stated| stated != shows) {
-                let why = "its JSON fields do not match the encoded receipt".into();
-                return failed("words", why, passed);
+            if let Some(stated) = stated.filter(|stated| *stated != shows) {
+                return failed("words", mismatch(&stated), passed);
             }
             VerdictView { holds: true, passed, failed: None, shows: Some(shows) }
         }
     }
+}
+
+/// Explains why a receipt's JSON fields differ from what it proves.
+fn mismatch(stated: &ReceiptView) -> String {
+    let mut why = String::from("its JSON fields do not match the encoded receipt");
+    let amounts = stated.bets.iter().flat_map(|bet| [bet.stake, bet.credited]);
+    if amounts.chain([stated.paid]).any(|chips| crate::rounding::may_be_rounded(&chips.into())) {
+        why += "; an amount looks rounded by JavaScript or jq: use the original file";
+    }
+    why
 }
 
 /// Decodes a receipt and, for the JSON form, the fields that accompany it.

@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use bitcraps_host::api::ReceiptView;
+use bitcraps_host::api::{ReceiptView, check};
 use bitcraps_host::audit;
 use bitcraps_host::backup::{self, Directory, HEADER_BYTES, Header, Records};
 use bitcraps_host::ticket::{GroupTicket, Ticket};
@@ -131,4 +131,11 @@ fn the_json_form_of_a_receipt_is_written_as_before() {
     assert_eq!(text, include_str!("golden/receipt.json").trim_end());
     let text = text.replace("RECEIPT", &HEXLOWER.encode(&bytes));
     assert_eq!(serde_json::from_str::<ReceiptView>(&text).unwrap(), view);
+
+    let blames_rounding = |paid: &str| {
+        let text = text.replace(r#""paid":10"#, &format!(r#""paid":{paid}"#));
+        let verdict = check(text.as_bytes(), Trust::Genesis(&genesis), &Asked::default());
+        verdict.failed.unwrap().why.contains("rounded by JavaScript")
+    };
+    assert_eq!(["11", "7310582946120484000"].map(blames_rounding), [false, true]);
 }

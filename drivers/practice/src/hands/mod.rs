@@ -123,7 +123,9 @@ pub fn line(played: HandLine) -> Vec<u8> {
             Line { actions: (!actions.is_empty()).then_some(actions), dice, ..Line::EMPTY }
         }
     };
-    let mut text = serde_json::to_vec(&line).expect("plain data has a JSON form");
+    let mut text = Vec::new();
+    bitcraps_api::rounding::serialize(&line, &mut serde_json::Serializer::new(&mut text))
+        .expect("plain data has a JSON form");
     text.push(b'\n');
     text
 }
@@ -289,6 +291,16 @@ mod tests {
         let mut answers = Vec::new();
         let played = play(text.as_bytes(), &mut answers, &Rules::default(), keep_going);
         (played.map_err(|error| error.to_string()), String::from_utf8(answers).unwrap())
+    }
+
+    #[test]
+    fn export_quotes_chips_that_javascript_would_round() {
+        let (table, round, rules) = (TableId(1), Round(1), Box::default());
+        let bank = Chips((1 << 53) + 1);
+        let text = line(HandLine::Begins { table, round, rules, bankroll: Chips(100), bank });
+        let text = String::from_utf8(text).unwrap();
+        assert!(text.starts_with(r#"{"bank":"9007199254740993","bankroll":100,"#), "{text}");
+        assert_eq!(played(&text, false).0, Ok(Played::default()));
     }
 
     #[test]
