@@ -47,11 +47,12 @@ pub(crate) fn add_retry_after(schema: &mut Schema) {
     });
 }
 
-/// Requires exactly one of a `ChatRequest`'s `table` and `peer`.
+/// Requires exactly one of a `ChatRequest`'s `table` and `peer`. Client generators would take a
+/// `oneOf` for a union of two types without `text`.
 pub(crate) fn require_one_room(schema: &mut Schema) {
-    let rooms = json!([
-        { "required": ["table"], "properties": { "table": { "type": "integer" } } },
-        { "required": ["peer"], "properties": { "peer": { "type": "string" } } },
-    ]);
-    schema.insert("oneOf".into(), rooms);
+    let table = json!({ "required": ["table"], "properties": { "table": { "type": "integer" } } });
+    let peer = json!({ "required": ["peer"], "properties": { "peer": { "type": "string" } } });
+    schema.insert("if".into(), table);
+    schema.insert("then".into(), json!({ "not": peer }));
+    schema.insert("else".into(), peer);
 }

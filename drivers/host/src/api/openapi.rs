@@ -3,6 +3,9 @@
 //! Schemas and their descriptions are derived from the Rust types; the operations are listed here.
 //! Only tests compile this module, so an ordinary build does not pay for the derives.
 
+mod clients;
+mod house;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::generate::SchemaSettings;
@@ -296,13 +299,16 @@ impl Description {
             assert!(!schemas.contains_key(&name), "{name} is both a request and a response type");
             schemas.insert(name, schema);
         }
+        house::add_rules(&mut schemas);
+        clients::adapt(&mut schemas);
+        let license = env!("CARGO_PKG_LICENSE");
         json!({
             "openapi": "3.1.0",
             "info": {
                 "title": "BitCraps node API",
                 "version": "1",
                 "description": INTRODUCTION,
-                "license": { "name": env!("CARGO_PKG_LICENSE") },
+                "license": { "name": license, "identifier": license },
             },
             "security": [{ "token": [] }],
             "paths": api.paths,
