@@ -3,33 +3,20 @@
 #
 #   drivers/tokio/tests/openapi.sh PROGRAM [OPTION…]     the options go to `schemathesis run`
 #
-# Installs schemathesis in the virtual environment $VENV, or else in a temporary one. The
-# node is the only validator of a temporary network, and listens only on a loopback port.
+# Installs schemathesis in the virtual environment $VENV, or else in a temporary one.
 set -euo pipefail
 
 bitcraps=$(realpath "${1:?usage: openapi.sh PROGRAM [OPTION…]}")
 shift
-config=$(realpath "$(dirname "$0")/schemathesis.toml")
-work=$(mktemp -d)
-node=
-trap 'if [ -n "$node" ]; then kill "$node" && wait "$node" || true; fi; rm -rf "$work"' EXIT
+here=$(realpath "$(dirname "$0")")
+venv=${VENV:+$(realpath -m "$VENV")}
+# Schemathesis writes its cache to the current directory, which this makes a temporary one.
+# shellcheck source=api-node.sh
+source "$here/api-node.sh"
 
-python3 -m venv "${VENV:=$work/venv}"
-bin=$(realpath "$VENV")/bin
+python3 -m venv "${venv:=$work/venv}"
+bin=$venv/bin
 "$bin/pip" install --quiet --disable-pip-version-check schemathesis==4.32.5
-# Schemathesis writes its cache to the current directory.
-cd "$work"
-export no_proxy=127.0.0.1
-
-run() { "$bitcraps" --data-dir data "$@"; }
-run network new --private --validator "$(run key card)" >/dev/null
-mkfifo output
-"$bitcraps" --data-dir data --json --log warn node --listen off --lan off --api 127.0.0.1:0 >output &
-node=$!
-exec 3<output
-read -r -t 300 ready <&3
-url=http://$("$bin/python" -c 'import json, sys; print(json.loads(sys.argv[1])["api"])' "$ready")
-token="Authorization: Bearer $(cat data/api.token)"
 
 # A table with a bet and a message, so that responses have something to validate.
 run table open kitchen 20000 --betting-time 0
@@ -38,7 +25,7 @@ run bet 1 pass 10
 run chat 1 hello
 
 # Validates what schemathesis does not reach: a settled roll, and the first lines of endless streams.
-"$bin/python" - "$url" "${token#*: }" <<'PYTHON'
+"$bin/python" - "$url" "Bearer $token" <<'PYTHON'
 import itertools, json, sys
 import jsonschema_rs, requests
 
@@ -70,7 +57,8 @@ PYTHON
 
 # Reads come first, because generated transactions may close the table.
 for method in GET POST; do
-    "$bin/schemathesis" --config-file "$config" run "$url/v1/openapi.json" --header "$token" \
+    "$bin/schemathesis" --config-file "$here/schemathesis.toml" run "$url/v1/openapi.json" \
+        --header "Authorization: Bearer $token" \
         --include-method "$method" --exclude-operation-id-regex '^stream' "$@"
 done
 run health live
