@@ -8,6 +8,7 @@ mod flags;
 mod print;
 mod progress;
 mod resources;
+mod rounding;
 mod run;
 mod saved;
 mod swarm;

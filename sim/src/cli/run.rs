@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::flags::RunFlags;
 use super::resources::Resources;
-use super::{files, print, print_line, progress};
+use super::{files, print, print_line, progress, rounding};
 
 #[derive(Debug, Args)]
 pub(super) struct Run {
@@ -82,6 +82,16 @@ impl Run {
         let execute = if is_network_only { run::run_network } else { run::run };
         let outcome = execute(&config, None, watch(trace, html));
         progress::clear();
+        if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
+            // Options that change the configuration also change the digest.
+            match base.digest().filter(|_| config == base.config) {
+                Some(digest) => rounding::check(file, &config, || outcome.report.digest == digest)?,
+                None if config.rounded_number() == base.config.rounded_number() => {
+                    rounding::warn(file, &config);
+                }
+                None => {}
+            }
+        }
         let (report, resources) = (&outcome.report, Resources::used());
         let summary = Summary::with(std::slice::from_ref(report), &options.requested());
         let out = out.or(save).unwrap_or(Path::new("fail.sim"));

@@ -13,7 +13,7 @@ use super::flags::seeds;
 use super::progress::{self, Progress};
 use super::resources::Resources;
 use super::run::watch;
-use super::{files, print, print_line};
+use super::{files, print, print_line, rounding};
 
 #[derive(Debug, Args)]
 pub(super) struct Replay {
@@ -65,6 +65,7 @@ impl Replay {
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
         let (code, is_same) =
             (check.map_or(0, Check::exit_code), outcome.report.digest == saved.digest);
+        rounding::check(&self.file, &saved.config, || is_same)?;
         let (sentence, code) = match (saved.check, check) {
             (None, None) if is_same => ("The run passes as recorded.", code),
             (None, None) => ("The run passes, but differs from the recorded one.", code),
@@ -87,6 +88,9 @@ impl Shrink {
         let failure = Failure::read(&self.file)?;
         let out = self.out.as_deref().unwrap_or(&self.file);
         files::check(None, &[Some(out)])?;
+        rounding::check(&self.file, &failure.config, || {
+            failure.replay(Watch::default()).1.report.digest == failure.digest
+        })?;
         let before = failure.decisions.len();
         let (mut progress, mut kept) = (Progress::new(0), Ok(()));
         let smaller = shrink::shrink(failure, self.attempts, |best| {
@@ -106,6 +110,7 @@ impl Show {
     pub(super) fn run(self) -> anyhow::Result<u8> {
         let saved = SavedRun::read(&self.file)?;
         files::check(Some(&self.file), &[Some(&self.html)])?;
+        rounding::warn(&self.file, &saved.config);
         let page = match (self.view, self.messages) {
             (None, None) => show::html(&saved.replay(watch(None, Some(&self.html)))),
             _ => self.enlarged(&saved)?,

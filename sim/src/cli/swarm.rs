@@ -83,7 +83,11 @@ impl Swarm {
 
 impl Merge {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let reports = self.files.iter().map(|path| swarm::read(path));
+        let reports = self.files.iter().map(|path| {
+            let reports = swarm::read(path)?;
+            reports.iter().for_each(|report| super::rounding::warn(path, &report.config));
+            Ok(reports)
+        });
         let reports = reports.collect::<anyhow::Result<Vec<_>>>()?.concat();
         let summary = Summary::of(&swarm::merge(reports));
         // Shards usually keep their failures beside their reports.

@@ -6,6 +6,7 @@ pub(crate) mod draw;
 pub mod latency;
 mod partial;
 pub mod plan;
+pub(crate) mod rounding;
 mod scaled;
 pub mod scenario;
 pub mod topology;

@@ -16,6 +16,7 @@ pub struct Partial {
     /// The configuration, with defaults for the fields that the file omits.
     pub config: Config,
     given: Value,
+    digest: Option<String>,
 }
 
 impl Partial {
@@ -23,13 +24,15 @@ impl Partial {
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
         let mut given: Value = serde_json::from_str(text).context("this is not JSON")?;
+        let digest = given["digest"].as_str().map(str::to_owned);
         if let Some(config) = given.get_mut("config") {
             given = config.take();
         }
         ensure!(given.is_object(), "a configuration is a JSON object, such as {{\"nodes\": 7}}");
+        super::rounding::check_integers(&given)?;
         // A complete file from an earlier version must not get today's defaults for newer fields.
         if let Ok(config) = Config::deserialize(&given) {
-            return Ok(Self { config, given });
+            return Ok(Self { config, given, digest });
         }
         let mut whole = serde_json::to_value(Config::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
@@ -42,7 +45,12 @@ impl Partial {
             whole["stabilises_ms"] = whole["faulty_ms"].clone();
         }
         let config = serde_path_to_error::deserialize(whole).context("invalid configuration")?;
-        Ok(Self { config, given })
+        Ok(Self { config, given, digest })
+    }
+
+    /// Returns the digest of the recorded run, if the file is a report or a saved run.
+    pub fn digest(&self) -> Option<&str> {
+        self.digest.as_deref()
     }
 
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.

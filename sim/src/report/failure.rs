@@ -8,7 +8,7 @@ use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
 use crate::checks::Check;
-use crate::config::Config;
+use crate::config::{Config, rounding};
 use crate::decision::Decision;
 use crate::run::{self, Outcome, Watch};
 
@@ -57,6 +57,12 @@ pub struct SavedRun {
     pub digest: String,
     /// All decisions made against the network.
     pub decisions: Vec<Decision>,
+}
+
+/// The unparsed configuration of a saved run, for explaining an error.
+#[derive(Deserialize)]
+struct ConfigOnly {
+    config: serde_json::Value,
 }
 
 /// The result of a replay.
@@ -119,8 +125,13 @@ impl SavedRun {
     /// Reads a run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = bitcraps_api::user_file::read_text(path, 1 << 30)?;
-        let saved: Self = serde_json::from_str(&text)
-            .with_context(|| format!("{} is not a saved run", path.display()))?;
+        let parsed = serde_json::from_str::<Self>(&text);
+        if parsed.is_err()
+            && let Ok(ConfigOnly { config }) = serde_json::from_str(&text)
+        {
+            rounding::check_integers(&config).with_context(|| path.display().to_string())?;
+        }
+        let saved = parsed.with_context(|| format!("{} is not a saved run", path.display()))?;
         ensure!(saved.format == FORMAT, "unknown file format {}", saved.format);
         saved.config.check_basics()?;
         for decision in &saved.decisions {

@@ -164,6 +164,22 @@ fn the_configuration_of_a_report_repeats_the_run_unless_a_seed_is_given() {
 }
 
 #[test]
+fn a_seed_that_javascript_rounded_is_pointed_out() {
+    let (exact, rounded) = ("7310582946120483917", "7310582946120484000");
+    let cause = format!("`seed` is {rounded}, which looks rounded");
+    let shell = Shell::new();
+    shell.expect(0, &format!("run --seed {exact} {SHORT} --save exact.sim"));
+    shell.write("copy.sim", shell.read("exact.sim").replace(exact, rounded));
+    shell.expect(2, "replay copy.sim").says(&cause);
+    shell.expect(2, "run --config copy.sim").says(&cause);
+
+    // The same digits are valid if they are the seed of the recorded run.
+    shell.write("config.json", format!(r#"{{"seed": {rounded}}}"#));
+    shell.expect(0, &format!("run --config config.json {SHORT} --save own.sim")).says(&cause);
+    shell.expect(0, "replay own.sim").says("The run passes as recorded.");
+}
+
+#[test]
 fn a_configuration_names_only_what_differs() {
     let shell = Shell::new();
     shell.write("short.json", r#"{"nodes": 7, "byzantine": 2, "link": {"clear": true}}"#);

@@ -1,0 +1,35 @@
+//! Reports files whose numbers were rounded by JavaScript or jq, and so describe another run.
+
+use std::io::{self, Write as _};
+use std::path::Path;
+
+use anyhow::ensure;
+use bitcraps_sim::config::Config;
+
+/// Fails if a number in `file` looks rounded and the run does not have the recorded digest.
+pub(super) fn check(
+    file: &Path,
+    config: &Config,
+    has_recorded_digest: impl FnOnce() -> bool,
+) -> anyhow::Result<()> {
+    let Some(cause) = config.rounded_number() else { return Ok(()) };
+    ensure!(
+        has_recorded_digest(),
+        "{}: the run differs from the recorded one, and {cause}: copy the exact number from the \
+         original file",
+        file.display()
+    );
+    Ok(())
+}
+
+/// Warns if a number in `file` looks rounded, where no digest can confirm it.
+pub(super) fn warn(file: &Path, config: &Config) {
+    if let Some(cause) = config.rounded_number() {
+        // Write errors are ignored: standard error may be closed.
+        let _ = writeln!(
+            io::stderr(),
+            "bitcraps-sim: warning: {}: {cause}; if it was, this run differs from the original",
+            file.display()
+        );
+    }
+}
