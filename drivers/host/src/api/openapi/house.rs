@@ -20,8 +20,8 @@ pub(super) fn add_rules(schemas: &mut Map<String, Value>) {
     for name in ["odds", "dont_odds"] {
         let per_number = json!({ "$ref": rules[name]["$ref"] });
         let multiples = json!({ "type": "string", "examples": ["3-4-5x", "10x"] });
-        let description = &rules[name]["description"];
-        rules[name] = json!({ "description": description, "anyOf": [per_number, multiples] });
+        let forms = [per_number, multiples, json!({ "type": "number" })];
+        rules[name] = json!({ "description": rules[name]["description"], "anyOf": forms });
     }
     let rules = rules.as_object().unwrap().clone();
 
