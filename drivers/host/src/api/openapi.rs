@@ -147,6 +147,7 @@ fn describe_chain(api: &mut Description) {
         .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
         .parameter("query", "from", "The `next` of the previous page.", integer(0, u64::MAX))
         .parameter("query", "bank", bank, json!({ "type": "boolean" }))
+        .fails(&[404])
         .returns::<super::HistoryPageView>(200, "Up to 1,000 entries.");
     let page = format!("Whole blocks, up to about {} events.", super::activity::PAGE_EVENTS);
     api.get("/v1/activity", "getActivity", "List the events at hosted tables and in games")
