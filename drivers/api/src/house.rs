@@ -12,6 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 #[cfg(feature = "std")]
+use crate::parse_error::describe;
+#[cfg(feature = "std")]
 use crate::saved_text::{Piece, Values};
 
 /// House rules as a preset plus overrides: `{"preset": "standard", "vig": {"when": "upfront"}}`.
@@ -159,8 +161,12 @@ impl House {
     fn with_multiples(&self, at: &str) -> Result<Map<String, Value>, BadField> {
         let mut overrides = self.overrides.clone();
         for name in ["odds", "dont_odds"] {
-            let Some(Value::String(text)) = self.overrides.get(name) else { continue };
-            let Some(odds) = odds_multiples(text) else {
+            let text = match self.overrides.get(name) {
+                Some(Value::String(text)) => text.clone(),
+                Some(times @ Value::Number(_)) => times.to_string(),
+                _ => continue,
+            };
+            let Some(odds) = odds_multiples(&text) else {
                 let reason = format!("{text:?}: write odds like 3-4-5x or 10x");
                 return Err(BadField { field: self.field(at, name), reason });
             };
@@ -218,9 +224,28 @@ impl<'de> Deserialize<'de> for House {
 #[cfg(feature = "std")]
 fn rules_of(value: Value) -> Result<Rules, BadField> {
     serde_path_to_error::deserialize(value).map_err(|error| {
-        let (field, reason) = (error.path().to_string(), error.inner().to_string());
+        let field = error.path().to_string();
+        let mut reason = describe(error.inner());
+        if reason.starts_with("expected ")
+            && let Some(example) = example(&field)
+        {
+            reason = format!("{reason}: write it like {example}");
+        }
         BadField { field, reason }
     })
+}
+
+/// Returns the JSON of a field in the standard rules. An object is shortened to its first field.
+#[cfg(feature = "std")]
+fn example(field: &str) -> Option<String> {
+    let standard = serde_json::to_value(Rules::default()).expect("rules are plain data");
+    let mut value = field.split('.').try_fold(&standard, |value, name| value.get(name))?;
+    let mut names = Vec::new();
+    while let Some((name, first)) = value.as_object().and_then(|fields| fields.iter().next()) {
+        names.push(name);
+        value = first;
+    }
+    Some(names.iter().rfold(value.to_string(), |json, name| format!("{{\"{name}\": {json}}}")))
 }
 
 /// Omits the field path to keep the web page small: its form only produces well-formed rules.
@@ -234,23 +259,27 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
 #[cfg(feature = "std")]
 pub fn parse<'de, T: Deserialize<'de>>(text: &'de [u8]) -> Result<T, (BadField, u64)> {
     let mut json = serde_json::Deserializer::from_slice(text);
-    let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
-        let field = match error.path().to_string() {
-            // The error is at the top level, or the input ends before the field name.
-            path if matches!(path.as_str(), "." | "?") => String::new(),
-            path => path,
-        };
-        located(field, &error.into_inner())
-    })?;
+    let value = serde_path_to_error::deserialize(&mut json)
+        .map_err(|error| located(field_name(error.path()), error.inner()))?;
     json.end().map_err(|error| located(String::new(), &error))?;
     Ok(value)
+}
+
+/// Returns the path of an invalid field, or an empty string if the error concerns the whole value.
+#[cfg(feature = "std")]
+pub(crate) fn field_name(path: &serde_path_to_error::Path) -> String {
+    match path.to_string() {
+        // The error is at the top level, or the input ends before the field name.
+        path if matches!(path.as_str(), "." | "?") => String::new(),
+        path => path,
+    }
 }
 
 /// Splits a JSON error into its message and its line number.
 #[cfg(feature = "std")]
 fn located(field: String, error: &serde_json::Error) -> (BadField, u64) {
     let position = format!(" at line {} column {}", error.line(), error.column());
-    let text = error.to_string();
+    let text = describe(error);
     let reason = text.strip_suffix(&position).unwrap_or(&text).to_owned();
     (BadField { field, reason }, error.line() as u64)
 }
@@ -338,6 +367,7 @@ mod tests {
         let odds = |text: &str| House::read(format!(r#"{{"odds":"{text}"}}"#).as_bytes());
         assert_eq!(odds("3-4-5x"), Ok(Rules::default()));
         let tenfold = odds("10x").unwrap();
+        assert_eq!(House::read(br#"{"odds": 10}"#).as_ref(), Ok(&tenfold));
         assert_eq!(tenfold.odds, PerNumber::all(Ratio::to(10, 1)));
         assert_eq!(tenfold.dont_odds.five_nine, Ratio::to(15, 1));
         assert!(odds("plenty").unwrap_err().to_string().starts_with("odds: \"plenty\""));
@@ -372,6 +402,15 @@ mod tests {
         assert!(
             error(r#"{"overrides":{"bar":"none"}}"#).contains("dont_pass would favour the player")
         );
+        assert_eq!(
+            error(r#"{"bar": 12}"#),
+            r#"bar: expected a name in quotes, not 12: write it like "twelve""#
+        );
+        assert_eq!(
+            error(r#"{"window_ms": "20s"}"#),
+            r#"window_ms: expected a whole number of 0 or more, not "20s": write it like 20000"#
+        );
+        assert!(error(r#"{"limits": 5}"#).contains("expected an object, not 5: write it like {"));
         let allowed = br#"{"overrides":{"bar":"none","allow_player_edge":true}}"#;
         assert!(House::read(allowed).is_ok());
     }

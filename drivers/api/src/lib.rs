@@ -29,6 +29,8 @@ pub mod link;
 pub mod names;
 mod odds;
 mod outcome;
+#[cfg(feature = "std")]
+pub mod parse_error;
 pub mod phrase;
 pub mod proved;
 mod receipt;

@@ -8,6 +8,10 @@ use alloc::vec::Vec;
 
 use std::io::{self, BufRead, Read as _};
 
+/// The most bytes that are skipped between two values, so that an endless input is refused.
+const GAP_BYTES: usize = 4 << 20;
+pub(crate) const NOT_TEXT: &str = "it is not a text file: check the file name";
+
 /// A reader that splits a file into JSON values.
 pub struct Values<R> {
     input: Decoded<R>,
@@ -16,6 +20,10 @@ pub struct Values<R> {
     /// The line on which the enclosing array starts, if one is open.
     list: Option<u64>,
     max_bytes: usize,
+    /// Whether the rest of the line is a comment or part of a value that is too long.
+    skips_line: bool,
+    /// Whether the input was refused as a whole.
+    is_refused: bool,
 }
 
 /// The unparsed text of one value.
@@ -29,23 +37,31 @@ pub struct Piece {
 impl<R: BufRead> Values<R> {
     /// Creates a reader that limits each value to `max_bytes`.
     pub fn new(input: R, max_bytes: usize) -> io::Result<Self> {
-        Ok(Self { input: Decoded::new(input)?, line: 1, list: None, max_bytes })
+        let input = Decoded::new(input)?;
+        Ok(Self { input, line: 1, list: None, max_bytes, skips_line: false, is_refused: false })
     }
 
-    /// Reads the next value, or returns `None` at the end of the input.
+    /// Reads the next value, or returns `None` at the end of the input. Binary data, or megabytes
+    /// without a value, end the input with an error piece.
     pub fn next_piece(&mut self) -> io::Result<Option<Piece>> {
-        loop {
+        if self.is_refused {
+            return Ok(None);
+        }
+        for skipped in 0.. {
             match self.input.peek()? {
                 None => {
                     let cut = "the array that starts here is not closed: the file is incomplete";
                     return Ok(self.list.take().map(|line| Piece { line, text: Err(cut.into()) }));
                 }
+                Some(0) => return Ok(Some(self.refuse(NOT_TEXT))),
+                Some(_) if skipped == GAP_BYTES => {
+                    return Ok(Some(self.refuse("no JSON value in 4 MiB: check the file name")));
+                }
+                Some(b'\n' | b'\r') => self.skips_line = false,
+                Some(_) if self.skips_line => {}
                 Some(b'[') if self.list.is_none() => self.list = Some(self.line),
                 Some(b']') if self.list.is_some() => self.list = None,
-                Some(b'/' | b'#' | b'`') => {
-                    self.skip_line()?;
-                    continue;
-                }
+                Some(b'/' | b'#' | b'`') => self.skips_line = true,
                 Some(byte) if byte.is_ascii_whitespace() || byte == b',' => {}
                 Some(_) => break,
             }
@@ -54,9 +70,7 @@ impl<R: BufRead> Values<R> {
         let line = self.line;
         let text = self.value()?;
         let fits = text.len() <= self.max_bytes;
-        if !fits {
-            self.skip_line()?;
-        }
+        self.skips_line = !fits;
         let too_long = || format!("longer than {} bytes", self.max_bytes);
         Ok(Some(Piece { line, text: if fits { Ok(text) } else { Err(too_long()) } }))
     }
@@ -102,11 +116,9 @@ impl<R: BufRead> Values<R> {
         Ok(text)
     }
 
-    fn skip_line(&mut self) -> io::Result<()> {
-        while self.input.peek()?.is_some_and(|byte| byte != b'\n') {
-            self.bump()?;
-        }
-        Ok(())
+    fn refuse(&mut self, reason: &str) -> Piece {
+        self.is_refused = true;
+        Piece { line: self.line, text: Err(reason.into()) }
     }
 
     fn bump(&mut self) -> io::Result<()> {
@@ -120,8 +132,25 @@ impl<R: BufRead> Values<R> {
     }
 }
 
+/// Reads lines as they arrive, without their endings. Binary data, or a line of more than
+/// `max_bytes`, ends the input with an error.
+pub fn lines(input: impl BufRead, max_bytes: usize) -> impl Iterator<Item = io::Result<String>> {
+    let mut next = Some(Decoded::new(input));
+    core::iter::from_fn(move || {
+        let line = next.take()?.and_then(|mut input| {
+            let line = input.line(max_bytes)?;
+            next = Some(Ok(input));
+            Ok(line)
+        });
+        line.transpose()
+    })
+}
+
 /// Converts a whole text file to UTF-8 without a byte order mark.
 pub fn decoded(file: &[u8]) -> Vec<u8> {
+    if let (Encoding::Utf8, mark) = Encoding::detect(file) {
+        return file[mark..].to_vec();
+    }
     // The text may be secret, and reallocation would leave copies in memory.
     let mut text = Vec::with_capacity(2 * file.len());
     let mut input = Decoded::new(file).expect("reading memory cannot fail");
@@ -189,7 +218,13 @@ impl Encoding {
 impl<R: BufRead> Decoded<R> {
     fn new(mut input: R) -> io::Result<Self> {
         let mut start = Vec::new();
-        input.by_ref().take(3).read_to_end(&mut start)?;
+        // Waiting for more bytes than necessary would delay a short line that was typed.
+        if input.fill_buf()? != b"\n" {
+            input.by_ref().take(2).read_to_end(&mut start)?;
+        }
+        if start == [0xef, 0xbb] {
+            input.by_ref().take(1).read_to_end(&mut start)?;
+        }
         let (encoding, mark) = Encoding::detect(&start);
         let mut ahead = start.split_off(mark);
         ahead.reverse();
@@ -200,6 +235,28 @@ impl<R: BufRead> Decoded<R> {
             decoded.decode(first)?;
         }
         Ok(decoded)
+    }
+
+    fn line(&mut self, max_bytes: usize) -> io::Result<Option<String>> {
+        let invalid = |cause: String| Err(io::Error::new(io::ErrorKind::InvalidData, cause));
+        let mut line = Vec::new();
+        loop {
+            match self.peek()? {
+                None if line.is_empty() => return Ok(None),
+                None => break,
+                Some(0) => return invalid(NOT_TEXT.into()),
+                Some(b'\n') => {
+                    self.bump();
+                    break;
+                }
+                Some(_) if line.len() == max_bytes => {
+                    return invalid(format!("a line is longer than {max_bytes} bytes"));
+                }
+                Some(byte) => line.push(byte),
+            }
+            self.bump();
+        }
+        Ok(Some(String::from_utf8_lossy(&line).trim_end_matches('\r').into()))
     }
 
     /// Returns the next byte without consuming it.
@@ -295,6 +352,51 @@ mod tests {
         assert!(open[1].1.contains("incomplete"), "{}", open[1].1);
         let long = values(format!("{}\n{{}}", "9".repeat(200)).as_bytes());
         assert_eq!(long, [(1, "! longer than 100 bytes".into()), (2, "{}".into())]);
+    }
+
+    #[test]
+    fn endless_input_is_refused() {
+        let errors = |byte| {
+            let mut values = Values::new(io::BufReader::new(io::repeat(byte)), 100).unwrap();
+            let pieces = core::iter::from_fn(|| values.next_piece().unwrap());
+            pieces.map(|piece| piece.text.unwrap_err()).collect::<Vec<_>>()
+        };
+        let gap = "no JSON value in 4 MiB: check the file name";
+        assert_eq!(errors(0), [NOT_TEXT]);
+        assert_eq!(errors(b'9'), ["longer than 100 bytes", gap]);
+        for byte in [0, b'9'] {
+            let read = lines(io::BufReader::new(io::repeat(byte)), 100);
+            assert_eq!(read.map(|line| line.is_ok()).collect::<Vec<_>>(), [false]);
+        }
+    }
+
+    #[test]
+    fn a_carriage_return_ends_a_comment() {
+        assert_eq!(values(b"# a hand\r{}\r"), [(2, "{}".into())]);
+    }
+
+    #[test]
+    fn lines_are_decoded_and_do_not_wait_for_more_input() {
+        struct Blocked;
+
+        impl io::Read for Blocked {
+            fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+                Err(io::ErrorKind::WouldBlock.into())
+            }
+        }
+
+        let saved = "\u{feff}sit\r\n\r\nsay é";
+        for file in [saved.into(), Vec::from_iter(saved.encode_utf16().flat_map(u16::to_le_bytes))]
+        {
+            assert_eq!(
+                Vec::from_iter(lines(&file[..], 9).map(Result::unwrap)),
+                ["sit", "", "say é"]
+            );
+        }
+        for typed in ["\n", "q\n"] {
+            let input = io::BufReader::new(typed.as_bytes().chain(Blocked));
+            assert_eq!(lines(input, 9).next().unwrap().unwrap(), typed.trim());
+        }
     }
 
     #[test]

@@ -9,12 +9,15 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufReader, ErrorKind, Read};
 use std::path::Path;
 
+use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
-use crate::saved_text::{Encoding, decoded};
+use crate::house::{self, BadField, field_name};
+use crate::parse_error::describe;
+use crate::saved_text::{Encoding, NOT_TEXT, Piece, Values, decoded};
 
 /// A size limit that suits any text file written by hand.
 pub const TEXT_BYTES: usize = 1 << 20;
@@ -34,14 +37,30 @@ pub struct FileError {
 
 /// Reads a binary file of at most `limit` bytes.
 pub fn read(path: &Path, limit: usize) -> Result<Vec<u8>, FileError> {
-    let bytes = File::open(path).and_then(|file| {
-        let metadata = file.metadata()?;
-        if metadata.is_file() && metadata.len() > limit as u64 {
-            return Err(too_large(limit));
-        }
-        bytes_from(file, limit)
+    let bytes = open(path, limit).and_then(|file| bytes_from(file, limit));
+    bytes.map_err(|cause| FileError { name: path.display().to_string(), cause })
+}
+
+/// Like [`read`], but returns only what follows `magic`. Returns `None`, without reading further,
+/// if the file starts with anything else.
+pub fn read_after(magic: &[u8], path: &Path, limit: usize) -> Result<Option<Vec<u8>>, FileError> {
+    let bytes = open(path, limit).and_then(|mut file| {
+        let mut start = Vec::new();
+        file.by_ref().take(magic.len() as u64).read_to_end(&mut start)?;
+        (start == magic).then(|| bytes_from(file, limit)).transpose()
     });
     bytes.map_err(|cause| FileError { name: path.display().to_string(), cause })
+}
+
+/// Reads a file of JSON values in a format of [`crate::saved_text`]. Stops at the first invalid
+/// value, so a wrong file is refused early even if `limit` is high.
+pub fn read_values<T: DeserializeOwned>(path: &Path, limit: usize) -> Result<Vec<T>, FileError> {
+    let all = open(path, limit).and_then(|file| {
+        let mut input = BufReader::new(file.take((limit as u64).saturating_add(1)));
+        let all = parse_values(Values::new(&mut input, limit)?);
+        if input.get_ref().limit() == 0 { Err(too_large(limit)) } else { all }
+    });
+    all.map_err(|cause| FileError { name: path.display().to_string(), cause })
 }
 
 /// Reads a text file of at most `limit` bytes, and converts it as [`text`] does.
@@ -69,7 +88,7 @@ pub fn text(file: &[u8]) -> io::Result<String> {
     let invalid = |cause: &str| io::Error::new(ErrorKind::InvalidData, cause);
     let bytes = Zeroizing::new(decoded(file));
     if bytes.contains(&0) {
-        return Err(invalid("it is not a text file: check the file name"));
+        return Err(invalid(NOT_TEXT));
     }
     let cut = "it is incomplete: it ends in the middle of a character. Copy it again";
     if Encoding::detect(file).0 != Encoding::Utf8 && !file.len().is_multiple_of(2) {
@@ -99,6 +118,40 @@ pub fn text(file: &[u8]) -> io::Result<String> {
         }
     }
     Ok(text)
+}
+
+/// Parses one JSON value in any encoding, such as the body of a request. An error names the invalid
+/// field and its position.
+pub fn json<T: DeserializeOwned>(file: &[u8]) -> Result<T, String> {
+    let text = Zeroizing::new(decoded(file));
+    let mut json = serde_json::Deserializer::from_slice(&text);
+    let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
+        BadField { field: field_name(error.path()), reason: describe(error.inner()) }.to_string()
+    })?;
+    json.end().map_err(|error| describe(&error))?;
+    Ok(value)
+}
+
+fn open(path: &Path, limit: usize) -> io::Result<File> {
+    let file = File::open(path)?;
+    let metadata = file.metadata()?;
+    if metadata.is_file() && metadata.len() > limit as u64 {
+        return Err(too_large(limit));
+    }
+    Ok(file)
+}
+
+fn parse_values<T: DeserializeOwned>(mut values: Values<impl io::BufRead>) -> io::Result<Vec<T>> {
+    let mut all = Vec::new();
+    while let Some(Piece { line, text }) = values.next_piece()? {
+        let invalid = |line: u64, cause: String| {
+            io::Error::new(ErrorKind::InvalidData, format!("line {line}: {cause}"))
+        };
+        let text = text.map_err(|cause| invalid(line, cause))?;
+        let value = house::parse(&text);
+        all.push(value.map_err(|(bad, at)| invalid(line + at.saturating_sub(1), bad.to_string()))?);
+    }
+    Ok(all)
 }
 
 fn too_large(limit: usize) -> io::Error {
@@ -138,6 +191,29 @@ mod tests {
         let cut = "it is incomplete: it ends in the middle of a character. Copy it again";
         assert_eq!(cause(&"abé".as_bytes()[..3]), cut);
         assert_eq!(cause(&utf16("abc")[..5]), cut);
+    }
+
+    #[test]
+    fn json_may_have_any_encoding_and_errors_name_the_field() {
+        type Object = alloc::collections::BTreeMap<String, bool>;
+        for file in [utf16("\u{feff}{\"a\":true}\r\n"), "\u{feff}{\"a\":true}".into()] {
+            assert_eq!(json(&file), Ok(Object::from([("a".into(), true)])));
+        }
+        let error = json::<Object>(b"{\"a\":1}").unwrap_err();
+        assert_eq!(error, "a: expected true or false, not 1 at line 1 column 6");
+    }
+
+    #[test]
+    fn a_wrong_file_is_refused_at_its_start() {
+        let path = Path::new("Cargo.toml");
+        assert_eq!(read_after(b"trace", path, TEXT_BYTES).unwrap(), None);
+        assert!(
+            read_after(b"[package]", path, TEXT_BYTES).unwrap().unwrap().starts_with(b"\nname")
+        );
+        let values = |file: &[u8]| parse_values::<u8>(Values::new(file, 9).unwrap());
+        assert_eq!(values(&utf16("1\r\n\r\n2\r\n")).unwrap(), [1, 2]);
+        let error = values(b"1\ntrue").unwrap_err().to_string();
+        assert_eq!(error, "line 2: expected a whole number from 0 to 255, not true");
     }
 
     #[test]

@@ -1,12 +1,19 @@
 //! Verification of receipt files.
 
+#[cfg(feature = "std")]
+mod file;
+
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::receipt::{Asked, Failed, NotAReceipt, Passed, Receipt, Trust, Verdict};
+use bitcraps_protocol::receipt::{Asked, Failed, Passed, Receipt, Trust, Verdict};
 use serde::Serialize;
 
+#[cfg(feature = "std")]
+use self::file::{cause, json};
 use crate::ReceiptView;
+
+const INCOMPLETE: &str = "the receipt is incomplete. Copy it again, or have it sent as a file";
 
 /// The result of verifying a receipt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -67,12 +74,27 @@ fn mismatch(stated: &ReceiptView) -> String {
 
 /// Decodes a receipt and, for the JSON form, the fields that accompany it.
 fn parse(bytes: &[u8]) -> Result<(Option<ReceiptView>, Receipt), String> {
-    let binary = |bytes: &[u8]| Receipt::decode(bytes).map_err(|not: NotAReceipt| not.to_string());
-    if bytes.first() != Some(&b'{') {
-        return Ok((None, binary(bytes)?));
-    }
-    let stated: ReceiptView = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+    let binary = |bytes: &[u8]| Receipt::decode(bytes).map_err(|error| cause(bytes, error));
+    let Some(stated) = json(bytes)? else { return Ok((None, binary(bytes)?)) };
     let bytes = stated.bytes().ok_or("its bytes are not hexadecimal")?;
     let receipt = binary(&bytes)?;
     Ok((Some(stated), receipt))
+}
+
+/// Accepts only UTF-8, to keep the web page small: the browser decodes its files.
+#[cfg(not(feature = "std"))]
+fn json(bytes: &[u8]) -> Result<Option<ReceiptView>, String> {
+    if bytes.first() != Some(&b'{') {
+        return Ok(None);
+    }
+    let cause = |error: serde_json::Error| match error.is_eof() {
+        true => INCOMPLETE.into(),
+        false => "its JSON is damaged or not a receipt. Copy it again".into(),
+    };
+    serde_json::from_slice(bytes).map(Some).map_err(cause)
+}
+
+#[cfg(not(feature = "std"))]
+fn cause(_: &[u8], error: bitcraps_protocol::receipt::NotAReceipt) -> String {
+    error.to_string()
 }
