@@ -11,6 +11,9 @@ const GROUPS: [(&str, &[Number]); 3] = [
     ("across", &Number::POINTS),
 ];
 
+/// The words before a number that a group leaves out.
+const EXCEPT: [&str; 3] = ["except", "but", "without"];
+
 const FILLERS: [&str; 7] = ["all", "bet", "for", "numbers", "on", "place", "the"];
 
 /// Parses a call into its bets and their stakes: at least one, and none of zero chips.
@@ -19,15 +22,26 @@ const FILLERS: [&str; 7] = ["all", "bet", "for", "numbers", "on", "place", "the"
 ///
 /// Returns a message that says what to type instead.
 pub fn parse(text: &str) -> Result<Vec<(Typed, Chips)>, String> {
+    parse_with_point(text, None)
+}
+
+/// Like [`parse`], at a table with this point. A group leaves out the point if its total divides
+/// only among the other numbers, as `27 across` does on a point of 4.
+///
+/// # Errors
+///
+/// Returns a message that says what to type instead.
+pub fn parse_with_point(text: &str, point: Option<Number>) -> Result<Vec<(Typed, Chips)>, String> {
     let lower = text.to_lowercase();
     let words: Vec<&str> = lower.split_whitespace().collect();
     if let Some((name, numbers)) = GROUPS.iter().find(|(name, _)| words.contains(name)) {
-        return group(name, numbers, &words);
+        return group(name, numbers, &words, point);
     }
     if let Some(at) = words.iter().position(|word| *word == "each") {
         return each(&words[..at], &words[at + 1..]);
     }
-    let stake = spoken::stake(text).or_else(|misread| amount_first(text).ok_or(misread));
+    let stake = spoken::stake(text)
+        .or_else(|misread| amount_first(text).or_else(|| amount_after_for(&lower)).ok_or(misread));
     let (typed, amount) = stake.map_err(|misread| misread.to_string())?;
     Ok(vec![(typed, spoken::some(amount).map_err(|misread| misread.to_string())?)])
 }
@@ -38,22 +52,50 @@ pub(super) fn amount(text: &str) -> Result<Chips, String> {
 }
 
 /// Divides a total among place bets: six chips on the 6 and the 8 for every five on the others.
-fn group(name: &str, numbers: &[Number], words: &[&str]) -> Result<Vec<(Typed, Chips)>, String> {
-    let share = |number: &Number| if matches!(number, Number::Six | Number::Eight) { 6 } else { 5 };
-    let unit: u64 = numbers.iter().map(share).sum();
-    let rest = words.iter().copied().filter(|word| *word != name && !FILLERS.contains(word));
-    let Ok(Chips(total)) = amount(&rest.collect::<Vec<_>>().join(" ")) else {
-        return Err(format!("give the total of all its numbers, such as \"{} {name}\"", 2 * unit));
+fn group(
+    name: &str,
+    numbers: &[Number],
+    words: &[&str],
+    point: Option<Number>,
+) -> Result<Vec<(Typed, Chips)>, String> {
+    let words = words.iter().copied().filter(|word| *word != name && !FILLERS.contains(word));
+    let words: Vec<&str> = words.collect();
+    let (words, except) = match &words[..] {
+        [rest @ .., word, number] if EXCEPT.contains(word) => {
+            let number = if *number == "point" { point } else { number.parse().ok() };
+            let wrong = || format!("name the number to leave out, such as \"{name} except 5\"");
+            (rest, Some(number.ok_or_else(wrong)?))
+        }
+        all => (all, None),
     };
-    if !total.is_multiple_of(unit) {
-        let below = (total - total % unit).max(unit);
+    let without =
+        |left: Option<Number>| numbers.iter().copied().filter(move |on| Some(*on) != left);
+    let unit = |left| without(left).map(place_unit).sum::<u64>();
+    let whole = unit(except);
+    let Ok(Chips(total)) = amount(&words.join(" ")) else {
+        return Err(format!("give the total of all its numbers, such as \"{} {name}\"", 2 * whole));
+    };
+    let divides = |left: &Option<Number>| total.is_multiple_of(unit(*left));
+    let Some(left) = [except, except.or(point)].into_iter().find(divides) else {
+        let below = (total - total % whole).max(whole);
+        let points = numbers.iter().filter(|on| except.is_none() && divides(&Some(**on)));
+        let points: Vec<String> = points.map(Number::to_string).collect();
+        let hint = match points.join(" or ") {
+            none if none.is_empty() => none,
+            points => format!(". {total} {name} needs a point of {points}, which it leaves out"),
+        };
         return Err(format!(
-            "{total} does not divide among the numbers: {name} takes multiples of {unit}, such as \
-             {below}"
+            "{total} does not divide among the numbers: {name} takes multiples of {whole}, such as \
+             {below}{hint}"
         ));
-    }
-    let stake = |number| (Typed::Bet(Bet::Place(number)), Chips(total / unit * share(&number)));
-    Ok(numbers.iter().copied().map(stake).collect())
+    };
+    let stake = |on| (Typed::Bet(Bet::Place(on)), Chips(total / unit(left) * place_unit(on)));
+    Ok(without(left).map(stake).collect())
+}
+
+/// Returns the usual unit of a place bet on one of the six points.
+pub(super) const fn place_unit(number: Number) -> u64 {
+    if matches!(number, Number::Six | Number::Eight) { 6 } else { 5 }
 }
 
 /// Parses the words around `each`: `$12 each on 6 and 8`, or `buy 4 and 10 for 20 each`.
@@ -92,11 +134,23 @@ fn each(before: &[&str], after: &[&str]) -> Result<Vec<(Typed, Chips)>, String> 
     Ok(bets)
 }
 
-/// Parses `$5 hard 8`. Only a currency sign tells a leading amount from a number.
+/// Parses `$5 hard 8` or `10 pass`. If the bet can have a number, only a currency sign tells a
+/// leading amount from it.
 fn amount_first(text: &str) -> Option<(Typed, Chips)> {
     let (first, rest) = text.trim().split_once(char::is_whitespace)?;
-    let amount = spoken::chips(first).ok().filter(|_| first.contains(['$', '€', '£', '¥']))?;
-    Some((spoken::bet(rest.trim()).ok()?, amount))
+    let (amount, typed) = (spoken::chips(first).ok()?, spoken::bet(rest.trim()).ok()?);
+    let is_plain = matches!(
+        typed,
+        Typed::Bet(Bet::Pass | Bet::DontPass | Bet::Come | Bet::DontCome | Bet::Field)
+    );
+    let is_clear = is_plain && spoken::bet(text).is_err();
+    (is_clear || first.contains(['$', '€', '£', '¥'])).then_some((typed, amount))
+}
+
+/// Parses `place the 6 for 12`.
+fn amount_after_for(lower: &str) -> Option<(Typed, Chips)> {
+    let (name, amount) = lower.split_once(" for ")?;
+    Some((spoken::bet(name).ok()?, spoken::chips(amount).ok()?))
 }
 
 #[cfg(test)]
@@ -122,16 +176,34 @@ mod tests {
             ("$5 hard 8", "hard:8 5"),
             ("$10 place 5", "place:5 10"),
             ("place 5 10", "place:5 10"),
+            ("Buy the 4 for $20", "buy:4 20"),
+            ("10 pass line", "pass 10"),
+            ("17 inside except the 5", "place:6 6, place:8 6, place:9 5"),
         ] {
             assert_eq!(bets(call), expected);
         }
     }
 
     #[test]
+    fn a_group_leaves_out_the_point_only_if_its_total_requires_it() {
+        let on = |text, point: u8| parse_with_point(text, Number::from_total(point));
+        assert_eq!(on("$54 across", 4), parse("54 across except 4"));
+        assert_eq!(on("26 across except the point", 8), parse("26 across but the 8"));
+        assert_eq!(on("60 outside", 4), parse("60 outside"));
+        assert!(on("27 across", 6).unwrap_err().contains("needs a point of 4 or 5 or 9 or 10"));
+    }
+
+    #[test]
     fn ambiguous_calls_are_refused() {
-        for call in
-            ["10 hard 8", "place 6 and 8", "inside", "0 across", "5 each", "6 each on 6 and 6"]
-        {
+        for call in [
+            "10 hard 8",
+            "6 odds",
+            "place 6 and 8",
+            "inside",
+            "0 across",
+            "5 each",
+            "6 each on 6 and 6",
+        ] {
             assert!(parse(call).is_err(), "{call}");
         }
         assert_eq!(

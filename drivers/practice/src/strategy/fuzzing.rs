@@ -9,7 +9,7 @@ use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, Rules};
 use bitcraps_protocol::fuzzing::{Target, assert_printable};
 
 use super::part::{
-    Condition, Flat, Group, Part, Phase, Progression, Size, Skip, Step, Steps, Test, Wager,
+    Condition, Flat, Group, Part, Phase, Progression, Size, Skip, Step, Steps, Test, Wager, is_laid,
 };
 use super::read::GROUPS;
 use super::simulation::{self, Plan, Report, Roll};
@@ -19,15 +19,18 @@ use crate::hands::BadLine;
 /// Lines are parsed independently, so longer files are slower without adding coverage.
 const FILE_BYTES: usize = 256;
 
-/// The ambiguous names of odds, each with the bets that it can mean.
-static AMBIGUOUS_ODDS: LazyLock<Vec<(String, Vec<Bet>)>> = LazyLock::new(|| {
+/// The ambiguous names of odds, each after a verb and with the bets that they can mean.
+static AMBIGUOUS_ODDS: LazyLock<Vec<(&str, String, Vec<Bet>)>> = LazyLock::new(|| {
     let numbered = (2..=12).map(|number| format!("odds on {number}"));
     let names = ["odds", "come odds", "dont_come odds"].map(String::from);
-    let with_bets = |name: String| match spoken::bet(&name) {
-        Ok(Typed::Odds(odds)) => Some((name, odds.among().to_vec())),
-        Ok(Typed::Bet(_)) | Err(_) => None,
-    };
-    names.into_iter().chain(numbered).filter_map(with_bets).collect()
+    let mut all = Vec::new();
+    for name in names.into_iter().chain(numbered) {
+        let Ok(Typed::Odds(odds)) = spoken::bet(&name) else { continue };
+        let (laid, taken) = odds.among().iter().partition(|odds| is_laid(**odds));
+        let verbs = [("", odds.among().to_vec()), ("take ", taken), ("lay ", laid)];
+        all.extend(verbs.map(|(verb, bets)| (verb, name.clone(), bets)));
+    }
+    all
 });
 
 /// The fuzz target `strategy`.
@@ -123,9 +126,12 @@ fn canonical(part: &Part) -> String {
     let what = match &part.what {
         Wager::Flat(flat) => canonical_flat(flat),
         Wager::Odds { among, size } => {
-            let ambiguous = AMBIGUOUS_ODDS.iter().find(|(_, bets)| bets == among);
-            let name = ambiguous.map_or_else(|| among[0].to_string(), |(name, _)| name.clone());
-            match size {
+            let ambiguous = AMBIGUOUS_ODDS.iter().find(|(.., bets)| bets == among);
+            let (verb, name) = match ambiguous {
+                Some((verb, name, _)) => (*verb, name.clone()),
+                None => ("", among[0].to_string()),
+            };
+            let odds = match size {
                 Size::Chips(amount) => format!("{} on {name}", amount.0),
                 Size::Times(times) => format!("{name} {times}x"),
                 Size::Full => format!("{name} full"),
@@ -135,7 +141,8 @@ fn canonical(part: &Part) -> String {
                     format!("{name} {four}-{five}-{six}x")
                 }
                 Size::ToWin(times) => format!("{name} to win {times}x"),
-            }
+            };
+            format!("{verb}{odds}")
         }
         Wager::Down(Group::One(bet)) => format!("take down {bet}"),
         Wager::Down(group) => {
@@ -212,6 +219,7 @@ fn seeds() -> Vec<Vec<u8>> {
         "\u{feff}- Point: Place the 6 $1,200; 5 on field\r\n* don't come 10 chips, up to 2 # two\r\n",
         "come-out: dont pass 10\nfull odds\ncome odds 5\nodds on 6 double\nodds:pass 20",
         "later: pass 10",
+        "10 pass with 2x odds, parlay\nlay $6 odds\npoint 4,10: 27 across, press a unit\nfield 5, on a win 6,7",
         "stop-loss 20, win goal 10\nwait 1 roll\ncome 5, double on a loss\n$5 hard 8, press by 1",
         "point:\n$20 outside, on a win 10, 3x, repeat\nahead 5 and before 2 points: down place 4",
         "pass 5\nodds 10x\nfield 5\npoint: field 5\ncome-out: come 5",
@@ -235,7 +243,7 @@ mod tests {
             "((press to )?(pass 10|dont pass 10|come 5|dont come 6|put 6 5|field 5|fire 1|",
             "\\$22 inside|place 6 (6|30)|buy 4 20)",
             "(, (press|press twice, repeat|on a loss 2x 30|at most [0-2]|unless covered))?|",
-            "odds (2x|10x|3-4-5x|to win 1x|4)|take down (place|odds|everything|pass))\n){1,5}",
+            "(take |lay )?odds (2x|10x|3-4-5x|to win 1x|4)|come 5 with 2x odds|take down (place|odds|everything|pass))\n){1,5}",
         )
     }
 

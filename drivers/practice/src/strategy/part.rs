@@ -238,7 +238,7 @@ impl Size {
         note: impl FnOnce(Note),
     ) -> Option<Chips> {
         let number = number_of(odds).or(point).unwrap_or(Number::Six);
-        let is_laid = matches!(odds, Bet::DontPassOdds | Bet::DontComeOdds(_));
+        let is_laid = is_laid(odds);
         // True odds are the six ways to roll a 7 against the ways to roll the number.
         let ways = u128::from(number.ways());
         let to_win = |win: u128| match is_laid {
@@ -293,6 +293,11 @@ pub(super) const fn origin(bet: Bet) -> Bet {
         Bet::DontComeOn(_) => Bet::DontCome,
         _ => bet,
     }
+}
+
+/// Returns whether `odds` go behind a don't bet.
+pub(super) const fn is_laid(odds: Bet) -> bool {
+    matches!(odds, Bet::DontPassOdds | Bet::DontComeOdds(_))
 }
 
 /// Returns the number that a bet is on, if it names one.

@@ -1,14 +1,17 @@
 //! The strategy parser: one rule per line, with informal bet names.
 
 mod conditions;
+mod odds;
 mod options;
+
+use std::ops::Range;
 
 use bitcraps_api::{user_file, user_text};
 use bitcraps_protocol::craps::spoken::{self, Typed};
-use bitcraps_protocol::craps::{Bet, Chips};
+use bitcraps_protocol::craps::{Chips, Number};
 
 use super::calls::{self, amount};
-use super::part::{Condition, Flat, Group, Part, Size, Wager};
+use super::part::{Condition, Flat, Group, Part, Phase, Size, Skip, Test, Wager};
 use super::{Stop, Strategy};
 use crate::hands::BadLine;
 
@@ -87,42 +90,91 @@ fn read_line(
         }
         strategy.headings.push(number);
     }
+    let is_conditional = !only.is_empty();
     only.extend(wait.iter().map(|(_, condition)| condition.clone()));
     if only.len() > MAX_CONDITIONS {
         return Err(format!("a line can have at most {MAX_CONDITIONS} conditions"));
     }
-    // The first part of the latest call, to which options apply.
-    let mut call = strategy.parts.len();
-    for text in pieces(bets) {
+    let part = |when, what| Part { line: number, when, only: only.clone(), what };
+    // The parts of the latest call, to which options apply.
+    let mut call = 0..0;
+    for piece in pieces(bets) {
+        let (text, odds) = split_odds(piece);
         let lower = text.to_lowercase();
         if stop(&lower).is_some() {
             return Err("write a stop-loss or win goal on its own line".into());
         }
-        let latest = strategy.parts[call..].first().map(|part| &part.what);
+        let latest = strategy.parts[call.clone()].first().map(|part| &part.what);
         if let Some(option) = options::parse(&lower, latest) {
             let option = option?;
-            let misplaced =
-                || format!("{text:?} must follow a bet on the same line; odds take no options");
-            if call == strategy.parts.len() {
-                return Err(misplaced());
-            }
-            for part in &mut strategy.parts[call..] {
-                let Wager::Flat(flat) = &mut part.what else { return Err(misplaced()) };
+            for flat in flats(&mut strategy.parts, &call, text)? {
                 option.apply(flat)?;
             }
-            continue;
+        } else if !text.is_empty() {
+            let explain = |reason| match (call.is_empty(), bets.len() < line.len()) {
+                (false, _) => options::explain(text, reason),
+                (true, false) => conditions::hinted(line, reason),
+                (true, true) => reason,
+            };
+            let wagers = wagers(text, &lower, &points(&only)).map_err(explain)?;
+            call = strategy.parts.len()..strategy.parts.len() + wagers.len();
+            strategy.parts.extend(wagers.into_iter().map(|what| part(when, what)));
         }
-        let has_conditions = bets.len() < line.len();
-        let hinted =
-            |reason| if has_conditions { reason } else { conditions::hinted(line, reason) };
-        let part = |what| Part { line: number, when, only: only.clone(), what };
-        call = strategy.parts.len();
-        strategy.parts.extend(wagers(text, &lower).map_err(hinted)?.into_iter().map(part));
+        if let Some(odds) = odds {
+            if is_conditional {
+                return Err(
+                    "the conditions could apply to the odds too, or only to the flat bet: \
+                            write the odds on their own line"
+                        .into(),
+                );
+            }
+            let flats = flats(&mut strategy.parts, &call, piece)?;
+            let behind = flats.iter().map(|flat| odds::behind(flat.bet, &odds.to_lowercase()));
+            let behind = behind.collect::<Result<Vec<_>, _>>()?;
+            // Odds open later than their flat bet, so its phase does not apply to them.
+            strategy.parts.extend(behind.into_iter().map(|what| part(Phase::Open, what)));
+        }
         if strategy.parts.len() > MAX_PARTS {
             return Err(format!("a strategy can list at most {MAX_PARTS} bets"));
         }
     }
     Ok(())
+}
+
+/// Splits `pass 10 with 2x odds` at `with`.
+fn split_odds(text: &str) -> (&str, Option<&str>) {
+    let lower = format!(" {}", text.to_ascii_lowercase());
+    match lower.find(" with ").filter(|_| lower.contains("odds")) {
+        Some(at) => (text[..at].trim(), Some(text[at + "with ".len()..].trim())),
+        None => (text, None),
+    }
+}
+
+/// Returns the bets of a call, to which the option `text` applies.
+fn flats<'a>(
+    parts: &'a mut [Part],
+    call: &Range<usize>,
+    text: &str,
+) -> Result<Vec<&'a mut Flat>, String> {
+    let flats = parts[call.clone()].iter_mut().map(|part| match &mut part.what {
+        Wager::Flat(flat) => Some(flat),
+        Wager::Odds { .. } | Wager::Down(_) => None,
+    });
+    let flats = flats.collect::<Option<Vec<_>>>().filter(|flats| !flats.is_empty());
+    flats
+        .ok_or_else(|| format!("{text:?} must follow a bet on the same line; odds take no options"))
+}
+
+/// Returns the points on which these conditions can hold, or none if they do not name a point.
+fn points(only: &[Condition]) -> Vec<Number> {
+    let allows = |point: &Number, condition: &Condition| match &condition.test {
+        Test::PointIn(numbers) => Some(numbers.contains(point) != condition.is_negated),
+        Test::Rolls(_) | Test::Hits(_) | Test::Points(_) | Test::Ahead(_) | Test::Behind(_) => None,
+    };
+    let is_allowed = |point: &Number| {
+        only.iter().filter_map(|condition| allows(point, condition)).min() == Some(true)
+    };
+    Number::POINTS.into_iter().filter(is_allowed).collect()
 }
 
 /// Splits `stop-loss 200` or `win goal 100` into its kind and its amount.
@@ -153,7 +205,7 @@ fn words(text: &str) -> Vec<&str> {
     text.split_whitespace().collect()
 }
 
-/// Splits at commas and semicolons, except for thousands separators as in `1,000`.
+/// Splits at commas and semicolons, except between digits as in `1,000`.
 fn pieces(text: &str) -> impl Iterator<Item = &str> {
     let bytes = text.as_bytes();
     let is_digit = |index: usize| bytes.get(index).is_some_and(u8::is_ascii_digit);
@@ -167,24 +219,61 @@ fn pieces(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Parses a call, a press or regress, or a take-down. `lower` is `text` in lower case.
-fn wagers(text: &str, lower: &str) -> Result<Vec<Wager>, String> {
+fn wagers(text: &str, lower: &str, points: &[Number]) -> Result<Vec<Wager>, String> {
     match &words(lower)[..] {
         ["take", "down", name @ ..] | ["down", name @ ..] => Ok(vec![Wager::Down(group(name)?)]),
-        ["press" | "regress", "to", call @ ..] => {
-            let resize = |stake| match wager(stake) {
+        ["press" | "regress", "to", stakes @ ..] => {
+            let resize = |wager| match wager {
                 Wager::Flat(flat) => Ok(Wager::Flat(Flat { resizes: true, ..flat })),
                 Wager::Odds { .. } | Wager::Down(_) => {
                     Err("odds follow their flat bet: press or regress that instead".to_owned())
                 }
             };
-            calls::parse(&call.join(" "))?.into_iter().map(resize).collect()
+            call(&stakes.join(" "), points)?.into_iter().map(resize).collect()
         }
         ["regress", ..] => Err("give the new stakes, such as regress to $22 inside".into()),
-        _ => match sized_odds(text)? {
+        _ => match odds::parse(lower)? {
             Some(odds) => Ok(vec![odds]),
-            None => Ok(calls::parse(text)?.into_iter().map(wager).collect()),
+            None => call(text, points),
         },
     }
+}
+
+/// Parses a call that is made on any of `points`. A bet that it leaves out on some of them stays off
+/// the point.
+fn call(text: &str, points: &[Number]) -> Result<Vec<Wager>, String> {
+    if points.is_empty() {
+        let needs_point = |point: &Number| calls::parse_with_point(text, Some(*point)).is_ok();
+        let hinted = |reason| match Number::POINTS.into_iter().find(needs_point) {
+            Some(point) => {
+                format!("{reason}. Start the line with a condition such as point {point}:")
+            }
+            None => reason,
+        };
+        return Ok(calls::parse(text).map_err(hinted)?.into_iter().map(wager).collect());
+    }
+    let calls = points.iter().map(|point| calls::parse_with_point(text, Some(*point)));
+    let calls = calls.collect::<Result<Vec<_>, _>>()?;
+    let mut all: Vec<&(Typed, Chips)> = Vec::new();
+    for stake in calls.iter().flatten() {
+        match all.iter().find(|(bet, _)| *bet == stake.0) {
+            None => all.push(stake),
+            Some((_, amount)) if *amount == stake.1 => {}
+            Some((bet, amount)) => {
+                return Err(format!(
+                    "{bet} would be {amount} or {}, depending on the point: write a line for each",
+                    stake.1
+                ));
+            }
+        }
+    }
+    let skipping = |stake: &(Typed, Chips)| match wager(stake.clone()) {
+        Wager::Flat(flat) if calls.iter().any(|call| !call.contains(stake)) => {
+            Wager::Flat(Flat { skip: Some(Skip::Point), ..flat })
+        }
+        wager => wager,
+    };
+    Ok(all.into_iter().map(skipping).collect())
 }
 
 fn group(words: &[&str]) -> Result<Group, String> {
@@ -201,53 +290,9 @@ fn group(words: &[&str]) -> Result<Group, String> {
 }
 
 fn wager((typed, amount): (Typed, Chips)) -> Wager {
-    match odds(typed) {
+    match odds::among(typed) {
         Ok(among) => Wager::Odds { among, size: Size::Chips(amount) },
         Err(bet) => Wager::Flat(Flat::new(bet, amount)),
-    }
-}
-
-/// Returns the odds bets that `typed` can mean, or the other bet that it names.
-fn odds(typed: Typed) -> Result<Vec<Bet>, Bet> {
-    match typed {
-        Typed::Odds(odds) => Ok(odds.among().to_vec()),
-        Typed::Bet(bet) if bet.flat().is_some() => Ok(vec![bet]),
-        Typed::Bet(bet) => Err(bet),
-    }
-}
-
-/// Parses odds with a relative size. Returns `None` if `text` has no such size.
-fn sized_odds(text: &str) -> Result<Option<Wager>, String> {
-    let (first, last) = (text.split_whitespace().next(), text.split_whitespace().next_back());
-    for word in [last, first].into_iter().flatten() {
-        let Some(mut size) = size(word) else { continue };
-        let rest = text.strip_suffix(word).or_else(|| text.strip_prefix(word)).unwrap_or(text);
-        let lower = rest.to_lowercase();
-        let name = match (lower.trim_end().strip_suffix(" to win"), size) {
-            (Some(name), Size::Times(times)) => {
-                size = Size::ToWin(times);
-                name
-            }
-            _ => rest,
-        };
-        let among = odds(spoken::bet(name).map_err(|misread| misread.to_string())?)
-            .map_err(|bet| format!("only odds can be {word}: give an amount in chips for {bet}"))?;
-        return Ok(Some(Wager::Odds { among, size }));
-    }
-    Ok(None)
-}
-
-/// Parses a relative size of odds, such as `2x`, `3-4-5x` or `full`.
-fn size(word: &str) -> Option<Size> {
-    let word = word.to_lowercase();
-    match word.as_str() {
-        "full" | "max" | "maximum" => Some(Size::Full),
-        "single" => Some(Size::Times(1)),
-        "double" => Some(Size::Times(2)),
-        word => match word.strip_suffix(['x', '×'])?.parse() {
-            Ok(times) => Some(Size::Times(times)),
-            Err(_) => spoken::odds_multiples(word).map(Size::PerNumber),
-        },
     }
 }
 
@@ -257,7 +302,8 @@ fn bad(line: u64, error: String) -> BadLine {
 
 #[cfg(test)]
 mod tests {
-    use super::super::part::Phase;
+    use bitcraps_protocol::craps::Bet;
+
     use super::*;
 
     fn wrong(text: &str) -> String {
@@ -303,6 +349,66 @@ mod tests {
         assert_eq!(parsed.parts[0].what, Wager::Flat(Flat::new(Bet::Pass, Chips(1000))));
     }
 
+    fn rules(text: &str) -> Vec<Part> {
+        let strategy = Strategy::parse(text.as_bytes());
+        let parts = strategy.unwrap_or_else(|error| panic!("{text}: {error}")).parts;
+        parts.into_iter().map(|part| Part { line: 0, ..part }).collect()
+    }
+
+    #[test]
+    fn a_comma_in_a_progression_is_read_only_if_its_meaning_is_clear() {
+        for (typed, meant) in [
+            ("pass 5, on a win 10,20,2x", "pass 5, on a win 10 20 2x"),
+            ("pass 5, on a win 1,000 20,000", "pass 5, on a win 1000 20000"),
+            ("pass 200, on a loss 400 800 1,600, 3,200", "pass 200, on a loss 400 800 1600 3200"),
+            ("pass 1,000, on a win $1,500", "pass 1000, on a win 1500"),
+        ] {
+            assert_eq!(rules(typed), rules(meant), "{typed}");
+        }
+        assert_eq!(
+            wrong("pass 50, on a win 75,100"),
+            "line 1: \"75,100\" could be one stake or several: write 75100 or 75 100"
+        );
+        for text in ["on a loss 60 75,100", "on a win 60, 75,100", "100,200,400 on a loss"] {
+            assert!(wrong(&format!("pass 50, {text}")).contains("one stake or several"), "{text}");
+        }
+        assert!(wrong("pass 5, on a win 1,000,20").contains("not a number of chips"));
+    }
+
+    #[test]
+    fn table_phrases_mean_their_long_form() {
+        for (typed, meant) in [
+            ("pass 10 with 2x odds", "pass 10\nodds pass 2x"),
+            ("come-out: Don't Pass 10 With $30 Odds", "come-out: dont pass 10\nodds:dont_pass 30"),
+            ("come 5 with full odds, at most 2", "come 5, at most 2\ncome odds full"),
+            ("come 5, at most 2, with 3 times odds", "come 5, at most 2\ncome odds 3x"),
+            ("take triple odds on the pass line", "odds pass 3x"),
+            ("odds 345x", "odds 3-4-5x"),
+            ("6 each on 6 and 8, press one unit", "6 each on 6 and 8, press by 6"),
+            ("place 5 5, press it 2 units after each hit", "place 5 5, press by 10"),
+            ("place 6 6, press $6", "place 6 6, press by 6"),
+            ("pass 5, let it ride twice", "pass 5, press twice"),
+            ("field 5, double after a loss", "field 5, on a loss double"),
+            ("place the 6 for 12, same bet", "place 6 12"),
+            ("point 6,8: field 5", "point 6 or 8: field 5"),
+            ("point 6: $16 inside", "point 6: place 5 5, place 8 6, place 9 5"),
+            (
+                "point 6 or 8: $16 inside",
+                "point 6 or 8: place 5 5, place 8 6, skip the point, place 9 5, place 6 6, skip the point",
+            ),
+        ] {
+            assert_eq!(rules(typed), rules(meant), "{typed}");
+        }
+    }
+
+    #[test]
+    fn errors_quote_an_unknown_option() {
+        for option in ["working", "full press", "parlay", "press hard", "power press", "hedge 2"] {
+            let error = wrong(&format!("place 6 12, {option}"));
+            assert!(error.starts_with(&format!("line 1: {option:?}")), "{error}");
+        }
+    }
+
     #[test]
     fn rules_that_cannot_be_played_are_refused() {
         for (text, expected) in [
@@ -320,6 +426,15 @@ mod tests {
             ("point: field 5, win goal 5", "its own line"),
             ("field 5\ntake down all", "take down everything"),
             ("take down place", "no bets found"),
+            ("lay 2x odds on pass", "change or remove the verb"),
+            ("field 5 with 2x odds", "field does not take these odds"),
+            ("pass 5 with odds", "their size"),
+            ("with 2x odds", "must follow a bet"),
+            ("ahead 5: come 5 with 2x odds", "their own line"),
+            ("field 5, press one unit", "press by 5"),
+            ("point: $27 across", "such as point 4:"),
+            ("point 4 or 6: $27 across", "needs a point of 4 or 5 or 9 or 10"),
+            ("point 5 or 6: 702 across", "depending on the point"),
         ] {
             assert!(wrong(text).contains(expected), "{text}: {}", wrong(text));
         }

@@ -49,6 +49,13 @@ fn odds_fit_the_table() {
 }
 
 #[test]
+fn odds_are_taken_or_laid() {
+    let up = [("pass", 10), ("dont_pass", 10), ("come:4", 5)];
+    assert_eq!(missing("take double odds", Some(6), &up), "odds:pass 20, odds:come:4 10");
+    assert_eq!(missing("lay full odds", Some(6), &up), "odds:dont_pass 50");
+}
+
+#[test]
 fn built_in_strategies_are_found_by_name() {
     for name in Strategy::names() {
         assert!(Strategy::named(name).is_some_and(|it| !it.parts.is_empty()), "{name}");

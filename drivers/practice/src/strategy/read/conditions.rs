@@ -93,7 +93,8 @@ fn condition(text: &str) -> Option<Condition> {
         ["ahead", chips] => Test::Ahead(amount(chips).ok()?),
         ["behind", chips] => Test::Behind(amount(chips).ok()?),
         ["point", numbers @ ..] => {
-            let numbers = numbers.iter().filter(|word| **word != "or");
+            let numbers = numbers.iter().flat_map(|word| word.split(','));
+            let numbers = numbers.filter(|word| *word != "or");
             let numbers = numbers.map(|word| word.parse().ok()).collect::<Option<Vec<Number>>>();
             Test::PointIn(numbers.filter(|numbers| !numbers.is_empty())?)
         }

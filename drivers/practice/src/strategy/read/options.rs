@@ -1,21 +1,35 @@
 //! Parses the options that follow a bet: limits, skipped numbers and progressions.
 
-use bitcraps_protocol::craps::{Bet, Outcome, spoken};
+use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, UnknownBet, spoken};
 
-use super::super::calls::amount;
+use super::super::calls::{amount, place_unit};
 use super::super::part::{Flat, Progression, Skip, Step, Steps, Wager, number_of};
 
 /// The most presses that can be counted: more doublings would overflow any stake.
 const MAX_PRESSES: u32 = 60;
+/// `1,600` after a stake of 800 is one amount, because no progression falls by this factor.
+const UNLIKELY_FALL: u64 = 50;
+const EXAMPLES: &str = "press, press one unit, on a win 20 30, double on a loss or at most 2";
 
 /// An option of the preceding bets.
 pub(super) enum BetOption {
     Limit(usize, Option<Bet>),
     Skip(Skip),
-    Progression(Outcome, Steps),
-    /// Another step of the progression, after a comma.
-    Step(Step),
+    Progression(Outcome, Change),
+    /// More steps of the progression, after a comma.
+    Step(String),
     Repeat,
+    /// Keeps the stake, which is the default.
+    Same,
+}
+
+/// The steps of a progression, some of which depend on the bet.
+pub(super) enum Change {
+    Steps(Steps),
+    /// The words of a list of stakes.
+    Listed(Vec<String>),
+    /// Adds this many units.
+    Units(u64),
 }
 
 /// Parses an option, in lower case, that follows `latest`. Returns `None` if `text` is not one.
@@ -23,9 +37,9 @@ pub(super) fn parse(text: &str, latest: Option<&Wager>) -> Option<Result<BetOpti
     if let Some(Wager::Flat(Flat { progression: Some(progression), .. })) = latest
         && matches!(progression.steps, Steps::Listed(_))
         && !text.contains(char::is_whitespace)
-        && let Ok(step) = step(text)
+        && (step(text).is_ok() || list(text).is_some())
     {
-        return Some(Ok(BetOption::Step(step)));
+        return Some(Ok(BetOption::Step(text.into())));
     }
     let limits = ["at most", "up to", "no more than"];
     if let Some(rest) = limits.iter().find_map(|prefix| text.strip_prefix(prefix)) {
@@ -34,21 +48,52 @@ pub(super) fn parse(text: &str, latest: Option<&Wager>) -> Option<Result<BetOpti
         );
     }
     let words: Vec<&str> = text.split_whitespace().collect();
-    let progression = |on, steps: Result<Steps, _>| steps.map(|it| BetOption::Progression(on, it));
-    Some(match words[..] {
-        ["except" | "skip" | "not", "the", "point"] => Ok(BetOption::Skip(Skip::Point)),
-        ["unless", "covered"] => Ok(BetOption::Skip(Skip::Covered)),
-        ["repeat"] | ["then", "repeat" | "regress"] => Ok(BetOption::Repeat),
-        ["press", "to", ..] => return None,
-        ["press", ref rest @ ..] => progression(Outcome::Win, presses(rest)),
-        ["on", "a", "win", ref rest @ ..] | [ref rest @ .., "on", "a", "win"] => {
-            progression(Outcome::Win, steps(rest))
+    let (words, outcome) = match words[..] {
+        ["on" | "after", "a" | "each" | "every", outcome, ref rest @ ..]
+        | [ref rest @ .., "on" | "after", "a" | "each" | "every", outcome] => match outcome {
+            "win" | "hit" => (rest, Some(Outcome::Win)),
+            "loss" => (rest, Some(Outcome::Lose)),
+            _ => (&words[..], None),
+        },
+        _ => (&words[..], None),
+    };
+    let change = match (words, outcome) {
+        (["except" | "skip" | "not", "the", "point"], None) => {
+            return Some(Ok(BetOption::Skip(Skip::Point)));
         }
-        ["on", "a", "loss", ref rest @ ..] | [ref rest @ .., "on", "a", "loss"] => {
-            progression(Outcome::Lose, steps(rest))
+        (["unless", "covered"], None) => return Some(Ok(BetOption::Skip(Skip::Covered))),
+        (["repeat"] | ["then", "repeat" | "regress"], None) => return Some(Ok(BetOption::Repeat)),
+        (["same", "bet"], None) => return Some(Ok(BetOption::Same)),
+        (["press", "to", ..], None) => return None,
+        (["press", "it", rest @ ..] | ["press", rest @ ..], _) => press(rest),
+        (["parlay", rest @ ..] | ["let", "it", "ride", rest @ ..], None | Some(Outcome::Win)) => {
+            parlay(rest, latest)
         }
-        _ => return None,
-    })
+        (["full", "press"], _) => {
+            Err("this could double the stake or add the winnings: write press to double it".into())
+        }
+        (["working"] | ["off"], None) => {
+            Err("a strategy cannot call bets on or off: set works_on_come_out in the house rules"
+                .into())
+        }
+        (words, Some(_)) => steps(words),
+        (_, None) => return None,
+    };
+    let on = outcome.unwrap_or(Outcome::Win);
+    let option = change.map(|change| BetOption::Progression(on, change));
+    Some(option.map_err(|reason| format!("{text:?}: {reason}")))
+}
+
+/// Returns the error for `text`, which follows a bet and is not an option. `reason` is why it is not
+/// a bet either.
+pub(super) fn explain(text: &str, reason: String) -> String {
+    if reason.ends_with(&UnknownBet.to_string()) {
+        format!("{text:?} is neither a bet nor an option such as {EXAMPLES}")
+    } else if reason.starts_with('"') {
+        reason
+    } else {
+        format!("{text:?}: {reason}")
+    }
 }
 
 impl BetOption {
@@ -66,21 +111,21 @@ impl BetOption {
             Self::Skip(_) if number_of(flat.bet).is_none() => {
                 return Err(format!("{} has no number to skip: remove this option", flat.bet));
             }
-            Self::Skip(_) if flat.skip.is_some() => {
+            Self::Skip(skip) if flat.skip.is_some_and(|other| other != *skip) => {
                 return Err("choose either except the point or unless covered".into());
             }
             Self::Skip(skip) => flat.skip = Some(*skip),
             Self::Progression(..) if flat.progression.is_some() => {
                 return Err("a bet can have one progression: remove the other".into());
             }
-            Self::Progression(on, steps) => {
-                let steps = steps.clone();
+            Self::Progression(on, change) => {
+                let steps = change.steps(flat)?;
                 flat.progression = Some(Progression { on: *on, steps, repeats: false });
             }
-            Self::Step(step) => {
+            Self::Step(word) => {
                 if let Some(Progression { steps: Steps::Listed(steps), .. }) = &mut flat.progression
                 {
-                    steps.push(*step);
+                    push_steps(steps, flat.amount, word)?;
                 }
             }
             Self::Repeat => match &mut flat.progression {
@@ -91,8 +136,28 @@ impl BetOption {
                         .into());
                 }
             },
+            Self::Same => {}
         }
         Ok(())
+    }
+}
+
+impl Change {
+    fn steps(&self, flat: &Flat) -> Result<Steps, String> {
+        match (self, flat.bet) {
+            (Self::Steps(steps), _) => Ok(steps.clone()),
+            (Self::Listed(words), _) => {
+                let mut steps = Vec::new();
+                words.iter().try_for_each(|word| push_steps(&mut steps, flat.amount, word))?;
+                Ok(Steps::Listed(steps))
+            }
+            (Self::Units(count), Bet::Place(on)) if Number::POINTS.contains(&on) => {
+                Ok(Steps::Adding(Chips(count.saturating_mul(place_unit(on)))))
+            }
+            (Self::Units(_), bet) => {
+                Err(format!("{bet} has no usual unit: give the chips, as in press by 5"))
+            }
+        }
     }
 }
 
@@ -104,26 +169,81 @@ fn limit(text: &str) -> Option<BetOption> {
     Some(BetOption::Limit(most.trim().parse().ok()?, counting))
 }
 
-fn presses(words: &[&str]) -> Result<Steps, String> {
-    let count = match words {
-        [] => return Ok(Steps::Doubling),
-        ["by", chips] => return Ok(Steps::Adding(amount(chips)?)),
-        ["once"] => Some(1),
-        ["twice"] => Some(2),
-        [count, "times"] => count.parse().ok().filter(|count| (1..=MAX_PRESSES).contains(count)),
-        _ => None,
-    };
-    let count = count.ok_or("expected press, press twice, press 3 times or press by 6")?;
-    Ok(Steps::Listed((1..=count).map(|press| Step::Times(1 << press)).collect()))
+fn press(words: &[&str]) -> Result<Change, String> {
+    let adding = |chips| amount(chips).map(|chips| Change::Steps(Steps::Adding(chips)));
+    match words {
+        ["by", count, "unit" | "units"] | [count, "unit" | "units"] => match *count {
+            "a" | "one" => Ok(Change::Units(1)),
+            "two" => Ok(Change::Units(2)),
+            "three" => Ok(Change::Units(3)),
+            count => amount(count).map(|Chips(count)| Change::Units(count)),
+        },
+        ["by", chips] => adding(chips),
+        [chips] if chips.starts_with('$') => adding(chips),
+        _ => doublings(words).ok_or_else(|| {
+            "expected press, press twice, press 3 times, press one unit or press by 6".into()
+        }),
+    }
 }
 
-fn steps(words: &[&str]) -> Result<Steps, String> {
+/// Adding the winnings doubles the stake of a bet that pays even money.
+fn parlay(words: &[&str], latest: Option<&Wager>) -> Result<Change, String> {
+    if let Some(Wager::Flat(Flat { bet, .. })) = latest
+        && !matches!(bet, Bet::Pass | Bet::DontPass | Bet::Come | Bet::DontCome)
+    {
+        return Err(format!(
+            "{bet} is not a line or come bet: list its stakes, as in on a win 20 30"
+        ));
+    }
+    doublings(words).ok_or_else(|| "expected parlay, parlay twice or parlay 3 times".into())
+}
+
+/// Parses how often a stake is doubled. No words mean always.
+fn doublings(words: &[&str]) -> Option<Change> {
+    let count = match words {
+        [] => return Some(Change::Steps(Steps::Doubling)),
+        ["once"] => 1,
+        ["twice"] => 2,
+        [count, "times"] => count.parse().ok().filter(|count| (1..=MAX_PRESSES).contains(count))?,
+        _ => return None,
+    };
+    Some(Change::Steps(Steps::Listed((1..=count).map(|press| Step::Times(1 << press)).collect())))
+}
+
+fn steps(words: &[&str]) -> Result<Change, String> {
     match words {
         [] => Err("list the next stakes, as in on a win 20 30 or on a loss double".into()),
-        ["double"] => Ok(Steps::Doubling),
-        ["add", chips] => Ok(Steps::Adding(amount(chips)?)),
-        _ => words.iter().copied().map(step).collect::<Result<_, _>>().map(Steps::Listed),
+        ["double"] | ["double", "it" | "up"] => Ok(Change::Steps(Steps::Doubling)),
+        ["add", chips] => Ok(Change::Steps(Steps::Adding(amount(chips)?))),
+        _ => Ok(Change::Listed(words.iter().map(|word| (*word).into()).collect())),
     }
+}
+
+/// Appends the steps of `word` to those of a bet whose stake starts at `first`. A comma in it
+/// separates either thousands or steps; it is refused if both are plausible.
+fn push_steps(steps: &mut Vec<Step>, first: Chips, word: &str) -> Result<(), String> {
+    let stake = |step: &Step| match step {
+        Step::Chips(chips) => chips.0,
+        Step::Times(times) => first.0.saturating_mul(*times),
+    };
+    let before = steps.last().map_or(first.0, stake);
+    match (step(word), list(word)) {
+        (Ok(_), Some(several)) if stake(&several[0]).saturating_mul(UNLIKELY_FALL) > before => {
+            let (one, several) = (word.replace(',', ""), word.replace(',', " "));
+            return Err(format!(
+                "{word:?} could be one stake or several: write {one} or {several}"
+            ));
+        }
+        (Err(_), Some(several)) => steps.extend(several),
+        (one, _) => steps.push(one?),
+    }
+    Ok(())
+}
+
+/// Parses two or more steps that are separated by commas alone. `1,050` is not such a list.
+fn list(word: &str) -> Option<Vec<Step>> {
+    let steps = word.split(',').map(|part| step(part).ok().filter(|_| !part.starts_with('0')));
+    steps.collect::<Option<Vec<_>>>().filter(|steps| steps.len() > 1)
 }
 
 fn step(word: &str) -> Result<Step, String> {
