@@ -5,6 +5,7 @@
 //! or out of the bank). A hand may state its `bank`. It may also state the `table` and the first
 //! `round`, which are informational.
 
+mod names;
 mod typed;
 
 use std::io::{self, BufRead, Write};
@@ -16,10 +17,14 @@ use bitcraps_protocol::craps::hand::{Action, BadAction, Hand, Step};
 use bitcraps_protocol::craps::{Chips, Dice, Round, Rules};
 use serde::{Deserialize, Serialize};
 
+use names::Names;
 use typed::{TypedAction, TypedStep};
 
 /// The maximum size of an object. A longer hand continues in single-step objects.
 pub const LINE_BYTES: u64 = 1 << 20;
+/// The number of consecutive lines without an object that shows that a file is not a hand file.
+const MAX_STRAY_LINES: u32 = 1000;
+const NOT_AN_OBJECT: &str = r#"expected a JSON object, such as {"bankroll": 100} for a hand or {"dice": [3, 4]} for a roll"#;
 
 /// A line of a hand file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -134,6 +139,7 @@ pub fn line(played: HandLine) -> Vec<u8> {
 ///
 /// Stops at the first invalid line, unless `keep_going` is set, in which case the error is written
 /// to `output`. An invalid line also ends its hand, so that hand's later steps are invalid too.
+/// Input that is evidently not a hand file is not read to its end.
 pub fn play(
     mut input: impl BufRead,
     mut output: impl Write,
@@ -150,13 +156,21 @@ fn play_dyn(
     rules: &Rules,
     keep_going: bool,
 ) -> Result<Played, PlayError> {
-    let mut player = Script { rules, hand: None };
+    let mut player = Script { rules, hand: None, names: Names::default() };
     let mut played = Played::default();
     let mut values = Values::new(input, LINE_BYTES as usize)?;
-    while let Some(Piece { line: first, text }) = values.next_piece()? {
+    let mut stray_lines = 0;
+    while stray_lines < MAX_STRAY_LINES
+        && let Some(Piece { line: first, text }) = values.next_piece()?
+    {
+        let is_object = text.as_ref().is_ok_and(|text| text.starts_with(b"{"));
+        stray_lines = if is_object { 0 } else { stray_lines + 1 };
         let outcome = match text {
-            Ok(text) => player.line(&text, output, &mut played.steps),
-            Err(reason) => Err(bad("", reason).into()),
+            Ok(text) if is_object => player.line(&text, output, &mut played.steps),
+            other => {
+                player.hand = None;
+                Err(bad("", other.err().unwrap_or_else(|| NOT_AN_OBJECT.into())).into())
+            }
         };
         match outcome {
             Ok(()) => {}
@@ -199,6 +213,7 @@ impl From<BadField> for Stop {
 struct Script<'r> {
     rules: &'r Rules,
     hand: Option<Hand>,
+    names: Names,
 }
 
 impl Script<'_> {
@@ -227,14 +242,19 @@ impl Script<'_> {
             }
             (true, false) => {
                 self.hand = None;
+                self.names = Names::default();
                 self.hand = Some(self.begin(rules, bankroll, bank)?);
                 script.unwrap_or_default()
             }
             (false, true) => vec![TypedStep { actions: actions.unwrap_or_default(), dice }],
         };
-        for (index, typed) in script.iter().enumerate() {
+        for (index, mut typed) in script.into_iter().enumerate() {
             let at = if is_hand { format!("steps[{index}].") } else { String::new() };
             let at = |action: usize, field: &str| format!("{at}do[{action}].{field}");
+            if let Err((action, reason)) = typed.identify(&mut self.names) {
+                self.hand = None;
+                return Err(bad(&at(action, "player"), reason).into());
+            }
             // Validate with placeholder odds, since the real ones depend on the table's bets.
             if let Err(BadAction { index: action, field, reason }) = typed.outline().check() {
                 self.hand = None;
@@ -251,7 +271,9 @@ impl Script<'_> {
                     return Err(bad(&at(action, "bet"), misread.to_string()).into());
                 }
             };
-            write_line(output, &hand.step(&step).expect("its actions were checked above"))?;
+            let result = hand.step(&step).expect("its actions were checked above");
+            let json = serde_json::to_string(&result).map_err(io::Error::from)?;
+            writeln!(output, "{}", self.names.restore(json))?;
             *steps += 1;
         }
         Ok(())
@@ -361,6 +383,36 @@ mod tests {
     }
 
     #[test]
+    fn players_may_have_any_name_that_a_table_allows() {
+        let hand = |names: [&str; 2]| {
+            let [one, other] = names.map(|name| {
+                let bet = r#""op":"bet","bet":"field","amount":60"#;
+                format!(r#"{{"do":[{{{bet},"player":"{name}"}}],"dice":[3,3]}}"#)
+            });
+            played(&format!(r#"{{"bankroll":100}}{one}{other}"#), false)
+        };
+        let (result, answers) = hand(["anna", "anna"]);
+        let expected = (result, answers.replace("anna", r#"Zoë \"Z\" Park"#));
+        assert_eq!(hand([r#"Zoë \"Z\" Park"#, r#" Zoe\u0308  \"Z\" Park"#]), expected);
+        let (result, answers) = hand(["anna", "bert"]);
+        let expected = (result, answers.replace("anna", "安娜").replace("bert", "B B"));
+        assert_eq!(hand(["安娜", "B B"]), expected);
+        let refused = hand(["Mira", "MIRA"]).0.unwrap_err();
+        let both = r#"line 1: do[0].player: "MIRA" could be "Mira" or another player"#;
+        assert!(refused.starts_with(both), "{refused}");
+        assert!(hand(["anna", " "]).0.unwrap_err().ends_with("1 to 64 bytes long"));
+    }
+
+    #[test]
+    fn a_wrong_file_is_not_read_to_its_end() {
+        let bad_lines = |input: &mut dyn BufRead| {
+            play(input, io::sink(), &Rules::default(), true).unwrap().bad_lines
+        };
+        assert_eq!(bad_lines(&mut io::BufReader::new(io::repeat(0))), 1);
+        assert_eq!(bad_lines(&mut "y\n".repeat(5000).as_bytes()), u64::from(MAX_STRAY_LINES));
+    }
+
+    #[test]
     fn steps_may_follow_line_by_line() {
         let text = r#"{"bankroll":100}
             {"do":[{"op":"bet","bet":"pass","amount":10}],"dice":[5,6]}
@@ -405,7 +457,8 @@ mod tests {
             assert_eq!(result, Err(format!("line 1: {message}")));
         }
         assert!(wrong(r#"{"dise":[1,1]}"#).starts_with("line 3: dise: unknown field"));
-        assert!(wrong("nonsense").starts_with("line 3: expected"), "{}", wrong("nonsense"));
+        assert_eq!(wrong("3 4"), format!("line 3: {NOT_AN_OBJECT}"));
+        assert_eq!(wrong(r#"{"do":5}"#), "line 3: do: expected a list, not 5");
         let long = wrong(&"9".repeat(LINE_BYTES as usize + 5));
         assert_eq!(long, "line 3: longer than 1048576 bytes");
     }

@@ -8,6 +8,8 @@ use bitcraps_protocol::craps::{Bet, Chips, Dice, NotDice};
 use serde::de::{Error, IntoDeserializer as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
+use super::names::Names;
+
 /// A step whose bets may be ambiguous without the table's state.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -27,10 +29,23 @@ pub(super) struct TypedAction {
     bet: Option<Typed>,
     amount: Option<Chips>,
     working: Option<bool>,
+    #[serde(rename = "player")]
+    name: Option<String>,
+    /// The id of `name`, set by [`TypedStep::identify`].
+    #[serde(skip)]
     player: Option<Name>,
 }
 
 impl TypedStep {
+    /// Looks up the players, or returns the index and error of the action with an invalid name.
+    pub(super) fn identify(&mut self, names: &mut Names) -> Result<(), (usize, String)> {
+        for (index, action) in self.actions.iter_mut().enumerate() {
+            let id = action.name.as_deref().map(|name| names.id(name)).transpose();
+            action.player = id.map_err(|reason| (index, reason))?;
+        }
+        Ok(())
+    }
+
     /// Returns the step with a placeholder for each ambiguous odds bet.
     pub(super) fn outline(&self) -> Step {
         let any = |odds: &Typed| match odds {

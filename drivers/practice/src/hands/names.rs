@@ -1,0 +1,78 @@
+//! The names of a hand's players. The core's [`Name`] holds only a key or a short ASCII word, so
+//! any other name that a table allows is played under a generated key.
+
+use std::collections::BTreeMap;
+
+use bitcraps_api::names::visible;
+use bitcraps_protocol::craps::Player;
+use bitcraps_protocol::craps::hand::{Hand, Name};
+use bitcraps_protocol::wire::limits::NAME_BYTES;
+
+/// The start of every generated key, in hexadecimal, as it opens a JSON string.
+const GENERATED: &str = "\"ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff";
+
+/// The names that one hand has used.
+#[derive(Default)]
+pub(super) struct Names {
+    /// The spelling and id of each name, by its lower case.
+    known: BTreeMap<String, (String, Name)>,
+    /// The names with generated keys, as JSON strings. A key ends with its index.
+    generated: Vec<String>,
+}
+
+impl Names {
+    /// Returns the id of a name. Fails if it differs from an earlier one only in case, because it
+    /// could mean the same player or another one.
+    pub(super) fn id(&mut self, typed: &str) -> Result<Name, String> {
+        let name = visible(typed);
+        let lower = name.to_uppercase().to_lowercase();
+        if name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return lower.parse().map_err(|_| "this key is reserved: use another".into());
+        }
+        match self.known.get(&lower) {
+            Some((first, id)) if *first == name => return Ok(*id),
+            Some((first, _)) => {
+                return Err(format!(
+                    "{name:?} could be {first:?} or another player: use the same spelling, or a \
+                     name that differs in more than case"
+                ));
+            }
+            None => {}
+        }
+        if !(1..=NAME_BYTES).contains(&name.len()) {
+            return Err(format!("a player's name must be 1 to {NAME_BYTES} bytes long"));
+        }
+        if self.known.len() == usize::from(Hand::MAX_PLAYERS) {
+            // The hand itself refuses the actions of further players.
+            let full = |_| format!("a hand can have at most {} players", Hand::MAX_PLAYERS);
+            return name.parse().map_err(full);
+        }
+        let id = name.parse().unwrap_or_else(|_| self.generate(&name));
+        self.known.insert(lower, (name, id));
+        Ok(id)
+    }
+
+    /// Replaces the generated keys in `json` with their names.
+    pub(super) fn restore(&self, json: String) -> String {
+        if self.generated.is_empty() {
+            return json;
+        }
+        let mut parts = json.split(GENERATED);
+        let mut restored = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let named = part.split_once('"').and_then(|(index, rest)| {
+                Some([self.generated.get(usize::from_str_radix(index, 16).ok()?)?.as_str(), rest])
+            });
+            restored.extend(named.unwrap_or([GENERATED, part]));
+        }
+        restored
+    }
+
+    fn generate(&mut self, name: &str) -> Name {
+        let index = u16::try_from(self.generated.len()).expect("the players are limited");
+        self.generated.push(serde_json::Value::from(name).to_string());
+        let mut key = [0xff; 32];
+        key[30..].copy_from_slice(&index.to_be_bytes());
+        Name::from(Player(key))
+    }
+}
