@@ -5,6 +5,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::endpoint::{is_endpoint, is_peer_address};
+use bitcraps_api::saved_text::decoded;
 use bitcraps_api::ticket::{GroupPass, GroupTicket, HINTS, Invitation, Ticket};
 use bitcraps_api::user_file;
 use bitcraps_protocol::block::Milestone;
@@ -410,9 +411,9 @@ impl DataDir {
     pub fn read(&self, name: &str) -> Result<Option<String>, DataDirError> {
         let path = self.path.join(name);
         let read = std::fs::File::open(&path).and_then(|file| {
-            let mut text = String::new();
-            file.take(TEXT_BYTES).read_to_string(&mut text)?;
-            Ok(text)
+            let mut bytes = Vec::new();
+            file.take(TEXT_BYTES).read_to_end(&mut bytes)?;
+            io::read_to_string(&decoded(&bytes)[..])
         });
         match read {
             Ok(text) => Ok(Some(text)),

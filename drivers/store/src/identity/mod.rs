@@ -29,6 +29,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::phrase;
+use bitcraps_api::saved_text::decoded;
 use bitcraps_api::user_file;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use zeroize::Zeroizing;
@@ -371,15 +372,14 @@ fn read(path: &Path) -> Result<Option<Stored>, IdentityError> {
         opened => opened.map_err(failed)?,
     };
     check_permissions(path, &file.metadata().map_err(failed)?)?;
-    let mut text = Zeroizing::new(String::with_capacity(FILE_BYTES as usize));
+    let mut bytes = Zeroizing::new(Vec::with_capacity(FILE_BYTES as usize));
+    file.take(FILE_BYTES).read_to_end(&mut bytes).map_err(failed)?;
     let invalid = |what| IdentityError::Invalid { path: path.to_owned(), what };
-    match file.take(FILE_BYTES).read_to_string(&mut text) {
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            Err(invalid("it is not valid UTF-8"))
-        }
-        Err(source) => Err(failed(source)),
-        Ok(_) => Stored::parse(&text).map(Some).map_err(invalid),
-    }
+    let text = user_file::text(&bytes).map_err(|_| invalid("it is not valid UTF-8"))?;
+    let text = Zeroizing::new(text);
+    // An editor may add or remove line breaks at the end.
+    let text = Zeroizing::new([text.trim_end_matches('\n'), "\n"].concat());
+    Stored::parse(&text).map(Some).map_err(invalid)
 }
 
 /// Reads a passphrase from the first line of `path`. Fails if other users can read the file.
@@ -388,18 +388,22 @@ pub fn read_passphrase(path: &Path) -> Result<Passphrase, IdentityError> {
     let file = fs::File::open(path).map_err(failed)?;
     check_permissions(path, &file.metadata().map_err(failed)?)?;
     let bytes = Zeroizing::new(user_file::bytes_from(file, user_file::TEXT_BYTES).map_err(failed)?);
-    // UTF-8 is taken as it is: an identity may have been sealed with a byte order mark in its
-    // passphrase.
-    let text = Zeroizing::new(match str::from_utf8(&bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => user_file::text(&bytes).map_err(failed)?,
+    let undecoded = str::from_utf8(&bytes).ok();
+    let text = Zeroizing::new(match undecoded {
+        // A passphrase may contain control characters, which `text` would refuse or convert.
+        Some(_) => String::from_utf8_lossy(&Zeroizing::new(decoded(&bytes))).into_owned(),
+        None => user_file::text(&bytes).map_err(failed)?,
     });
     let line = Zeroizing::new(text.lines().next().unwrap_or_default().to_owned());
     let invalid = |_| IdentityError::Invalid {
         path: path.to_owned(),
         what: "its first line is not a passphrase",
     };
-    Passphrase::new(line).map_err(invalid)
+    let passphrase = Passphrase::new(line).map_err(invalid)?;
+    Ok(match undecoded.and_then(|text| text.lines().next()) {
+        Some(line) => passphrase.or_undecoded(line),
+        None => passphrase,
+    })
 }
 
 fn check_permissions(path: &Path, metadata: &fs::Metadata) -> Result<(), IdentityError> {
@@ -575,6 +579,27 @@ mod tests {
         assert!(read_passphrase(&path).unwrap().is("right"));
         files::create_whole(&path, b"\n").unwrap();
         assert!(matches!(read_passphrase(&path), Err(IdentityError::Invalid { .. })));
+    }
+
+    #[test]
+    fn files_saved_on_windows_open_the_identity() {
+        let directory = tempfile::tempdir().unwrap();
+        let (data_dir, secret) = (directory.path(), directory.path().join("passphrase"));
+        let (identity, _) = Identity::load_or_create(data_dir, 0, None).unwrap();
+        let utf8 = |text: &str| format!("\u{feff}{}\r\n", text.replace('\n', "\r\n"));
+        let utf16 = |text: &str| utf8(text).encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let opens = |sealing: &str, save: &dyn Fn(&str) -> Vec<u8>| {
+            identity.store(data_dir, Some(&passphrase(sealing)), CHEAP).unwrap();
+            let text = fs::read_to_string(data_dir.join(FILE)).unwrap();
+            files::create_whole(&data_dir.join(FILE), &save(&text)).unwrap();
+            files::create_whole(&secret, &save("right")).unwrap();
+            Identity::load(data_dir, Some(&read_passphrase(&secret).unwrap())).is_ok()
+        };
+        assert!(opens("right", &utf16));
+        // Earlier releases took the byte order mark for a part of the passphrase.
+        let results = ["right", "\u{feff}right", "wrong"]
+            .map(|sealing| opens(sealing, &|text| utf8(text).into()));
+        assert_eq!(results, [true, true, false]);
     }
 
     #[test]

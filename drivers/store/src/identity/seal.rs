@@ -29,7 +29,12 @@ pub(super) const BOX_BYTES: usize = 32 + 16;
 
 /// A passphrase, zeroized on drop.
 #[derive(Clone)]
-pub struct Passphrase(Zeroizing<String>);
+pub struct Passphrase {
+    text: Zeroizing<String>,
+    /// The undecoded line of its file, if that differs. Earlier releases sealed identities with it,
+    /// byte order mark included.
+    undecoded: Option<Zeroizing<String>>,
+}
 
 /// An invalid passphrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -76,13 +81,19 @@ impl Passphrase {
         match text.len() {
             0 => Err(BadPassphrase::Empty),
             length if length > PASSPHRASE_BYTES => Err(BadPassphrase::TooLong),
-            _ => Ok(Self(text)),
+            _ => Ok(Self { text, undecoded: None }),
         }
+    }
+
+    /// Also lets the undecoded `line` of the passphrase's file open an identity.
+    pub(super) fn or_undecoded(self, line: &str) -> Self {
+        let undecoded = (line != *self.text).then(|| Zeroizing::new(line.to_owned()));
+        Self { undecoded, ..self }
     }
 
     #[cfg(test)]
     pub(super) fn is(&self, text: &str) -> bool {
-        *self.0 == text
+        *self.text == text
     }
 }
 
@@ -118,7 +129,7 @@ impl Sealed {
         seed: &[u8; 32],
         public: &[u8],
     ) -> Self {
-        let keys = Keys::derive(passphrase, cost, &salt);
+        let keys = Keys::derive(&passphrase.text, cost, &salt);
         let aad = associated(cost, &salt, public);
         let sealed = keys.cipher().encrypt(&nonce.into(), Payload { msg: seed, aad: &aad });
         let sealed = sealed.expect("a seed is short enough to be sealed");
@@ -132,10 +143,10 @@ impl Sealed {
         passphrase: &Passphrase,
         public: &[u8],
     ) -> Result<Zeroizing<[u8; 32]>, DecryptError> {
-        let keys = Keys::derive(passphrase, self.cost, &self.salt);
-        if !bool::from(keys.check().ct_eq(&self.check)) {
-            return Err(DecryptError::WrongPassphrase);
-        }
+        let texts = [&passphrase.text].into_iter().chain(&passphrase.undecoded);
+        let mut keys = texts.map(|text| Keys::derive(text, self.cost, &self.salt));
+        let keys = keys.find(|keys| keys.check().ct_eq(&self.check).into());
+        let keys = keys.ok_or(DecryptError::WrongPassphrase)?;
         let aad = associated(self.cost, &self.salt, public);
         let payload = Payload { msg: &self.sealed, aad: &aad };
         let opened = keys.cipher().decrypt(&self.nonce.into(), payload);
@@ -150,12 +161,12 @@ impl Sealed {
 struct Keys(Zeroizing<[u8; 64]>);
 
 impl Keys {
-    fn derive(passphrase: &Passphrase, cost: Cost, salt: &[u8; SALT_BYTES]) -> Self {
+    fn derive(passphrase: &str, cost: Cost, salt: &[u8; SALT_BYTES]) -> Self {
         let params = cost.params().expect("costs are checked when they are read");
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let mut keys = Zeroizing::new([0; 64]);
         argon2
-            .hash_password_into(passphrase.0.as_bytes(), salt, &mut *keys)
+            .hash_password_into(passphrase.as_bytes(), salt, &mut *keys)
             .expect("passphrase, salt and output have lengths that Argon2 takes");
         Self(keys)
     }
