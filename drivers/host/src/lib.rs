@@ -46,7 +46,7 @@ pub mod observe;
 pub mod runtime;
 pub mod sys;
 
-pub use bitcraps_api::{gateway, link, user_file, user_text};
+pub use bitcraps_api::{gateway, link, parse_error, user_file, user_text};
 pub use bitcraps_store::Identity;
 pub use compat::*;
 pub use config::{History, Options, RelayOptions};

@@ -542,5 +542,5 @@ fn failure(answer: &[u8]) -> ClientError {
 }
 
 fn broken(error: impl std::fmt::Display) -> ClientError {
-    ClientError::Broken(error.to_string())
+    ClientError::Broken(bitcraps_host::parse_error::describe(&error))
 }

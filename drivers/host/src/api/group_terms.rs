@@ -6,6 +6,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bitcraps_api::user_file;
 use bitcraps_protocol::chain::game::InvitationTerms;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
@@ -72,9 +73,9 @@ pub(super) struct RenewalGuard<'a>(&'a AtomicBool);
 impl GroupRenewal {
     /// Parses the body of a request.
     pub(super) fn parse(body: &[u8]) -> Result<Self, Failure> {
-        let bad = |error: serde_json::Error| Failure::new(Code::BadRequest, error.to_string());
-        let request: GroupInvitationRequest = serde_json::from_slice(body).map_err(bad)?;
-        let json: Value = serde_json::from_slice(body).map_err(bad)?;
+        let bad = |cause: String| Failure::new(Code::BadRequest, cause);
+        let request: GroupInvitationRequest = user_file::json(body).map_err(bad)?;
+        let json: Value = user_file::json(body).map_err(bad)?;
         let has = |key: &str| json.get(key).is_some();
         Ok(Self {
             buy_in: request.buy_in,

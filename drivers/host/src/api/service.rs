@@ -577,5 +577,5 @@ fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
-    serde_json::from_slice(body).map_err(|error| Failure::new(Code::BadRequest, error.to_string()))
+    bitcraps_api::user_file::json(body).map_err(|cause| Failure::new(Code::BadRequest, cause))
 }

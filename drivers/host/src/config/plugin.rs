@@ -123,9 +123,7 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
                 Ok(())
             }),
             "budget" => text(value).and_then(|text| {
-                let digits = text.replace(['_', ',', ' ', '$'], "");
-                let chips = digits.parse().ok().filter(|chips| *chips > 0);
-                budget = Some(chips.ok_or(format!("{text:?} is not a number of chips"))?);
+                budget = Some(chips(&text).ok_or(format!("{text:?} is not a number of chips"))?);
                 Ok(())
             }),
             "environment" => variables(value).map(|all| plugin.environment = all),
@@ -164,6 +162,14 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
         (true, None) | (false, None) => {}
     }
     if problems.is_empty() { Ok(plugin) } else { Err(problems) }
+}
+
+/// Parses a positive amount whose digits may be grouped. In `10,50`, the comma is a decimal point.
+fn chips(text: &str) -> Option<u64> {
+    let groups = text.split(['_', ',', ' ', '$']).filter(|group| !group.is_empty());
+    let groups: Vec<&str> = groups.collect();
+    let is_whole = !matches!(groups[..], [_, .., last] if last.len() < 3);
+    groups.concat().parse().ok().filter(|chips| is_whole && *chips > 0)
 }
 
 fn text(value: toml::Value) -> Result<String, String> {
@@ -216,6 +222,12 @@ fn variables(value: toml::Value) -> Result<BTreeMap<String, String>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_decimal_comma_does_not_multiply_a_budget() {
+        let budgets = ["$ 1,050", "1,00,000", "10,50", "1,5", "0"].map(chips);
+        assert_eq!(budgets, [Some(1050), Some(100_000), None, None, None]);
+    }
 
     fn read_all(text: &str) -> (Vec<Plugin>, Vec<String>) {
         read(text.parse::<toml::Table>().unwrap().remove(PLUGIN).unwrap())

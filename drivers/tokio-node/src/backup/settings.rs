@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bitcraps_host::parse_error::describe;
 use bitcraps_host::secret::exposed;
 use bitcraps_host::user_file;
 use serde::Deserialize;
@@ -67,7 +68,7 @@ impl Settings {
         let settings = |reason: String| TargetError::Settings { path: path.to_owned(), reason };
         let text = read_secret(path)?;
         // The error's `Display` output would quote the line, which may hold a secret.
-        let read = toml::from_str(&text).map_err(|error| settings(error.message().to_owned()))?;
+        let read = toml::from_str(&text).map_err(|error| settings(describe(&error.message())))?;
         Ok(Some(read))
     }
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::api::route::WAIT;
 use bitcraps_host::api::{Answer, Code, Failure, Service};
+use bitcraps_host::user_file;
 use bitcraps_protocol::wire::Hash;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -139,9 +140,8 @@ impl Routes {
             PageRoute::HostState => {
                 authorize()?;
                 admit(&self.hosts)?;
-                let request = serde_json::from_slice::<StateRequest>(&read_body(body).await?);
-                let request =
-                    request.map_err(|it| Failure::new(Code::BadRequest, it.to_string()))?;
+                let request = user_file::json::<StateRequest>(&read_body(body).await?);
+                let request = request.map_err(|cause| Failure::new(Code::BadRequest, cause))?;
                 self.next_state(request.after, authorize).await
             }
             PageRoute::HostTools => {

@@ -55,6 +55,14 @@ fn a_host_and_a_guest_type_as_people_do() {
     answer(&host, &["off", "1", "place", "six"]);
     let bets = json(&host, &["table", "show", "1"])["bets"].to_string();
     assert!(bets.contains("place:6") && !bets.contains("odds:pass"), "{bets}");
+    let point = json(&host, &["table", "show", "1"])["point"].to_string();
+    answer(&host, &["down", "1", "place", "6"]);
+    answer(&host, &["bet", "1", if matches!(&*point, "6" | "8") { "26" } else { "27" }, "across"]);
+    let bets = json(&host, &["table", "show", "1"])["bets"].to_string();
+    assert_eq!(bets.matches("place:").count(), 5, "{bets}");
+    assert!(!bets.contains(&format!("place:{point}")), "{bets}");
+    let number = misread(&host, &["sit", "99999999999"]);
+    assert!(number.contains("expected a whole number from 0 to 4294967295"), "{number}");
 
     let receipt = directory.path().join("receipt").display().to_string();
     answer(&host, &["receipt", "1:1", "--out", &receipt]);

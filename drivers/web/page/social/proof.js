@@ -50,6 +50,17 @@ function steps({ passed, failed }) {
     h('ol', { class: 'steps' }, ...passed.map(({ step: name, found }) => step(true, name, found)), failed && step(false, failed.step, failed.why)));
 }
 
+/**
+ * Converts a receipt in JSON, as an editor or a shell saved it, to plain UTF-8. Other files are unchanged.
+ *
+ * @param {Uint8Array} bytes
+ */
+function decoded(bytes) {
+  const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
+  const json = new TextDecoder(encoding).decode(bytes).replace(/[\r\n]/g, '').trim();
+  return json.startsWith('{') ? new TextEncoder().encode(json) : bytes;
+}
+
 /** It also opens when the game fires `prove`, with a round as `detail`. */
 export class Proof {
   #game;
@@ -122,7 +133,7 @@ export class Proof {
   /** @param {File} file */
   async #checkFile(file) {
     if (file.size > RECEIPT_BYTES) throw new Error(text.tooLarge);
-    return this.#explain(this.#game.node.check(new Uint8Array(await file.arrayBuffer())));
+    return this.#explain(this.#game.node.check(decoded(new Uint8Array(await file.arrayBuffer()))));
   }
 
   /** @param {Verdict} verdict */

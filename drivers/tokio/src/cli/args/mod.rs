@@ -36,7 +36,7 @@ pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
     Hand, HandPlay, HandSimulate, HouseOptions, Odds, OpenTable, Receipt, Roll, Table, Verify,
 };
-pub(crate) use words::{BetName, PartialStake, Stake, TableNames, TicketText};
+pub(crate) use words::{BetName, PartialStake, Stake, TableNames, TicketText, reworded};
 use words::{any_chips, chips};
 
 const GLOBAL: &str = "Options for every command";
@@ -55,7 +55,8 @@ impl Cli {
     /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
-        let mut matches = command.get_matches_mut();
+        let matches = command.try_get_matches_from_mut(std::env::args_os());
+        let mut matches = matches.unwrap_or_else(|error| reworded(error).exit());
         Self::from_arg_matches_mut(&mut matches)
             .unwrap_or_else(|error| error.format(&mut command).exit())
     }

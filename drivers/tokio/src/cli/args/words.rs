@@ -5,18 +5,23 @@ use std::ffi::OsStr;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::craps::spoken::{self, Misread};
+use bitcraps_host::parse_error::describe;
+use bitcraps_protocol::craps::spoken::{self, Misread, Typed};
+use bitcraps_protocol::craps::{Chips, Number};
 use bitcraps_tokio::strategy::calls;
 use clap::builder::TypedValueParser;
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 
 use super::Roll;
 
 /// The bets of one call and their stakes, written as `pass 10`, `place 6 12` or `44 inside`.
 #[derive(Debug)]
-pub(crate) struct Stake(pub(crate) Vec<(String, u64)>);
+pub(crate) enum Stake {
+    Known(Vec<(Typed, Chips)>),
+    /// A call such as `27 across`, whose bets depend on the table's point.
+    ByPoint(String),
+}
 
 /// A bet with an optional amount.
 #[derive(Debug)]
@@ -76,8 +81,11 @@ macro_rules! parse_from_words {
 
 parse_from_words! {
     Stake: "BET AMOUNT", "The bet and the number of chips: pass 10, or place 6 12", |text| {
-        let stakes = calls::parse(text)?.into_iter();
-        Ok(Stake(stakes.map(|(bet, Chips(amount))| (bet.to_string(), amount)).collect()))
+        let fits = |point: &Number| calls::parse_with_point(text, Some(*point)).is_ok();
+        match calls::parse(text) {
+            Err(_) if Number::POINTS.iter().any(fits) => Ok(Stake::ByPoint(text.to_owned())),
+            stakes => Ok(Stake::Known(stakes?)),
+        }
     };
     PartialStake: "BET [AMOUNT]", "The bet and the chips to take down [default: all]", |text| {
         let (bet, amount) = spoken::part(text)?;
@@ -90,6 +98,20 @@ parse_from_words! {
     BetName: "BET", "The bet, such as place 6", |text| {
         Ok(BetName(spoken::bet(text)?.to_string()))
     };
+}
+
+/// Replaces the standard library's description of an invalid number.
+pub(crate) fn reworded(error: Error) -> Error {
+    let context = (error.get(ContextKind::InvalidValue), error.get(ContextKind::InvalidArg));
+    let (Some(cause), (Some(value), Some(argument))) = (std::error::Error::source(&error), context)
+    else {
+        return error;
+    };
+    let plain = describe(&cause);
+    if plain == cause.to_string() {
+        return error;
+    }
+    Error::raw(error.kind(), format!("invalid value '{value}' for '{argument}': {plain}\n"))
 }
 
 /// Parses a positive number of chips, such as `1,000` or `$10`.

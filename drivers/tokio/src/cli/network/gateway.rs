@@ -129,7 +129,10 @@ fn all_addresses() -> SocketAddr {
 
 fn acme(arguments: &Arguments, directory: &Path) -> anyhow::Result<Option<Acme>> {
     let (Some(domain), None) = (&arguments.domain, arguments.plain_http) else { return Ok(None) };
-    let read = |path| user_file::read(path, ROOTS_BYTES).map_err(|error| Usage(error.to_string()));
+    let read = |path| {
+        let text = user_file::read_text(path, ROOTS_BYTES);
+        text.map(String::into_bytes).map_err(|error| Usage(error.to_string()))
+    };
     Ok(Some(Acme {
         domain: domain.clone(),
         directory: arguments.acme_directory.clone().unwrap_or_else(|| LETS_ENCRYPT.into()),

@@ -9,6 +9,8 @@ pub(super) mod odds;
 pub(super) mod receipt;
 
 use bitcraps_host::api::OperationRequest;
+use bitcraps_protocol::craps::{Chips, Number};
+use bitcraps_tokio::strategy::calls;
 
 use super::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
 use super::exit::Usage;
@@ -55,11 +57,19 @@ async fn bet(
     session: &Session,
     table: u32,
     round: u64,
-    Stake(stakes): Stake,
+    stake: Stake,
     change: Change,
 ) -> anyhow::Result<()> {
+    let stakes = match stake {
+        Stake::Known(stakes) => stakes,
+        Stake::ByPoint(call) => {
+            let point = session.client.table(table).await?.point.and_then(Number::from_total);
+            calls::parse_with_point(&call, point).map_err(Usage)?
+        }
+    };
     let count = stakes.len();
-    for (placed, (bet, amount)) in stakes.into_iter().enumerate() {
+    for (placed, (bet, Chips(amount))) in stakes.into_iter().enumerate() {
+        let bet = bet.to_string();
         let mut change = change.clone();
         // A key names one request.
         if let Some(key) = change.idempotency_key.as_mut().filter(|_| count > 1) {

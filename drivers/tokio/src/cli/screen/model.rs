@@ -369,7 +369,8 @@ impl Screen {
                     return None;
                 };
                 self.mode = self.home();
-                if task.exact(text).is_some_and(|bets| bets.len() > 1) {
+                let exact = self.game.as_ref().and_then(|game| task.exact(&game.seat, text));
+                if exact.is_some_and(|bets| bets.len() > 1) {
                     let items = self.items(task, text);
                     let stakes: Vec<_> = items.iter().map(|it| (&*it.bet, it.amount)).collect();
                     return self.bet_all(&stakes);

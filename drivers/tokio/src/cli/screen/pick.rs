@@ -2,7 +2,7 @@
 
 use bitcraps_host::api::PlayerView;
 use bitcraps_protocol::craps::spoken::{self, Typed};
-use bitcraps_protocol::craps::{Bet, BetChoice, Chips};
+use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
 use bitcraps_tokio::strategy::calls;
 
 use super::model::bet_name;
@@ -66,7 +66,7 @@ impl Task {
             let item = all.iter().find(|item| item.bet == bet.to_string())?;
             Some(Item { amount: amount.map(|Chips(amount)| amount), ..item.clone() })
         };
-        let exact = self.exact(text).and_then(|bets| bets.iter().map(find).collect());
+        let exact = self.exact(seat, text).and_then(|bets| bets.iter().map(find).collect());
         if let Some(items) = exact {
             return items;
         }
@@ -75,10 +75,11 @@ impl Task {
     }
 
     /// Returns the bets that `text` names exactly. A call such as `44 inside` names several.
-    pub(super) fn exact(self, text: &str) -> Option<Vec<(Bet, Option<Chips>)>> {
+    pub(super) fn exact(self, seat: &PlayerView, text: &str) -> Option<Vec<(Bet, Option<Chips>)>> {
         let typed = match self {
             Self::Bet => {
-                calls::parse(text).ok()?.into_iter().map(|(bet, it)| (bet, Some(it))).collect()
+                let stakes = calls::parse_with_point(text, seat.point.and_then(Number::from_total));
+                stakes.ok()?.into_iter().map(|(bet, amount)| (bet, Some(amount))).collect()
             }
             Self::Down => vec![spoken::part(text).ok()?],
             Self::Toggle => return None,

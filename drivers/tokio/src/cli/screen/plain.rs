@@ -1,10 +1,11 @@
 //! Line mode: prints each event once, and reads `bitcraps` commands without the table argument.
 
 use std::future::pending;
-use std::io::{self, BufRead as _, IsTerminal as _};
+use std::io::{self, IsTerminal as _};
 use std::thread;
 
 use bitcraps_host::api::{ChatRequest, HostedSummary, OperationRequest, table_named};
+use bitcraps_host::saved_text;
 use bitcraps_protocol::craps::spoken;
 use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;
@@ -12,12 +13,14 @@ use tokio::sync::mpsc::{Receiver, channel};
 
 use super::night;
 use super::pick::Task;
-use crate::cli::args::{Cli, Command};
+use crate::cli::args::{Cli, Command, reworded};
 use crate::cli::exit::{Usage, sentence};
 use crate::cli::host::table::watch;
 use crate::cli::output::{aside, seat, words};
 use crate::cli::play;
 use crate::cli::session::{Session, wait_until_final};
+
+const LINE_BYTES: usize = 64 << 10;
 
 const HELP: &str = "\
 sit, stand            take or leave a seat; sit also ends being away
@@ -66,10 +69,11 @@ pub(super) async fn run(
 }
 
 /// Reads lines from standard input on a detached thread.
-fn lines() -> Receiver<String> {
+fn lines() -> Receiver<Result<String, Usage>> {
     let (sender, lines) = channel(1);
     thread::spawn(move || {
-        for line in io::stdin().lock().lines().map_while(Result::ok) {
+        for line in saved_text::lines(io::stdin().lock(), LINE_BYTES) {
+            let line = line.map_err(|error| Usage(format!("cannot read standard input: {error}")));
             if sender.blocking_send(line).is_err() {
                 return;
             }
@@ -81,11 +85,11 @@ fn lines() -> Receiver<String> {
 async fn choose(
     session: &Session,
     tables: &[HostedSummary],
-    lines: &mut Receiver<String>,
+    lines: &mut Receiver<Result<String, Usage>>,
 ) -> anyhow::Result<u32> {
     session.output.words(&words::tables(tables))?;
     aside("Which table? Type its number or name.");
-    let Some(line) = lines.recv().await else {
+    let Some(line) = lines.recv().await.transpose()? else {
         return Err(Usage("specify a table: bitcraps play TABLE".into()).into());
     };
     match line.trim().parse() {
@@ -101,10 +105,10 @@ async fn choose(
 async fn read_commands(
     session: &Session,
     table: u32,
-    lines: &mut Receiver<String>,
+    lines: &mut Receiver<Result<String, Usage>>,
 ) -> anyhow::Result<()> {
     let mut is_typed = false;
-    while let Some(line) = lines.recv().await {
+    while let Some(line) = lines.recv().await.transpose()? {
         is_typed = true;
         if matches!(line.trim(), "quit" | "q" | "exit") {
             return Ok(());
@@ -152,7 +156,7 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
                 Ok(Command::Play(command)) => play::run(session, command).await?,
                 Ok(_) => return Err(unknown(command)),
                 Err(error) => {
-                    let text = error.to_string();
+                    let text = reworded(error).to_string();
                     let first = text.lines().next().unwrap_or_default();
                     let why = first.strip_prefix("error: ").unwrap_or(first);
                     return Err(Usage(format!("{why}; type help for a list of commands")).into());

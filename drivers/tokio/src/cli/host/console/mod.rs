@@ -199,6 +199,8 @@ async fn until_set(flag: &watch::Receiver<bool>) {
 /// Parses a line, which may be a pasted hint such as `bitcraps game admit anna`. Returns `None` if
 /// it is blank.
 fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
+    // PowerShell may start piped text with a byte order mark.
+    let line = line.trim_start_matches('\u{feff}');
     // Unlike a shell, keep the `#` of a label and the apostrophe of a name.
     let quoted = line.contains(['"', '\'']).then(|| shlex::split(line)).flatten();
     let words = quoted.unwrap_or_else(|| line.split_whitespace().map(Into::into).collect());
@@ -222,7 +224,7 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
     } else if words[0] == "last" && words.get(1).is_some_and(|word| word == "hand") {
         words.splice(..2, ["last-hand".into()]);
     }
-    Some(Line::try_parse_from(words))
+    Some(Line::try_parse_from(words).map_err(crate::cli::args::reworded))
 }
 
 /// Returns a usage error without clap's references to the program's own command line.

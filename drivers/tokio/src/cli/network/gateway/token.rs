@@ -3,12 +3,13 @@
 //! A gateway reads the token once, and holds a shared lock while it runs. Only a process that gets
 //! the exclusive lock may store another token.
 
-use std::fs::{self, File, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use bitcraps_host::files;
+use bitcraps_host::saved_text::decoded;
+use bitcraps_host::{files, user_file};
 use bitcraps_tokio::data_dir::write_whole;
 
 use crate::cli::exit::Usage;
@@ -85,9 +86,9 @@ fn lock(directory: &Path) -> io::Result<(Option<File>, bool)> {
 
 fn read(path: &Path) -> anyhow::Result<Option<String>> {
     let shown = path.display();
-    let bytes = match fs::read(path) {
+    let bytes = match user_file::read(path, user_file::TEXT_BYTES).map_err(|error| error.cause) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        bytes => bytes.with_context(|| format!("cannot read {shown}"))?,
+        bytes => decoded(&bytes.with_context(|| format!("cannot read {shown}"))?),
     };
     let token = bytes.trim_ascii();
     if token.len() < TOKEN_BYTES || !token.iter().all(u8::is_ascii_alphanumeric) {

@@ -5,7 +5,7 @@ use clap::{Parser as _, Subcommand as _};
 use super::feed::{Feed, Update};
 use crate::cli::args::game::Game;
 use crate::cli::args::game::GameCommand;
-use crate::cli::args::{Cli, Command};
+use crate::cli::args::{Cli, Command, reworded};
 use crate::cli::exit::Usage;
 use crate::cli::host::game::text::news;
 use crate::cli::host::{game, standings};
@@ -74,7 +74,7 @@ fn parse(line: &str) -> Result<Command, Usage> {
         _ => &["bitcraps", "game"],
     };
     Cli::try_parse_from(start.iter().chain(&words)).map(|cli| cli.command).map_err(|error| {
-        let text = error.to_string();
+        let text = reworded(error).to_string();
         let why: Vec<&str> = text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
         let why = why.join(" ");
         let why = why.strip_prefix("error: ").unwrap_or("the command is incomplete");
