@@ -1,6 +1,7 @@
 //! Partial JSON configurations, which list only the differences from the defaults.
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
+use bitcraps_api::parse_error::describe;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -44,7 +45,10 @@ impl Partial {
         if given.get("stabilises_ms").is_none() {
             whole["stabilises_ms"] = whole["faulty_ms"].clone();
         }
-        let config = serde_path_to_error::deserialize(whole).context("invalid configuration")?;
+        let config = serde_path_to_error::deserialize(whole).map_err(|error| {
+            anyhow!("{}: {}", error.path(), describe(error.inner()))
+                .context("invalid configuration")
+        })?;
         Ok(Self { config, given, digest })
     }
 
@@ -76,7 +80,7 @@ mod tests {
     #[test]
     fn errors_name_the_field() {
         let error = |text| format!("{:#}", Config::from_json(text).unwrap_err());
-        assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: invalid type"));
+        assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: expected a whole number"));
         assert!(error(r#"{"faults": {"los": 1}}"#).contains("unknown field `los`"));
         assert!(error("[]").contains("a JSON object"));
     }

@@ -2,8 +2,6 @@
 //! coordination: shard i of m runs the seeds s with s mod m = i, and the reports are merged later.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
@@ -23,6 +21,8 @@ use crate::verdict::{self, Requested};
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
+/// The size limit of a file of reports, which are merged in memory.
+const REPORTS_BYTES: usize = 3 << 30;
 
 /// Seeds to run, and how to run them.
 #[derive(Clone, Debug)]
@@ -289,13 +289,7 @@ pub fn vacuous(reports: &[Report]) -> Vec<String> {
 
 /// Reads a file of reports, one per line.
 pub fn read(path: &Path) -> anyhow::Result<Vec<Report>> {
-    let file = File::open(path).with_context(|| format!("opening {}", path.display()))?;
-    let parse = |(index, line): (usize, std::io::Result<String>)| {
-        let line = line?;
-        serde_json::from_str(&line)
-            .with_context(|| format!("{}, line {}", path.display(), index + 1))
-    };
-    BufReader::new(file).lines().enumerate().map(parse).collect()
+    Ok(bitcraps_api::user_file::read_values(path, REPORTS_BYTES)?)
 }
 
 /// Merges the reports of several shards, in the order of their seeds and without duplicates.

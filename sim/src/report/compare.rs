@@ -14,8 +14,7 @@ const TRACE_BYTES: usize = 3 << 30;
 
 /// Reads a trace file.
 pub fn read(path: &Path) -> anyhow::Result<Vec<Happening>> {
-    let bytes = bitcraps_api::user_file::read(path, TRACE_BYTES)?;
-    let entries = bytes.strip_prefix(MAGIC.as_slice());
+    let entries = bitcraps_api::user_file::read_after(MAGIC.as_slice(), path, TRACE_BYTES)?;
     let entries = entries.with_context(|| format!("{} is not a trace", path.display()))?;
     let (entries, rest) = entries.as_chunks::<ENTRY_BYTES>();
     ensure!(rest.is_empty(), "{} ends within an event", path.display());

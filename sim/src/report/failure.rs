@@ -2,9 +2,11 @@
 //! after a change of the program that draws something else from the same seed.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bitcraps_api::user_file::read_values;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::Check;
@@ -124,14 +126,21 @@ impl SavedRun {
 
     /// Reads a run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text = bitcraps_api::user_file::read_text(path, 1 << 30)?;
-        let parsed = serde_json::from_str::<Self>(&text);
-        if parsed.is_err()
-            && let Ok(ConfigOnly { config }) = serde_json::from_str(&text)
-        {
-            rounding::check_integers(&config).with_context(|| path.display().to_string())?;
-        }
-        let saved = parsed.with_context(|| format!("{} is not a saved run", path.display()))?;
+        const MAX_BYTES: usize = 1 << 30;
+        let wrong = || format!("{} is not a saved run", path.display());
+        let values = match read_values::<Self>(path, MAX_BYTES) {
+            Err(error) if error.cause.kind() == ErrorKind::InvalidData => {
+                // A pipe cannot be read twice.
+                if path.is_file()
+                    && let Ok([ConfigOnly { config }]) = read_values(path, MAX_BYTES).as_deref()
+                {
+                    rounding::check_integers(config).with_context(|| path.display().to_string())?;
+                }
+                return Err(error.cause).with_context(wrong);
+            }
+            values => values?,
+        };
+        let [saved] = <[Self; 1]>::try_from(values).ok().with_context(wrong)?;
         ensure!(saved.format == FORMAT, "unknown file format {}", saved.format);
         saved.config.check_basics()?;
         for decision in &saved.decisions {

@@ -63,6 +63,8 @@ impl Parameter {
         });
         let (mut varied, mut is_clear) = (Vec::new(), false);
         for value in values.split(',').map(str::trim).filter(|value| !value.is_empty()) {
+            let is_group = matches!(value.as_bytes(), [b'0', b'0'..=b'9', ..]);
+            ensure!(!is_group, "commas separate the values: write 1000 instead of 1,000");
             let context = || format!("{} = {value}", self.name());
             let options = self.set(base.clone(), value).with_context(context)?;
             let config = options.config(options.seed()).with_context(context)?;
