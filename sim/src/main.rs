@@ -6,7 +6,20 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
+/// The main thread's stack has 1 MiB on Windows, so this runs with the 8 MiB of other systems.
+#[cfg(windows)]
 fn main() -> ExitCode {
+    let thread = std::thread::Builder::new().name("main".into()).stack_size(8 << 20).spawn(run);
+    let ended = thread.expect("a new process can create a thread").join();
+    ended.unwrap_or_else(|payload| std::panic::resume_unwind(payload))
+}
+
+#[cfg(not(windows))]
+fn main() -> ExitCode {
+    run()
+}
+
+fn run() -> ExitCode {
     match cli::Cli::parse().run() {
         Ok(code) => ExitCode::from(code),
         Err(error) => {

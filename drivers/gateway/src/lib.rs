@@ -146,6 +146,7 @@ pub enum StartError {
 
 fn advice(error: &io::Error) -> &'static str {
     match error.kind() {
+        io::ErrorKind::PermissionDenied if cfg!(windows) => " (Windows reserves this port)",
         io::ErrorKind::PermissionDenied => " (ports below 1024 need root or CAP_NET_BIND_SERVICE)",
         io::ErrorKind::AddrInUse => " (to run behind another web server, use --plain-http)",
         _ => "",

@@ -33,7 +33,7 @@ const STORE: &str = "
     journal
     data_dir lock
     access files secret tilde
-    owner";
+    owner windows";
 
 const TOKIO: &str = "
     cli
@@ -45,7 +45,7 @@ const TOKIO_NODE: &str = "
     api fetch
     internet
     backup radio tcp
-    task";
+    sys task";
 
 #[test]
 fn driver_modules_use_only_lower_layers() {

@@ -47,7 +47,15 @@ fn permits_writing(directory: &Path) -> io::Result<()> {
     }
 }
 
-#[cfg(not(unix))]
+#[cfg(windows)]
+fn permits_writing(directory: &Path) -> io::Result<()> {
+    match crate::windows::open_for_writing(directory) {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Err(error),
+        Ok(_) | Err(_) => Ok(()),
+    }
+}
+
+#[cfg(not(any(unix, windows)))]
 fn permits_writing(_directory: &Path) -> io::Result<()> {
     Ok(())
 }

@@ -381,7 +381,7 @@ impl DataDir {
 
     fn remove(&self, name: &str) -> Result<(), DataDirError> {
         let path = self.path.join(name);
-        files::ignore_missing(std::fs::remove_file(&path))
+        files::ignore_missing(files::remove_file(&path))
             .map_err(|source| DataDirError::Io { path, source })
     }
 

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 
 use crate::owner;
+#[cfg(windows)]
+use crate::windows;
 
 /// The extension of the temporary files of [`create_whole`].
 const UNFINISHED: &str = "unfinished";
@@ -25,6 +27,10 @@ pub fn free_bytes(directory: &Path) -> u64 {
     if let Ok(disk) = rustix::fs::statvfs(directory) {
         return disk.f_bavail.saturating_mul(disk.f_frsize);
     }
+    #[cfg(windows)]
+    if let Some(free) = windows::free_bytes(directory) {
+        return free;
+    }
     let _ = directory;
     u64::MAX
 }
@@ -32,17 +38,21 @@ pub fn free_bytes(directory: &Path) -> u64 {
 /// Returns the total size of the files in `directory`, or 0 if it cannot be read.
 pub(crate) fn bytes_in(directory: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(directory) else { return 0 };
-    entries.flatten().filter_map(|entry| Some(entry.metadata().ok()?.len())).sum()
+    // On Windows, the size in a directory entry lags behind that of an open file.
+    entries.flatten().filter_map(|entry| Some(entry.path().symlink_metadata().ok()?.len())).sum()
 }
 
 /// Durably creates `directory` and any missing parents, accessible to the current user only.
 pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     let changed = changed_by_creating(directory);
+    directory.ancestors().take(changed.len()).try_for_each(check_name)?;
     let mut builder = DirBuilder::new();
     builder.recursive(true);
     #[cfg(unix)]
     builder.mode(0o700);
     builder.create(directory)?;
+    #[cfg(windows)]
+    directory.ancestors().take(changed.len()).for_each(windows::make_private);
     changed.into_iter().try_for_each(sync_directory)
 }
 
@@ -66,12 +76,36 @@ fn changed_by_creating(directory: &Path) -> Vec<&Path> {
     missing.filter_map(Path::parent).collect()
 }
 
+/// Fails on Windows if the last component of `path` would not name an ordinary file.
+pub fn check_name(path: &Path) -> io::Result<()> {
+    let problem = || windows_name_problem(&path.file_name()?.to_string_lossy());
+    match cfg!(windows).then(problem).flatten() {
+        Some(problem) => Err(io::Error::new(io::ErrorKind::InvalidFilename, problem)),
+        None => Ok(()),
+    }
+}
+
+/// Finds the names that Windows accepts with another meaning: `a:b` is a hidden stream of the file
+/// `a`, and `nul.txt` can be a device.
+fn windows_name_problem(name: &str) -> Option<&'static str> {
+    if name.contains(':') {
+        return Some("Windows does not allow ':' in a file name; choose another name");
+    }
+    let stem = name.split('.').next()?.trim_end().to_ascii_lowercase();
+    let is_port = matches!(
+        stem.as_bytes(),
+        [b'c', b'o', b'm', b'1'..=b'9'] | [b'l', b'p', b't', b'1'..=b'9']
+    );
+    (is_port || ["aux", "con", "nul", "prn"].contains(&&*stem))
+        .then_some("Windows reserves this name for a device; choose another name")
+}
+
 /// Returns options that create files readable only by their owner.
 pub fn private() -> PrivateOptions {
-    let mut options = OpenOptions::new();
     #[cfg(unix)]
-    options.mode(0o600);
-    PrivateOptions(options)
+    return PrivateOptions(OpenOptions::new().mode(0o600).clone());
+    #[cfg(not(unix))]
+    PrivateOptions(OpenOptions::new())
 }
 
 /// The [`OpenOptions`] of an owner-only file; see [`private`].
@@ -115,11 +149,23 @@ impl PrivateOptions {
         self
     }
 
+    /// Keeps the file from being renamed or deleted while it is open.
+    #[cfg(windows)]
+    pub(crate) fn deny_delete(&mut self) -> &mut Self {
+        std::os::windows::fs::OpenOptionsExt::share_mode(&mut self.0, windows::NO_DELETE);
+        self
+    }
+
     /// Opens the file. If root opens it in another user's directory, it must not be a symbolic
     /// link, and then belongs to that user.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
+        check_name(path.as_ref())?;
         let file = owner::open(&self.0, path.as_ref())?;
         owner::inherit(&file, path.as_ref())?;
+        #[cfg(windows)]
+        if file.metadata()?.len() == 0 {
+            windows::make_private(path.as_ref());
+        }
         Ok(file)
     }
 }
@@ -127,14 +173,53 @@ impl PrivateOptions {
 /// Durably creates or replaces the file at `path`. A crash leaves the old or the new content.
 pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let unfinished = unfinished(path);
-    ignore_missing(fs::remove_file(&unfinished))?;
+    ignore_missing(remove_file(&unfinished))?;
     let mut file = private().write(true).create_new(true).open(&unfinished)?;
     #[cfg(test)]
     quota::charge(&file, bytes)?;
     file.write_all(bytes)?;
     sync(&file)?;
-    fs::rename(&unfinished, path)?;
+    drop(file);
+    rename(&unfinished, path)?;
     sync_directory(path.parent().unwrap_or(Path::new(".")))
+}
+
+/// Like [`fs::rename`]. On Windows it waits briefly for programs such as virus scanners, and fails
+/// if this process has either path open, or a file below it.
+pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
+    #[cfg(windows)]
+    return windows::rename(from.as_ref(), to.as_ref());
+    #[cfg(not(windows))]
+    fs::rename(from, to)
+}
+
+/// Like [`fs::remove_file`]. On Windows it waits briefly for other programs to close the file.
+pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
+    retry_while_in_use(|| fs::remove_file(&path))
+}
+
+/// Like [`fs::remove_dir_all`]. On Windows it waits briefly for other programs to close the files.
+pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    retry_while_in_use(|| fs::remove_dir_all(&path))
+}
+
+/// Runs `operation`. On Windows, repeats it for a moment while another program's handle blocks it.
+pub(crate) fn retry_while_in_use<T>(operation: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    #[cfg(windows)]
+    return windows::retry(operation);
+    #[cfg(not(windows))]
+    operation()
+}
+
+/// Returns whether `error` can mean that another program has the file open. Never on Unix.
+pub(crate) fn is_in_use(error: &io::Error) -> bool {
+    #[cfg(windows)]
+    return windows::is_in_use(error);
+    #[cfg(not(windows))]
+    {
+        let _ = error;
+        false
+    }
 }
 
 /// Treats the removal of something that does not exist as a success.
@@ -155,12 +240,11 @@ pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Makes created, renamed and removed files in `directory` durable.
 pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
-    if cfg!(not(unix)) {
-        return Ok(());
-    }
-    let is_here = directory.as_os_str().is_empty();
-    let directory = File::open(if is_here { Path::new(".") } else { directory })?;
-    match sync(&directory) {
+    let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
+    #[cfg(windows)]
+    return windows::sync_directory(directory);
+    #[cfg(not(windows))]
+    match sync(&File::open(directory)?) {
         // Some network file systems neither support nor need this.
         Err(error) if is_unsupported(&error) => Ok(()),
         synced => synced,
@@ -279,6 +363,16 @@ mod tests {
         // Retrying would not write the data that the failed sync dropped.
         assert_eq!(sync(Errno::IO), (false, 0));
         assert_eq!(sync(Errno::NOSPC), (false, 0));
+    }
+
+    #[test]
+    fn names_of_windows_devices_and_streams_are_recognized() {
+        for name in ["nul", "CON", "aux.tar.gz", "prn .txt", "com1", "LPT9.log", "night-20:30"] {
+            assert!(windows_name_problem(name).is_some(), "{name}");
+        }
+        for name in ["null", "console", "com", "com10", "a.nul", ".con", "night-20.30"] {
+            assert_eq!(windows_name_problem(name), None, "{name}");
+        }
     }
 
     #[test]

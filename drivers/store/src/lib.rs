@@ -27,5 +27,7 @@ pub mod role;
 pub mod secret;
 #[doc(hidden)]
 pub mod tilde;
+#[cfg(windows)]
+mod windows;
 
 pub use identity::Identity;

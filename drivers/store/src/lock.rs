@@ -10,9 +10,11 @@ use std::time::Duration;
 use crate::{access, files, owner};
 
 const FILE: &str = "lock";
+/// Holds the process id on Windows, where other processes cannot read a locked file.
+const PROCESS_FILE: &str = "lock.pid";
 /// A held lock is retried for about 200 ms, because [`Lock::check`] in another process, such as
-/// `doctor`, holds it for a moment.
-const RETRIES: u32 = 20;
+/// `doctor`, holds it for a moment. Windows can take longer to release the lock of a killed process.
+const RETRIES: u32 = if cfg!(windows) { 200 } else { 20 };
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// An exclusive lock on a data directory, released on drop or when the process dies.
@@ -50,15 +52,18 @@ fn holder(process: Option<&str>) -> String {
 
 impl Lock {
     /// Locks `data_dir`. Creates it, for the owner only, if it does not exist. Blocks for about
-    /// 200 ms if the lock is held.
+    /// 200 ms, or 2 s on Windows, if the lock is held.
     pub fn take(data_dir: &Path) -> Result<Self, LockError> {
         let path = data_dir.join(FILE);
         let failed = |source| LockError::Io { path: path.clone(), source };
         files::create_private_directory(data_dir).map_err(failed)?;
         let mut options = files::private();
+        // Windows cannot lock the directory, but it can protect the file.
+        #[cfg(windows)]
+        options.deny_delete();
         let file = options.read(true).write(true).create(true).truncate(false).open(&path);
         let mut lock = Self::acquire(file.map_err(failed)?, data_dir)?;
-        write_process(&mut lock.file).map_err(failed)?;
+        write_process(&mut lock.file, data_dir).map_err(failed)?;
         Ok(lock)
     }
 
@@ -77,7 +82,7 @@ impl Lock {
         }
     }
 
-    fn acquire(mut file: File, data_dir: &Path) -> Result<Self, LockError> {
+    fn acquire(file: File, data_dir: &Path) -> Result<Self, LockError> {
         match retry(|| file.try_lock()) {
             Ok(()) => {
                 let mut lock = Self { file, directory: None };
@@ -85,7 +90,12 @@ impl Lock {
                 Ok(lock)
             }
             Err(TryLockError::WouldBlock) => {
-                Err(LockError::Held { path: data_dir.to_owned(), process: read_process(&mut file) })
+                let process = match cfg!(windows) {
+                    true => File::open(data_dir.join(PROCESS_FILE)).ok(),
+                    false => Some(file),
+                };
+                let process = process.and_then(read_process);
+                Err(LockError::Held { path: data_dir.to_owned(), process })
             }
             Err(TryLockError::Error(source)) => {
                 Err(LockError::Io { path: data_dir.join(FILE), source })
@@ -126,14 +136,17 @@ fn retry(mut try_lock: impl FnMut() -> Result<(), TryLockError>) -> Result<(), T
     try_lock()
 }
 
-fn write_process(file: &mut File) -> io::Result<()> {
+fn write_process(file: &mut File, data_dir: &Path) -> io::Result<()> {
+    if cfg!(windows) {
+        return std::fs::write(data_dir.join(PROCESS_FILE), format!("{}\n", std::process::id()));
+    }
     file.set_len(0)?;
     file.rewind()?;
     writeln!(file, "{}", std::process::id())
 }
 
 /// Reads the process id from the lock file. The holder may not have written it yet.
-fn read_process(file: &mut File) -> Option<String> {
+fn read_process(file: File) -> Option<String> {
     let mut text = String::new();
     file.take(32).read_to_string(&mut text).ok()?;
     let process = text.trim();

@@ -36,9 +36,19 @@ pub fn exposed(path: &Path, metadata: &Metadata) -> Option<u32> {
     (!file.is_in(managed) && !file.is_from_kubernetes()).then_some(mode)
 }
 
-/// Always `None`: there are no permission bits.
+/// Always `None`: there are no permission bits. On Windows, logs a warning if all users can read
+/// the file. That is not an error, because some drives have no access control.
 #[cfg(not(unix))]
-pub fn exposed(_path: &Path, _metadata: &Metadata) -> Option<u32> {
+pub fn exposed(path: &Path, _metadata: &Metadata) -> Option<u32> {
+    #[cfg(windows)]
+    if crate::windows::is_shared(path) {
+        tracing::warn!(
+            path = %path.display(),
+            "other users can read this secret; keep it in your user folder, or remove them under \
+             Properties > Security"
+        );
+    }
+    let _ = path;
     None
 }
 

@@ -3,6 +3,9 @@
 
 use std::path::{Component, Path, PathBuf};
 
+/// The environment variable with the home directory.
+pub const HOME_VARIABLE: &str = if cfg!(windows) { "USERPROFILE" } else { "HOME" };
+
 /// Replaces a leading `~` with `home`. Use `./~` for a directory named `~`.
 ///
 /// # Errors

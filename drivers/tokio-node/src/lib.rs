@@ -9,6 +9,8 @@ pub mod internet;
 pub mod plugin;
 pub mod radio;
 pub mod runtime;
+#[doc(hidden)]
+pub mod sys;
 mod task;
 pub mod tcp;
 pub mod web;

@@ -1,4 +1,5 @@
-//! A client for a running node's API, over the Unix socket in its data directory.
+//! A client for a running node's API, over the Unix socket in its data directory, or a named pipe
+//! on Windows.
 //!
 //! The request and response types are in [`api`](crate::api).
 
@@ -14,14 +15,16 @@ use bitcraps_host::api::{
     HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
     InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView,
     NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
-    ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath, SnapshotView, StatusView,
-    SupplyView, TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
+    ReceiptView, RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView,
+    TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable, LABEL_KEYS,
 };
 use bitcraps_host::runtime::old_branch;
+use bitcraps_host::sys::path_argument;
 use bitcraps_protocol::node::RESTORED_GAME;
+use bitcraps_tokio_node::sys::connect;
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
@@ -32,7 +35,6 @@ use hyper_util::rt::TokioIo;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::net::UnixStream;
 use tokio::time::{sleep, timeout};
 
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
@@ -60,8 +62,9 @@ pub struct Client {
 pub enum ClientError {
     /// The node's socket cannot be reached.
     #[error(
-        "no node is running in {at} ({source}); start one with: bitcraps node --data-dir {at}",
-        at = data_dir.display()
+        "no node is running in {at} ({source}); start one with: bitcraps node --data-dir {argument}",
+        at = data_dir.display(),
+        argument = path_argument(data_dir)
     )]
     Unreachable {
         /// The data directory.
@@ -449,9 +452,7 @@ impl Client {
             }
             ClientError::Unreachable { data_dir, source }
         };
-        let short = ShortPath::to(&self.socket).map_err(unreachable)?;
-        let stream = UnixStream::connect(&short).await.map_err(unreachable)?;
-        drop(short);
+        let stream = connect(&self.socket).await.map_err(unreachable)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
         // Drives the connection; its errors surface through the response.

@@ -7,5 +7,8 @@ mod cli;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
+    #[cfg(windows)]
+    return bitcraps_host::sys::windows::with_main_stack(cli::main);
+    #[cfg(not(windows))]
     cli::main()
 }

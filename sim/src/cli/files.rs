@@ -49,5 +49,8 @@ pub(super) fn write(path: &Path, contents: impl AsRef<[u8]>) -> anyhow::Result<(
 /// Returns the command that replays a file, ready to paste into a shell.
 pub(super) fn replay_command(path: &Path) -> String {
     let path = path.to_string_lossy();
+    #[cfg(windows)]
+    return format!("bitcraps-sim replay {}", super::windows::quote(&path));
+    #[cfg(not(windows))]
     format!("bitcraps-sim replay {}", shlex::try_quote(&path).unwrap_or(path.clone()))
 }

@@ -13,6 +13,8 @@ mod run;
 mod saved;
 mod swarm;
 mod sweep;
+#[cfg(windows)]
+mod windows;
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;

@@ -42,6 +42,8 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn new(total: u64) -> Self {
         let (started, terminal) = (Instant::now(), io::stderr().is_terminal());
+        #[cfg(windows)]
+        let terminal = terminal && super::windows::enable_escape_sequences();
         let (done, failed, events, simulated_us) = (0, 0, 0, 0);
         Self {
             total,

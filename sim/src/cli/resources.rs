@@ -2,6 +2,9 @@
 
 use serde::Serialize;
 
+#[cfg(windows)]
+use super::windows::{cpu_us, peak_memory_bytes};
+
 /// Resource usage. A value is `None` where the operating system does not report it.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Resources {
@@ -23,11 +26,12 @@ fn cpu_us() -> Option<u64> {
     u64::try_from(time.tv_sec * 1_000_000 + time.tv_nsec / 1_000).ok()
 }
 
-#[cfg(not(any(target_os = "linux", target_os = "macos")))]
+#[cfg(not(any(target_os = "linux", target_os = "macos", windows)))]
 fn cpu_us() -> Option<u64> {
     None
 }
 
+#[cfg(not(windows))]
 fn peak_memory_bytes() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

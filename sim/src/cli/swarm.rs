@@ -140,6 +140,8 @@ impl<'a> Log<'a> {
         temporary.push(".sorting");
         let mut sorted = Log::create(Path::new(&temporary))?;
         reports.iter().try_for_each(|report| sorted.append(report))?;
+        // Windows cannot replace an open file.
+        drop((self.file, sorted));
         fs::rename(&temporary, self.path)
             .with_context(|| format!("writing {}", self.path.display()))
     }

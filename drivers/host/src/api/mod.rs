@@ -98,5 +98,6 @@ pub use table_name::table_named;
 
 pub use crate::observe::health::{CheckView, HealthView, Probe};
 pub use crate::runtime::{PAGE_BLOCKS, PAGE_BYTES};
+#[cfg(unix)]
 pub use crate::sys::socket::{ShortPath, check_socket, listen};
 use bitcraps_api::{hex, unhex};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::role::{self, Role};
-use bitcraps_store::tilde::expand;
+use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
 
 use super::check::{Chosen, choose};
@@ -246,13 +246,17 @@ fn expand_backup(
     }
 }
 
+/// The variable with the directory for the data of programs, and its default in the home directory.
+const DATA_HOME_VARIABLE: &str = if cfg!(windows) { "LOCALAPPDATA" } else { "XDG_DATA_HOME" };
+const DEFAULT_DATA_HOME: &str = if cfg!(windows) { r"AppData\Local" } else { ".local/share" };
+
 #[derive(Default)]
 struct Environment {
     data_dir: Option<PathBuf>,
     config: Option<PathBuf>,
-    /// `XDG_DATA_HOME`.
+    /// [`DATA_HOME_VARIABLE`].
     data_home: Option<PathBuf>,
-    /// `HOME`.
+    /// [`HOME_VARIABLE`].
     home: Option<PathBuf>,
     layer: Layer,
     /// Settings set by their canonical variable.
@@ -267,9 +271,11 @@ impl Environment {
     fn read(variables: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut read = Self::default();
         for (name, value) in variables.into_iter().filter(|(_, value)| !value.is_empty()) {
+            // Windows ignores the case of these names.
+            let name = if cfg!(windows) { name.to_ascii_uppercase() } else { name };
             match name.as_str() {
-                "HOME" => read.home = Some(value.into()),
-                "XDG_DATA_HOME" => read.data_home = Some(value.into()),
+                HOME_VARIABLE => read.home = Some(value.into()),
+                DATA_HOME_VARIABLE => read.data_home = Some(value.into()),
                 _ => {
                     if let Some(setting) = name.strip_prefix(PREFIX)
                         && !is_service_variable(setting, &value)
@@ -368,7 +374,7 @@ pub(super) fn similar<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> O
 }
 
 fn default_data_dir(environment: &Environment) -> Option<PathBuf> {
-    let home = || environment.home.as_ref().map(|home| home.join(".local/share"));
+    let home = || environment.home.as_ref().map(|home| home.join(DEFAULT_DATA_HOME));
     environment.data_home.clone().or_else(home).map(|directory| directory.join("bitcraps"))
 }
 

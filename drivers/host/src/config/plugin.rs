@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use bitcraps_store::files::check_name;
+
 use super::layer::{Setting, Value, items};
 use super::load::{similar, value_of};
 
@@ -78,7 +80,9 @@ pub(super) fn read(value: toml::Value) -> (Vec<Plugin>, Vec<String>) {
         let name = table.get("name").and_then(|name| name.as_str()).map(Into::into);
         let label = name.unwrap_or_else(|| number.to_string());
         match plugin(table) {
-            Ok(plugin) if plugins.iter().any(|other| other.name == plugin.name) => {
+            Ok(plugin)
+                if plugins.iter().any(|other| is_same_directory(&other.name, &plugin.name)) =>
+            {
                 problems.push(format!("{PLUGIN} {label}: duplicate name"));
             }
             Ok(plugin) => plugins.push(plugin),
@@ -88,6 +92,10 @@ pub(super) fn read(value: toml::Value) -> (Vec<Plugin>, Vec<String>) {
         }
     }
     (plugins, problems)
+}
+
+fn is_same_directory(one: &str, other: &str) -> bool {
+    if cfg!(windows) { one.eq_ignore_ascii_case(other) } else { one == other }
 }
 
 fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
@@ -106,6 +114,7 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
                 if name.is_empty() || name.len() > MAX_NAME_BYTES || !name.chars().all(is_plain) {
                     return Err(format!("must be 1 to {MAX_NAME_BYTES} letters, digits, - or _"));
                 }
+                check_name(name.as_ref()).map_err(|error| error.to_string())?;
                 plugin.name = name;
                 Ok(())
             }),

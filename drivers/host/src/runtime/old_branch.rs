@@ -23,7 +23,7 @@ pub(super) fn mark(data_dir: &DataDir) {
 
 /// Removes the marker at a start: the host may have found the lost blocks meanwhile.
 pub(super) fn clear(data_dir: &Path) {
-    if let Err(error) = files::ignore_missing(std::fs::remove_file(data_dir.join(FILE))) {
+    if let Err(error) = files::ignore_missing(files::remove_file(data_dir.join(FILE))) {
         tracing::warn!(%error, "cannot remove the file `old-branch`; check the disk");
     }
 }

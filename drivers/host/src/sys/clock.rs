@@ -17,8 +17,8 @@ impl Clock {
         Self { origin: read() }
     }
 
-    /// The time since the start. On Linux and macOS it includes the time for which the machine was
-    /// suspended; on other systems deadlines may fire late after that, but never early.
+    /// The time since the start. On Linux, macOS and Windows it includes the time for which the
+    /// machine was suspended; elsewhere deadlines may fire late after that, but never early.
     pub fn now(&self) -> Time {
         Time::ZERO + since(&self.origin)
     }

@@ -1,6 +1,8 @@
 //! Available memory on Linux: of the machine, and of the cgroups through which systemd and
 //! containers limit a process (see `Documentation/admin-guide/cgroup-v2.rst` and
-//! `cgroup-v1/memory.rst` in the kernel).
+//! `cgroup-v1/memory.rst` in the kernel). Windows reports only that of the machine.
+
+#![cfg_attr(windows, expect(dead_code, reason = "Windows has no cgroups"))]
 
 use std::fs;
 use std::path::Path;
@@ -23,11 +25,22 @@ const CGROUP_V2: Layout =
 
 /// Returns the resident memory of the process in bytes.
 pub(crate) fn resident_bytes() -> Option<u64> {
+    #[cfg(windows)]
+    return super::windows::resident_bytes(std::process::id());
+    #[cfg(not(windows))]
     Some(read_value(Path::new("/proc/self/status"), "VmRSS:")? * 1024)
 }
 
+/// Returns the available memory in bytes.
+pub(crate) fn available_bytes() -> Option<u64> {
+    #[cfg(windows)]
+    return super::windows::available_bytes();
+    #[cfg(not(windows))]
+    left_bytes(Path::new("/"))
+}
+
 /// Returns the available memory in bytes, reading `proc` and `sys` under `root`.
-pub(crate) fn left_bytes(root: &Path) -> Option<u64> {
+fn left_bytes(root: &Path) -> Option<u64> {
     let machine = read_value(&root.join("proc/meminfo"), "MemAvailable:").map(|left| left * 1024);
     let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
     groups.lines().filter_map(|line| left_in_group(root, line)).chain(machine).min()

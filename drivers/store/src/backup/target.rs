@@ -1,7 +1,7 @@
 //! Storage backends for backups.
 
 use std::fmt;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
@@ -104,7 +104,8 @@ impl Target for Directory {
         let mut options = files::private();
         let file = options.write(true).create_new(true).open(&path);
         let file = file.map_err(BackupError::at(&path, "create"))?;
-        Ok(Box::new(PartialFile { directory: &self.0, path, file, is_finished: false }))
+        let path = PartialPath { path, is_finished: false };
+        Ok(Box::new(PartialFile { directory: &self.0, file, path }))
     }
 
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError> {
@@ -115,7 +116,7 @@ impl Target for Directory {
 
     fn remove(&self, name: &str) -> Result<(), BackupError> {
         let path = self.0.join(name);
-        files::ignore_missing(fs::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
+        files::ignore_missing(files::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
     }
 
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
@@ -137,8 +138,14 @@ fn began_at(name: &str) -> Option<u64> {
 
 struct PartialFile<'a> {
     directory: &'a Path,
-    path: PathBuf,
+    /// Declared before `path`, so that it is closed before it is removed.
     file: File,
+    path: PartialPath,
+}
+
+/// Removes the file on drop, unless it is finished.
+struct PartialPath {
+    path: PathBuf,
     is_finished: bool,
 }
 
@@ -156,22 +163,24 @@ impl Write for PartialFile<'_> {
 
 impl Unfinished for PartialFile<'_> {
     fn place(&self) -> String {
-        self.path.display().to_string()
+        self.path.path.display().to_string()
     }
 
-    fn finish(mut self: Box<Self>, name: &str) -> io::Result<()> {
-        files::sync(&self.file)?;
-        fs::rename(&self.path, self.directory.join(name))?;
-        self.is_finished = true;
-        files::sync_directory(self.directory)
+    fn finish(self: Box<Self>, name: &str) -> io::Result<()> {
+        let Self { directory, file, mut path } = *self;
+        files::sync(&file)?;
+        drop(file);
+        files::rename(&path.path, directory.join(name))?;
+        path.is_finished = true;
+        files::sync_directory(directory)
     }
 }
 
-impl Drop for PartialFile<'_> {
+impl Drop for PartialPath {
     fn drop(&mut self) {
         if !self.is_finished {
             // If it cannot be removed, it is listed as a leftover.
-            let _ = fs::remove_file(&self.path);
+            let _ = files::remove_file(&self.path);
         }
     }
 }

@@ -108,11 +108,14 @@ impl Store {
     /// network. A file that this user may not open is left alone.
     pub(super) fn open(&self) -> Result<(), HistoryError> {
         match self.try_open() {
-            Err(error) if error.is_damage() || error.is_io(io::ErrorKind::IsADirectory) => {
-                self.replace(&error)
-            }
+            Err(error) if error.is_damage() || self.is_directory(&error) => self.replace(&error),
             opened => opened,
         }
+    }
+
+    /// Windows reports an attempt to open a directory as a denied access.
+    fn is_directory(&self, error: &HistoryError) -> bool {
+        error.is_io(io::ErrorKind::IsADirectory) || (cfg!(windows) && self.path.is_dir())
     }
 
     /// Replaces the file with an empty one, and logs `why`.
@@ -256,7 +259,8 @@ fn set_aside(path: &Path) -> io::Result<()> {
     let kept = path.with_file_name(DAMAGED_FILE);
     let bytes = |path: &Path| fs::symlink_metadata(path).map_or(0, |it| it.len());
     let is_smaller = bytes(path) < bytes(&kept);
-    let moved = if is_smaller { fs::remove_file(path) } else { fs::rename(path, kept) };
+    let moved =
+        if is_smaller { crate::files::remove_file(path) } else { crate::files::rename(path, kept) };
     crate::files::ignore_missing(moved)
 }
 

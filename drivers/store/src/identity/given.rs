@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use zeroize::Zeroizing;
 
 use super::{BadPassphrase, IdentityError, Passphrase, read_passphrase};
-use crate::tilde::expand;
+use crate::tilde::{HOME_VARIABLE, expand};
 
 /// The variable with the passphrase.
 const VARIABLE: &str = "BITCRAPS_PASSPHRASE";
@@ -33,7 +33,7 @@ pub fn given_passphrase() -> Result<Option<Passphrase>, GivenError> {
     let given = |name| env::var_os(name).filter(|value| !value.is_empty());
     if let Some(path) = given(FILE_VARIABLE) {
         let path = PathBuf::from(path);
-        let home = given("HOME").map(PathBuf::from);
+        let home = given(HOME_VARIABLE).map(PathBuf::from);
         // A path that cannot be expanded fails to open, with an error that names it.
         let path = expand(&path, home.as_deref()).unwrap_or(path);
         return Ok(Some(read_passphrase(&path)?));

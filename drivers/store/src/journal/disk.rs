@@ -17,7 +17,7 @@ pub(super) struct SegmentFile {
 impl SegmentFile {
     /// Opens the segment at `path` for writing at `offset`.
     pub(super) fn open(path: &Path, offset: u64) -> io::Result<Self> {
-        let mut file = File::options().write(true).open(path)?;
+        let mut file = files::retry_while_in_use(|| File::options().write(true).open(path))?;
         file.seek(SeekFrom::Start(offset))?;
         Ok(Self { path: path.to_owned(), file: Arc::new(file) })
     }

@@ -298,7 +298,7 @@ pub fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
 
 /// Undoes [`prepare`], so that a missing journal is treated as lost.
 pub(crate) fn unprepare(directory: &Path) -> io::Result<()> {
-    match fs::remove_file(directory.join(UNUSED)) {
+    match files::remove_file(directory.join(UNUSED)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
         Ok(()) => files::sync_directory(directory),
@@ -492,7 +492,17 @@ impl Journal {
         for old in segments(&self.directory).map_err(reading)? {
             if old < first {
                 let path = segment_path(&self.directory, old);
-                fs::remove_file(&path).map_err(JournalError::io(&path, "remove"))?;
+                match files::remove_file(&path) {
+                    // The next removal tries again. Going on would leave a gap.
+                    Err(error) if files::is_in_use(&error) => {
+                        tracing::warn!(
+                            path = %path.display(), %error,
+                            "cannot remove an old journal segment; is another program using it?"
+                        );
+                        break;
+                    }
+                    removed => removed.map_err(JournalError::io(&path, "remove"))?,
+                }
             }
         }
         Ok(())

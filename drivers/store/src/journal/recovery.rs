@@ -322,11 +322,12 @@ impl Journal {
     /// Removes leftovers of interrupted starts and removals.
     fn clean_up(&self, oldest: Position) -> Result<(), JournalError> {
         let removing = || JournalError::io(&self.directory, "clean up");
-        files::ignore_missing(fs::remove_file(self.directory.join(UNUSED))).map_err(removing())?;
+        files::ignore_missing(files::remove_file(self.directory.join(UNUSED)))
+            .map_err(removing())?;
         for entry in fs::read_dir(&self.directory).map_err(removing())? {
             let path = entry.map_err(removing())?.path();
             if files::is_unfinished(&path) {
-                fs::remove_file(&path).map_err(removing())?;
+                files::remove_file(&path).map_err(removing())?;
             }
         }
         self.remove_before(oldest)?;

@@ -24,8 +24,9 @@ pub(crate) enum Aside {
 #[derive(Debug)]
 pub(crate) struct Replacement {
     directory: PathBuf,
-    staging: Staging,
+    /// Declared before `staging`, so that its files are closed before they are removed.
     journal: Journal,
+    staging: Staging,
 }
 
 #[derive(Debug)]
@@ -54,7 +55,7 @@ impl Replacement {
     ) -> Result<Self, JournalError> {
         let staging = Staging(staging_path(directory));
         let path = &staging.0;
-        files::ignore_missing(fs::remove_dir_all(path))
+        files::ignore_missing(files::remove_dir_all(path))
             .map_err(JournalError::io(path, "remove"))?;
         if !after_loss {
             prepare_for(path, origin.peer).map_err(JournalError::io(path, "create"))?;
@@ -85,7 +86,7 @@ impl Replacement {
         drop(journal);
         // A crash between the renames leaves no journal, which is treated as lost: equally safe.
         set_aside(&directory, aside)?;
-        fs::rename(&staging.0, &directory)
+        files::rename(&staging.0, &directory)
             .and_then(|()| files::sync_directory(parent(&directory)))
             .map_err(JournalError::io(&directory, "create"))
     }
@@ -94,7 +95,7 @@ impl Replacement {
 impl Drop for Staging {
     fn drop(&mut self) {
         // Otherwise the next replacement removes it.
-        let _ = fs::remove_dir_all(&self.0);
+        let _ = files::remove_dir_all(&self.0);
     }
 }
 
@@ -140,8 +141,8 @@ impl Aside {
 /// Moves the journal at `directory` to `aside`, or removes it if it is empty.
 pub(super) fn set_aside(directory: &Path, aside: Option<&Path>) -> Result<(), JournalError> {
     let moved = match aside {
-        Some(aside) => fs::rename(directory, aside),
-        None => files::ignore_missing(fs::remove_file(directory.join(UNUSED)))
+        Some(aside) => files::rename(directory, aside),
+        None => files::ignore_missing(files::remove_file(directory.join(UNUSED)))
             .and_then(|()| files::ignore_missing(fs::remove_dir(directory))),
     };
     moved
@@ -159,11 +160,11 @@ pub fn replaced_path(directory: &Path) -> PathBuf {
 pub fn move_aside(directory: &Path, siblings: &[&str], aside: &Path) -> io::Result<()> {
     let parent = parent(directory);
     if directory.exists() {
-        fs::rename(directory, aside)?;
+        files::rename(directory, aside)?;
     } else {
         fs::create_dir(aside)?;
     }
-    siblings.iter().try_for_each(|name| fs::rename(parent.join(name), aside.join(name)))?;
+    siblings.iter().try_for_each(|name| files::rename(parent.join(name), aside.join(name)))?;
     files::sync_directory(aside)?;
     files::sync_directory(parent)
 }

@@ -54,7 +54,7 @@ pub(super) fn read(directory: &Path, origin: Origin) -> io::Result<Position> {
 
 /// Removes the watermark of an earlier journal in `directory`.
 pub(super) fn forget(directory: &Path) -> io::Result<()> {
-    files::ignore_missing(fs::remove_file(directory.join(NAME)))
+    files::ignore_missing(files::remove_file(directory.join(NAME)))
 }
 
 fn encode(origin: Origin, position: Position) -> [u8; BYTES] {

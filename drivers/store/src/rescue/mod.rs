@@ -6,8 +6,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
@@ -284,7 +284,9 @@ pub fn is_loss_accepted(data_dir: &DataDir) -> bool {
 
 /// Removes that permission, once the node has recorded it in the journal.
 pub fn clear_acceptance(data_dir: &DataDir) -> io::Result<()> {
-    files::ignore_missing(fs::remove_file(journal::directory(data_dir.directory()).join(ACCEPTED)))
+    files::ignore_missing(files::remove_file(
+        journal::directory(data_dir.directory()).join(ACCEPTED),
+    ))
 }
 
 /// Returns the genesis in the key's most recent readable backup. If there is a journal, only its

@@ -13,12 +13,12 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::serve::HttpResponse;
+use crate::sys::LocalListener;
 use crate::tcp::RebindingListener;
 
 /// The maximum size of a connection's buffers, and so of a request head.
@@ -47,13 +47,13 @@ impl Listeners {
     }
 
     /// Serves a socket with at most `max_streams` streams; see [`Connections`].
-    pub(super) fn serve_unix(
+    pub(super) fn serve_local(
         &mut self,
-        listener: UnixListener,
+        mut listener: LocalListener,
         handler: Handler,
         max_streams: usize,
     ) {
-        let accept = async move || listener.accept().await.map(|(stream, _)| stream);
+        let accept = async move || listener.accept().await;
         let (on_accept, stop) = (self.on_accept.clone(), self.stop.clone());
         self.tasks.spawn(serve(accept, handler, on_accept, stop, max_streams));
     }

@@ -35,7 +35,6 @@ pub use bitcraps_host::api::{
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::data_dir::write_whole;
-use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -44,6 +43,7 @@ pub(crate) use self::listen::Listeners;
 use self::plugin::ThrottledPlugin;
 use self::serve::Server;
 pub(crate) use self::serve::{carried, read_body};
+use crate::sys::LocalListener;
 use crate::tcp::RebindingListener;
 
 /// The name of the file with the TCP token in the data directory.
@@ -123,9 +123,9 @@ impl Api {
 
         let path = data_dir.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
-        let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
+        let socket = LocalListener::open(&path);
         let server = Server { service: Arc::clone(&service), token: None, plugin: None };
-        listeners.serve_unix(socket.map_err(at)?, server.clone().into_handler(), CONNECTIONS);
+        listeners.serve_local(socket.map_err(at)?, server.clone().into_handler(), CONNECTIONS);
 
         let mut tcp = None;
         if let Some(address) = configured {
@@ -168,11 +168,11 @@ impl Api {
         let path = directory.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
         bitcraps_host::files::create_subdirectory(directory).map_err(at)?;
-        let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
+        let socket = LocalListener::open(&path);
         let plugin = Arc::new(ThrottledPlugin::new(guest.clone()));
         let service = Arc::clone(&self.service);
         let server = Server { service, token: None, plugin: Some(plugin) };
-        self.listeners.serve_unix(socket.map_err(at)?, server.into_handler(), GUEST_CONNECTIONS);
+        self.listeners.serve_local(socket.map_err(at)?, server.into_handler(), GUEST_CONNECTIONS);
         Ok(())
     }
 

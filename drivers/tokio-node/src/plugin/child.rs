@@ -8,20 +8,17 @@ use std::time::Duration;
 
 use bitcraps_host::api::EventId;
 use bitcraps_host::clock::unix_ms;
-use rustix::process::{Pid, Signal, kill_process_group, setpriority_process};
 use tokio::io::{
     AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
 };
-use tokio::process::{Child, ChildStdin, Command};
+use tokio::process::{ChildStdin, Command};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::reaper::Reaper;
-use super::{STABLE_AFTER, Supervisor, program, search_path};
+use super::{STABLE_AFTER, Supervisor, find_program, program, search_path};
+use crate::sys::{INHERITED_VARIABLES, ProcessGroup};
 
-/// The time between SIGTERM and SIGKILL.
-const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long output is still read after the process exits.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a write of an event may block before `status` reports it.
@@ -31,26 +28,6 @@ const MAX_LINE_BYTES: u64 = 1000;
 /// The output rate limit: a burst, then one line per interval. Excess output waits in the pipe.
 const BURST_LINES: u32 = 100;
 const LINE_INTERVAL: Duration = Duration::from_millis(100);
-const NICE: i32 = 10;
-/// The environment variables that a plugin inherits; others may hold secrets.
-const INHERITED_VARIABLES: [&str; 16] = [
-    "HOME",
-    "USER",
-    "LANG",
-    "LC_ALL",
-    "LC_CTYPE",
-    "TZ",
-    "TMPDIR",
-    "SSL_CERT_FILE",
-    "SSL_CERT_DIR",
-    "HTTP_PROXY",
-    "HTTPS_PROXY",
-    "NO_PROXY",
-    "http_proxy",
-    "https_proxy",
-    "no_proxy",
-    "XDG_RUNTIME_DIR",
-];
 
 pub(super) enum Ended {
     /// The node is shutting down.
@@ -74,13 +51,9 @@ impl Supervisor {
                 return Ended::Failed(format!("cannot start {:?}: {error}", self.plugin.run[0]));
             }
         };
-        let group = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-        let _reaper = group.and_then(|group| self.start_reaper(group));
-        // If this fails, the plugin runs at the node's priority.
-        let _ = setpriority_process(group, NICE);
         let last_error = Arc::<Mutex<String>>::default();
         let mut printed = JoinSet::new();
-        if let (Some(out), Some(err)) = (child.stdout.take(), child.stderr.take()) {
+        if let Some((out, err)) = child.take_output() {
             printed.spawn(log(out, self.plugin.name.clone(), Arc::default()));
             printed.spawn(log(err, self.plugin.name.clone(), last_error.clone()));
         }
@@ -89,7 +62,7 @@ impl Supervisor {
             self.works();
             std::future::pending::<()>().await;
         };
-        let stdin = child.stdin.take();
+        let stdin = child.take_stdin();
         let ended = tokio::select! {
             status = child.wait() => Some(status),
             () = self.feed(stdin, seen) => None,
@@ -100,15 +73,14 @@ impl Supervisor {
             Some(status) => status,
             None => {
                 // Its standard input is closed by now.
-                signal(group, Signal::TERM);
-                let _ = timeout(STOP_TIMEOUT, child.wait()).await;
-                signal(group, Signal::KILL);
+                child.request_stop().await;
+                child.kill();
                 let _ = child.wait().await;
                 return Ended::Stopped;
             }
         };
         // Kill any child processes that it left behind.
-        signal(group, Signal::KILL);
+        child.kill();
         let _ =
             timeout(DRAIN_TIMEOUT, async { while printed.join_next().await.is_some() {} }).await;
         let words = last_error.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -119,11 +91,15 @@ impl Supervisor {
         }
     }
 
-    fn start(&self) -> io::Result<Child> {
+    fn start(&self) -> io::Result<ProcessGroup> {
         bitcraps_host::files::create_subdirectory(&self.directory)?;
         // A relative path would be resolved again after the change of directory.
         let directory = std::path::absolute(&self.directory)?;
-        let mut command = Command::new(program(&self.plugin, &directory));
+        let mut command = Command::new(match cfg!(windows) {
+            // Its own search would miss batch files, and start in the node's directory.
+            true => find_program(&self.plugin, &directory).map_err(io::Error::other)?,
+            false => program(&self.plugin, &directory),
+        });
         command.args(&self.plugin.run[1..]).current_dir(&directory).env_clear();
         let path = std::env::join_paths(search_path()).unwrap_or_else(|_| OsString::new());
         let known =
@@ -133,22 +109,7 @@ impl Supervisor {
         command.env("BITCRAPS_DATA_DIR", &directory);
         command.envs(&self.plugin.environment);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // With a separate process group, Ctrl-C reaches only the node, which then stops the plugin.
-        command.process_group(0).kill_on_drop(true).spawn()
-    }
-
-    fn start_reaper(&self, group: Pid) -> Option<Reaper> {
-        // The kernel ends a container's processes with its first one, and images may have no shell.
-        if rustix::process::getpid().is_init() {
-            return None;
-        }
-        let warn = |error: &io::Error| {
-            tracing::warn!(
-                plugin = self.plugin.name, %error,
-                "cannot start /bin/sh; if the node is killed, stop the plugin yourself"
-            );
-        };
-        Reaper::start(group).inspect_err(warn).ok()
+        ProcessGroup::spawn(command, &self.plugin.name)
     }
 
     /// Writes events to the plugin's standard input while it runs.
@@ -176,13 +137,6 @@ impl Supervisor {
         }
         // The plugin closed its input or the stream ended; `run` waits for the exit.
         std::future::pending().await
-    }
-}
-
-/// Signals a plugin's process group, which may already be gone.
-fn signal(group: Option<Pid>, signal: Signal) {
-    if let Some(group) = group {
-        let _ = kill_process_group(group, signal);
     }
 }
 

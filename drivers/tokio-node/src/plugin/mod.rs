@@ -2,10 +2,8 @@
 //! after a failure. The node never blocks on a plugin.
 
 mod child;
-mod reaper;
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -20,6 +18,7 @@ use tokio::time::sleep;
 
 use self::child::Ended;
 use crate::api::{Api, ApiError};
+use crate::sys::{DEFAULT_PATH, check_executable, executables};
 
 /// The plugins' parent directory within the data directory.
 pub(crate) const PLUGINS_DIR: &str = "plugins";
@@ -28,7 +27,6 @@ const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 /// The uptime after which a plugin counts as healthy and its backoff is reset.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
-const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 /// The suggested fix for a failing plugin.
 const FAILURE_HINT: &str =
     "see `bitcraps status` for the reason, and the node's log for its output";
@@ -174,31 +172,29 @@ pub fn missing(config: &Config) -> Vec<String> {
     let enabled = config.plugins.value.iter().filter(|plugin| plugin.enabled);
     let errors = enabled.filter_map(|plugin| {
         let directory = config.data_dir.value.join(PLUGINS_DIR).join(&plugin.name);
-        let problem = check_program(plugin, &directory).err()?;
+        let problem = find_program(plugin, &directory).err()?;
         Some(format!("plugin {}: run: {problem}", plugin.name))
     });
     errors.collect()
 }
 
 /// Looks for a plugin's program as its process will: from its directory, and with its `PATH`.
-fn check_program(plugin: &Plugin, directory: &Path) -> Result<(), String> {
+fn find_program(plugin: &Plugin, directory: &Path) -> Result<PathBuf, String> {
     let program = program(plugin, directory);
-    let folders: Vec<PathBuf> = match plugin.environment.get("PATH") {
-        Some(path) => std::env::split_paths(path).collect(),
+    let is_path = |name: &str| name == "PATH" || cfg!(windows) && name.eq_ignore_ascii_case("PATH");
+    let folders: Vec<PathBuf> = match plugin.environment.iter().find(|(name, _)| is_path(name)) {
+        Some((_, path)) => std::env::split_paths(path).collect(),
         None => search_path().collect(),
     };
-    let mut files = match program.components().count() {
+    let places = match program.components().count() {
         1 => folders.iter().map(|folder| directory.join(folder).join(&program)).collect(),
         _ => vec![program.clone()],
     };
-    files.retain(|file| file.is_file());
-    let is_executable =
-        |file: &PathBuf| file.metadata().is_ok_and(|it| it.permissions().mode() & 0o111 != 0);
-    match files.first() {
-        None => Err(format!("cannot find {}", program.display())),
-        Some(_) if files.iter().any(is_executable) => Ok(()),
-        Some(file) => Err(format!("{0} is not executable; run: chmod +x {0}", file.display())),
-    }
+    let files: Vec<_> =
+        places.into_iter().flat_map(executables).filter(|file| file.is_file()).collect();
+    let best = files.iter().find(|file| check_executable(file).is_ok()).or(files.first());
+    let best = best.ok_or_else(|| format!("cannot find {}", program.display()))?;
+    check_executable(best).map(|()| best.clone())
 }
 
 /// Returns the directories in `PATH`, followed by the directory of this executable.

@@ -3,10 +3,9 @@
 //! services. They change nothing.
 
 use std::io;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use bitcraps_host::api::{SOCKET_NAME, check_socket};
+use bitcraps_host::api::SOCKET_NAME;
 use bitcraps_host::config::{Config, Source};
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
@@ -19,6 +18,7 @@ use crate::backup::target;
 use crate::internet;
 use crate::plugin::{self, PLUGINS_DIR};
 use crate::radio;
+use crate::sys::{PORT_IN_USE, check_socket, is_foreign_to_root};
 
 /// Checks everything that can prevent the node of `config` from starting in this `role`.
 pub fn preflight(
@@ -32,8 +32,7 @@ pub fn preflight(
     let api = socket(data_dir).and_then(|()| api::check_tcp(data_dir, config.api.value));
     report.require("api", api.map(|()| "can be served".into()), FIX_PERMISSIONS);
     if purpose == Purpose::DryRun {
-        let next = "stop the process using the port (see `ss -ltnp`), or choose another address";
-        report.require("ports", ports(config, role), next);
+        report.require("ports", ports(config, role), PORT_IN_USE);
     }
     if config.bluetooth.value {
         let supported = radio::check().map(|()| "supported by this build".into());
@@ -76,9 +75,8 @@ fn plugins(config: &Config, purpose: Purpose, report: &mut Report<RunError>) {
     }
     // A running node has its own user, whoever asks about it.
     if purpose != Purpose::Restart
-        && rustix::process::geteuid().is_root()
         && let Source::File(file) = &config.plugins.source
-        && let Err(error) = owned_by_root(file)
+        && let Err(error) = check_owner(file)
     {
         let next = "run the command as the owner of the configuration file, as a service does";
         return report.require("plugins", Err::<String, _>(error), next);
@@ -94,11 +92,10 @@ fn plugins(config: &Config, purpose: Purpose, report: &mut Report<RunError>) {
     report.require("plugins", found, FIX_PERMISSIONS);
 }
 
-/// Fails if another user owns the configuration file or the link to it, and could therefore choose
-/// the programs that root runs.
-fn owned_by_root(file: &Path) -> Result<(), DataDirError> {
-    let found = [file.metadata(), file.symlink_metadata()];
-    if found.iter().all(|it| it.as_ref().is_ok_and(|it| it.uid() == 0)) {
+/// Fails for root if another user owns the configuration file or the link to it, and could therefore
+/// choose the programs that root runs.
+fn check_owner(file: &Path) -> Result<(), DataDirError> {
+    if !is_foreign_to_root(file) {
         return Ok(());
     }
     let reason = "it belongs to another user, so root does not run its plugins; run the command \
@@ -113,13 +110,10 @@ mod tests {
     #[test]
     fn configuration_of_another_user_is_not_trusted_by_root() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        if rustix::process::geteuid().is_root() {
-            owned_by_root(file.path()).unwrap();
-            if std::os::unix::fs::chown(file.path(), Some(65_534), None).is_err() {
-                // A user namespace may have no second user.
-                return;
-            }
+        check_owner(file.path()).unwrap();
+        // Only root can give a file away, and a user namespace may have no second user.
+        if std::os::unix::fs::chown(file.path(), Some(65_534), None).is_ok() {
+            assert_eq!(check_owner(file.path()).is_err(), rustix::process::geteuid().is_root());
         }
-        owned_by_root(file.path()).unwrap_err();
     }
 }

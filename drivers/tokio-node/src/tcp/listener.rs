@@ -4,8 +4,9 @@
 use std::io;
 use std::net::SocketAddr;
 
-use rustix::io::Errno;
 use tokio::net::{TcpListener, TcpStream};
+
+use crate::sys::is_listener_gone;
 
 /// A listener that rebinds to the same address when its socket becomes invalid.
 pub(crate) struct RebindingListener {
@@ -34,7 +35,7 @@ impl RebindingListener {
         };
         // Store the listener before awaiting, for cancel safety.
         let accepted = self.listener.insert(listener).accept().await;
-        if accepted.as_ref().is_err_and(is_gone) {
+        if accepted.as_ref().is_err_and(is_listener_gone) {
             self.listener = None;
         }
         accepted
@@ -43,12 +44,6 @@ impl RebindingListener {
 
 fn listen(at: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(bitcraps_host::net::tcp::listen(at)?)
-}
-
-/// Returns whether the listening socket itself failed, not one connection or the file limit.
-fn is_gone(error: &io::Error) -> bool {
-    let errors = [Errno::INVAL, Errno::BADF, Errno::NOTSOCK, Errno::OPNOTSUPP];
-    Errno::from_io_error(error).is_some_and(|errno| errors.contains(&errno))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! network in [`dev`].
 //!
 //! [`args`] defines the command line, [`output`] prints results, and [`exit`] maps errors to
-//! messages and exit codes.
+//! messages and exit codes. [`sys`] has what differs between Unix and Windows.
 
 mod args;
 mod dev;
@@ -17,6 +17,7 @@ mod play;
 mod screen;
 mod session;
 mod shell;
+mod sys;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -43,6 +44,7 @@ use self::session::Session;
 const QUIET_LOG: &str = "warn";
 
 pub(crate) fn main() -> ExitCode {
+    sys::prepare_terminal();
     let names = TableNames::default();
     let cli = Cli::read(&names);
     let output = Output { json: cli.global.json, plain: false };

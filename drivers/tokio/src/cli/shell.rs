@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::env;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::OnceLock;
 
 use anyhow::Context as _;
@@ -12,6 +11,7 @@ use clap_complete::Shell;
 
 use super::args::Cli;
 use super::output::{Output, aside};
+use super::sys;
 
 const NAME: &str = "bitcraps";
 
@@ -43,9 +43,10 @@ fn with_start<'a>(text: &'a str, start: &str) -> Cow<'a, str> {
 /// Returns the shell-quoted command prefix for the node in `directory`.
 pub(super) fn start(directory: Option<&Path>) -> String {
     let paths = env::var_os("PATH").unwrap_or_default();
-    let is_installed = env::split_paths(&paths).any(|path| path.join(NAME).is_file());
+    let file = format!("{NAME}{}", env::consts::EXE_SUFFIX);
+    let is_installed = env::split_paths(&paths).any(|path| path.join(&file).is_file());
     let program = match env::current_exe() {
-        Ok(program) if !is_installed => quoted(&program),
+        Ok(program) if !is_installed => sys::call(&program.to_string_lossy()),
         Ok(_) | Err(_) => NAME.to_owned(),
     };
     match directory {
@@ -56,17 +57,14 @@ pub(super) fn start(directory: Option<&Path>) -> String {
 
 fn quoted(path: &Path) -> String {
     let text = path.to_string_lossy();
-    // Paths have no NUL, the one thing that cannot be quoted.
-    shlex::try_quote(&text).map_or_else(|_| text.to_string(), Cow::into_owned)
+    // Paths have no characters that cannot be quoted.
+    sys::quote(&text).unwrap_or_else(|| text.to_string())
 }
 
 /// Opens a link in the default browser.
 pub(super) fn open_in_browser(link: &str) {
-    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    let mut command = tokio::process::Command::new(program);
-    command.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    if let Err(error) = command.spawn() {
-        aside(&format!("cannot open a browser ({program}: {error}); open the link yourself"));
+    if let Err(error) = sys::open_link(link) {
+        aside(&format!("cannot open a browser ({error:#}); open the link yourself"));
     }
 }
 

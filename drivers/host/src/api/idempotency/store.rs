@@ -148,9 +148,10 @@ impl Store {
             return Ok(());
         }
         let keys: usize = self.scopes.values().map(BTreeMap::len).sum();
-        let mut log = match self.log.take() {
-            Some(log) if self.lines < 2 * keys + SLACK_LINES => log,
-            Some(_) | None => {
+        // A full log is closed first, because Windows cannot replace an open file.
+        let mut log = match self.log.take().filter(|_| self.lines < 2 * keys + SLACK_LINES) {
+            Some(log) => log,
+            None => {
                 let mut text = HEADER.to_owned();
                 text.extend(self.iter().map(|(key, it)| encode_line(&[(key, Some(it.clone()))])));
                 files::create_whole(&self.path, text.as_bytes())?;

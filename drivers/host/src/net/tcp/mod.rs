@@ -15,7 +15,10 @@ mod rate_limit;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+#[cfg(unix)]
 use std::os::fd::AsFd;
+#[cfg(windows)]
+use std::os::windows::io::AsSocket as AsFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -150,6 +153,10 @@ fn bind(address: SocketAddr) -> io::Result<Socket> {
     // A restarted node must not wait until its old connections have timed out. On Windows it never
     // has to, and the option would let it bind an address that is in use.
     socket.set_reuse_address(cfg!(unix))?;
+    // Elsewhere a socket on `::` accepts IPv4 by default.
+    if cfg!(windows) && address.is_ipv6() {
+        socket.set_only_v6(false)?;
+    }
     socket.bind(&address.into())?;
     Ok(socket)
 }

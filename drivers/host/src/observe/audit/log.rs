@@ -1,6 +1,6 @@
 //! The audit log writer.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -41,11 +41,12 @@ impl Log {
             End::find(data_dir, keypair.peer(), network)?;
         files::create_subdirectory(&directory).map_err(failed(&directory))?;
         for path in empty {
-            fs::remove_file(&path).map_err(failed(&path))?;
+            files::remove_file(&path).map_err(failed(&path))?;
         }
         let file = append_to(&path)?;
-        // Drops a partial last line left by a crash.
-        file.set_len(bytes).map_err(failed(&path))?;
+        // Drops a partial last line left by a crash. Windows cannot truncate in append mode.
+        let writable = files::private().write(true).open(&path);
+        writable.and_then(|file| file.set_len(bytes)).map_err(failed(&path))?;
         let file_bytes = FILE_BYTES;
         Ok(Self { directory, keypair, network, path, file, bytes, file_bytes, number, previous })
     }

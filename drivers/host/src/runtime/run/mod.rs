@@ -10,7 +10,6 @@ mod inputs;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::io;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::IrohEndpoint;
@@ -347,7 +346,7 @@ impl Loop {
         self.supply_check.run_if_due(now, node.state(), &self.metrics);
         if self.measure_at <= now {
             self.measure_at = now + MEASURE_INTERVAL;
-            let left = memory::left_bytes(Path::new("/"));
+            let left = memory::available_bytes();
             if left.is_some_and(|left| self.shared.services.check_memory(left)) {
                 node.shrink_caches();
             }

@@ -93,7 +93,8 @@ impl Cli {
 #[derive(Debug, Args)]
 pub(crate) struct Global {
     /// Data directory of the node: identity, network and journal [env: BITCRAPS_DATA_DIR=]
-    /// [default: ~/.local/share/bitcraps]
+    #[cfg_attr(not(windows), doc = "[default: ~/.local/share/bitcraps]")]
+    #[cfg_attr(windows, doc = r"[default: %LOCALAPPDATA%\bitcraps]")]
     #[arg(long, global = true, help_heading = GLOBAL, value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
     /// Configuration file [env: BITCRAPS_CONFIG=] [default: bitcraps.toml in the data directory]

@@ -17,7 +17,6 @@ use bitcraps_protocol::chain::Body;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::client::{Client, ClientError};
-use rustix::process::Signal;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -315,7 +314,7 @@ impl Chaos {
             }
             Fault::Pause => {
                 for victim in victims {
-                    self.cluster.members()[*victim].signal(Signal::STOP)?;
+                    self.cluster.members()[*victim].set_paused(true)?;
                 }
                 counts.pause += 1;
             }
@@ -346,7 +345,7 @@ impl Chaos {
             }
             Fault::Pause => {
                 for victim in victims {
-                    self.cluster.members()[*victim].signal(Signal::CONT)?;
+                    self.cluster.members()[*victim].set_paused(false)?;
                 }
             }
             Fault::Partition => self.proxies.heal(),
@@ -432,7 +431,7 @@ impl Chaos {
             problems.push(sentence(&error));
             for member in self.cluster.members() {
                 // A paused process would not handle SIGTERM.
-                let _ = member.signal(Signal::CONT);
+                let _ = member.set_paused(false);
             }
         }
         problems.extend(self.cluster.stop_nodes().await?);

@@ -255,7 +255,7 @@ impl Cluster {
     /// Removes temporary data, or keeps it for debugging if the run failed.
     pub(super) fn clean_up(&self, succeeded: bool) -> io::Result<()> {
         if self.is_temporary && succeeded {
-            std::fs::remove_dir_all(&self.directory)?;
+            bitcraps_host::files::remove_dir_all(&self.directory)?;
         } else if self.is_temporary {
             aside(&format!("the nodes' data is kept in {}", self.directory.display()));
         }
@@ -269,10 +269,9 @@ impl Cluster {
 }
 
 fn temporary_directory() -> io::Result<PathBuf> {
-    use std::os::unix::fs::DirBuilderExt as _;
     let name = format!("bitcraps-dev-{}", std::process::id());
     let directory = std::env::temp_dir().join(name);
-    std::fs::DirBuilder::new().mode(0o700).create(&directory)?;
+    crate::cli::sys::create_temporary_directory(&directory)?;
     Ok(directory)
 }
 

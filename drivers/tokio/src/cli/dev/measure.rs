@@ -71,14 +71,6 @@ impl Samples {
     }
 }
 
-/// Returns a process's resident memory in bytes, on Linux.
-pub(super) fn resident_bytes(process: u32) -> Option<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-    let kilobytes = line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?;
-    Some(kilobytes * 1024)
-}
-
 pub(super) fn binary_bytes() -> Option<u64> {
     let path = std::env::current_exe().ok()?;
     Some(std::fs::metadata(path).ok()?.len())

@@ -9,12 +9,12 @@ use anyhow::{Context as _, bail};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{self, Flags, Layer};
 use bitcraps_tokio::runtime::Running;
-use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::cli::exit::Stopped;
+use crate::cli::sys;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time between SIGTERM and SIGKILL.
@@ -72,10 +72,10 @@ impl Member {
         }
     }
 
-    pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
-        let process = self.process().and_then(|id| Pid::from_raw(id.cast_signed()));
+    pub(super) fn set_paused(&self, is_paused: bool) -> anyhow::Result<()> {
+        let process = self.process();
         let process = process.with_context(|| format!("{} is not a running process", self.name))?;
-        Ok(kill_process(process, signal)?)
+        Ok(sys::set_paused(process, is_paused)?)
     }
 
     pub(super) async fn stop(self) -> anyhow::Result<()> {
@@ -123,9 +123,9 @@ async fn process(
             command.arg("--peers").arg(peers.join(","));
         }
     }
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(log_file).kill_on_drop(true);
+    command.stdout(Stdio::piped()).stderr(log_file).kill_on_drop(true);
     // Ctrl-C should reach only `dev`, which then stops its nodes gracefully.
-    command.process_group(0);
+    sys::supervise(&mut command);
     let mut child = command.spawn()?;
     let mut lines = BufReader::new(child.stdout.take().context("no output")?).lines();
     let ready = async {
@@ -142,9 +142,7 @@ async fn process(
 }
 
 async fn stop_process(mut child: Child) -> anyhow::Result<()> {
-    if let Some(process) = child.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
-        kill_process(process, Signal::TERM)?;
-    }
+    sys::request_stop(&mut child)?;
     let Ok(status) = timeout(STOP_TIMEOUT, child.wait()).await else {
         child.kill().await?;
         bail!("the process did not stop in time and was killed");

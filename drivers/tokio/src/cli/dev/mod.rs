@@ -26,8 +26,9 @@ use self::cluster::Cluster;
 pub(crate) use self::humans::{Humans, Wait};
 use self::measure::Shared;
 use self::play::{Game, ROLL_DELAY};
-use super::operate::node::Signals;
-use crate::cli::args::Dev;
+use super::sys::Signals;
+use crate::cli::args::{Dev, Fault};
+use crate::cli::exit::Usage;
 use crate::cli::network::entropy;
 use crate::cli::output::Output;
 
@@ -35,6 +36,9 @@ use crate::cli::output::Output;
 const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);
 
 pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
+    if cfg!(windows) && arguments.chaos.contains(&Fault::Pause) {
+        bail!(Usage("Windows cannot pause a process; use --chaos kill,partition,power".into()));
+    }
     let stop = stop_signal()?;
     if !arguments.chaos.is_empty() {
         return chaos::run(arguments, output, stop).await;

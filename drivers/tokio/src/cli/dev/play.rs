@@ -22,7 +22,7 @@ use super::bot::{Bot, find_table};
 use super::bot_name;
 use super::cluster::Cluster;
 use super::humans::{Humans, Wait};
-use super::measure::{Shared, binary_bytes, resident_bytes};
+use super::measure::{Shared, binary_bytes};
 use super::report::{Figures, Report};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
@@ -33,6 +33,7 @@ use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{Output, aside, grouped, words};
 use crate::cli::play::receipt::{file_name, save};
 use crate::cli::shell::{open_in_browser, start};
+use crate::cli::sys::resident_bytes;
 
 const BANK: u64 = 500_000;
 const TABLE_NAME: &str = "bots";

@@ -13,7 +13,6 @@ mod news;
 mod night;
 pub(super) mod reach;
 pub(super) mod rescue;
-mod sleep;
 pub(super) mod standings;
 pub(super) mod table;
 pub(super) mod unseat;
@@ -37,7 +36,6 @@ use tokio::sync::watch;
 use self::announce::announce;
 use self::console::Console;
 use self::night::Night;
-use self::sleep::SleepLock;
 use super::args::Host;
 use super::dev::Humans;
 use super::exit::Usage;
@@ -48,6 +46,12 @@ use super::output::labels::Labels;
 use super::output::{aside, plain};
 use super::session::Session;
 use super::shell;
+use super::sys::SleepLock;
+
+const SLEEP_PREVENTED: &str =
+    "note: idle sleep is blocked during the game; keep a laptop's lid open";
+const SLEEP_NOT_PREVENTED: &str =
+    "warning: cannot prevent sleep; turn it off in this computer's power settings";
 
 const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
@@ -110,7 +114,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             if let Some(link) = announce().await?.filter(|_| host.open) {
                 shell::open_in_browser(&link);
             }
-            aside(if sleep_lock.is_some() { sleep::PREVENTED } else { sleep::NOT_PREVENTED });
+            aside(if sleep_lock.is_some() { SLEEP_PREVENTED } else { SLEEP_NOT_PREVENTED });
             has_started.send_replace(true);
             let source = source.get().expect("`prepare` has run").clone();
             let own = running.address().peer.to_string();

@@ -77,7 +77,7 @@ pub(crate) fn export(config: &Config, file: &Path, output: Output) -> anyhow::Re
     paths.extend(portable(home).filter(|(_, path)| path.exists()));
     if let Err(error) = fs::write(staging.0.join(FORMAT), []).and_then(|()| pack(out, &paths)) {
         // The write error matters more.
-        let _ = fs::remove_file(file);
+        let _ = files::remove_file(file);
         return Err(error).context(format!("cannot write {shown}"));
     }
     write_whole(&data_dir.moved_marker(), &[])?;
@@ -131,20 +131,20 @@ pub(crate) fn import(data_dir: &DataDir, file: &Path, output: Output) -> anyhow:
     write_whole(&data_dir.moved_marker(), &[])?;
     // Even at the same height, the old journal lacks the votes from the other computer.
     if let Some(aside) = aside {
-        fs::rename(&journal, aside)?;
+        files::rename(&journal, aside)?;
     }
     for (name, path) in portable(home).filter(|(name, _)| staging.0.join(name).exists()) {
         files::create_subdirectory(path.parent().unwrap_or(home))?;
-        fs::rename(staging.0.join(name), path)?;
+        files::rename(staging.0.join(name), path)?;
     }
     files::create_subdirectory(&data_dir.game_backups())?;
-    fs::rename(staging.0.join(&last.name), data_dir.game_backups().join(&last.name))?;
+    files::rename(staging.0.join(&last.name), data_dir.game_backups().join(&last.name))?;
     let restored = rescue::recover(data_dir, &verified.genesis, &keypair, None, false)?;
     if restored.height.unwrap_or_default() != verified.height.0 {
         let text = "this directory has higher backups of the game; choose another --data-dir";
         bail!(Unsafe(text.into()));
     }
-    fs::remove_file(data_dir.moved_marker())?;
+    files::remove_file(data_dir.moved_marker())?;
     let name = plain(&verified.genesis.name.to_string());
     output.answer(&json!({ "name": name, "height": verified.height.0 }), || {
         let height = grouped(verified.height.0);
@@ -195,7 +195,7 @@ fn unpack(input: File, directory: &Path) -> anyhow::Result<()> {
 impl Staging {
     fn new(home: &Path) -> anyhow::Result<Self> {
         let path = home.join("move.unfinished");
-        files::ignore_missing(fs::remove_dir_all(&path))
+        files::ignore_missing(files::remove_dir_all(&path))
             .and_then(|()| files::create_subdirectory(&path))
             .with_context(|| format!("cannot create {}", path.display()))?;
         Ok(Self(path))
@@ -205,6 +205,6 @@ impl Staging {
 impl Drop for Staging {
     fn drop(&mut self) {
         // Otherwise the next move removes it.
-        let _ = fs::remove_dir_all(&self.0);
+        let _ = files::remove_dir_all(&self.0);
     }
 }

@@ -31,6 +31,11 @@ pub(crate) const NO_PUBLIC_PAGE: &str = "public relays do not serve the web page
 pub(crate) const OFFLINE: &str = "works only on this computer, which is not on a network";
 pub(crate) const OFFLINE_ADVICE: &str =
     "join a Wi-Fi network, start a hotspot, or restart with --advertise HOST:PORT";
+/// Windows asks once for each program, and blocks it if the prompt is dismissed.
+const FIREWALL_PROMPT: &str =
+    "note: if Windows Firewall asks, allow bitcraps on private and public networks";
+const FIREWALL_SETTINGS: &str =
+    "Search Start for \"Allow an app through Windows Firewall\", and tick bitcraps.";
 /// The suffixes of names that only a local network resolves.
 const LOCAL_DOMAINS: [&str; 5] = [".local", ".lan", ".internal", ".home.arpa", ".localhost"];
 
@@ -62,11 +67,15 @@ pub(crate) fn limit(page: Option<&str>, ticket: &str) -> Option<&'static str> {
 }
 
 /// Returns up to two lines for the invitation: a warning if other devices cannot use its address,
-/// or else the alternatives to it.
+/// or else the alternatives to it. On Windows another line explains the firewall's prompt.
 pub(super) fn notes(running: &Running) -> Vec<String> {
     let Some(address) = LinkAddress::of(running) else { return Vec::new() };
     let first = running.link_page().and_then(|page| page.split('/').nth(2)).map(host_of);
-    address.notes(&address.candidates(), first)
+    let mut notes = address.notes(&address.candidates(), first);
+    if cfg!(windows) && !address.is_loopback() && address.remote_connections == 0 {
+        notes.push(FIREWALL_PROMPT.into());
+    }
+    notes
 }
 
 /// Whether the invitation works only on this computer, so that [`notes`] replace its [`limit`].
@@ -149,13 +158,17 @@ impl LinkAddress {
     }
 
     /// Returns the usual reasons why no other device has connected.
-    pub(crate) fn usual_causes(&self) -> [String; 2] {
+    pub(crate) fn usual_causes(&self) -> Vec<String> {
         let ports: Vec<_> = self.ports.iter().map(u16::to_string).collect();
         let ports = ports.join(" and ");
-        [
-            format!("No other device has connected yet. Does the firewall allow TCP {ports}?"),
+        let mut lines = vec![format!(
+            "No other device has connected yet. Does the firewall allow TCP {ports}?"
+        )];
+        lines.extend(cfg!(windows).then(|| FIREWALL_SETTINGS.into()));
+        lines.push(
             "Are friends on the same Wi-Fi? A VPN or a guest Wi-Fi can also block the link.".into(),
-        ]
+        );
+        lines
     }
 
     /// Returns the addresses among which the node chooses.
@@ -306,7 +319,7 @@ impl Change {
             Self::BackOnline => {
                 vec![format!("The network is back; the link to {host} works again.")]
             }
-            Self::NobodyConnected => address.usual_causes().into(),
+            Self::NobodyConnected => address.usual_causes(),
         }
     }
 }

@@ -181,7 +181,7 @@ pub(super) fn recover(
 }
 
 fn advice(place: Option<&str>) -> String {
-    let place = place.and_then(|place| shlex::try_quote(place).ok());
+    let place = place.and_then(crate::cli::sys::quote);
     let flag = place.map(|place| format!(" --target {place}")).unwrap_or_default();
     format!("Restore it with: bitcraps game restore{flag}")
 }

@@ -15,9 +15,8 @@ use serde::Serialize;
 use self::token::Token;
 use crate::cli::args::gateway::Gateway as Arguments;
 use crate::cli::exit::Usage;
-use crate::cli::operate::node::Signals;
-use crate::cli::operate::supervisor;
 use crate::cli::output::{Output, aside};
+use crate::cli::sys::{Signals, supervisor};
 
 /// The subdirectory of the data directory for the token and the certificate.
 const DIRECTORY: &str = "gateway";

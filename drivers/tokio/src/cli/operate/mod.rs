@@ -13,4 +13,3 @@ pub(super) mod node;
 pub(super) mod reset;
 pub(super) mod status;
 pub(super) mod store;
-pub(super) mod supervisor;

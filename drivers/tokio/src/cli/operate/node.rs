@@ -18,16 +18,16 @@ use bitcraps_tokio::runtime::{Claim, Identity, Running};
 use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
 use bitcraps_tokio::web::fingerprint;
 use serde::Serialize;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
 use super::arrival::Arrival;
-use super::{key, supervisor};
+use super::key;
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::network::validators;
 use crate::cli::output::words::short;
 use crate::cli::output::{Output, aside, grouped};
+use crate::cli::sys::{Signals, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -372,25 +372,4 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<Trust
         )
     })?;
     Ok(ready.trust)
-}
-
-/// Receives SIGINT and SIGTERM from the moment it is created.
-pub(crate) struct Signals {
-    interrupt: Signal,
-    terminate: Signal,
-}
-
-impl Signals {
-    pub(crate) fn new() -> std::io::Result<Self> {
-        let interrupt = signal(SignalKind::interrupt())?;
-        Ok(Self { interrupt, terminate: signal(SignalKind::terminate())? })
-    }
-
-    /// Waits for the next signal.
-    pub(crate) async fn recv(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-        }
-    }
 }

@@ -54,7 +54,7 @@ pub(crate) fn argument(key: &str, label: &str) -> String {
     if label.chars().all(|letter| letter.is_alphanumeric() || "#_-.".contains(letter)) {
         return label.to_owned();
     }
-    shlex::try_quote(label).map_or_else(|_| short(key).to_owned(), Into::into)
+    crate::cli::sys::quote(label).unwrap_or_else(|| short(key).to_owned())
 }
 
 /// Shortens a label to `width` columns. The end of a label may be all that distinguishes it, so a

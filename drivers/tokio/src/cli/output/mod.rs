@@ -120,16 +120,6 @@ pub(crate) fn signed(net: impl Into<i128>) -> String {
     format!("{sign}{}", grouped(chips))
 }
 
-/// Returns whether the POSIX locale uses UTF-8.
-pub(crate) fn has_unicode() -> bool {
-    let set = |name| std::env::var(name).ok().filter(|value: &String| !value.is_empty());
-    let locale = set("LC_ALL").or_else(|| set("LC_CTYPE")).or_else(|| set("LANG"));
-    locale.is_some_and(|locale| {
-        let locale = locale.to_lowercase();
-        locale.contains("utf-8") || locale.contains("utf8")
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -55,7 +55,8 @@ pub(crate) async fn write(
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
         let words = words(&view, &labels);
-        format!("{words}{trust}written to {path}; verify it with: bitcraps verify {path}")
+        let argument = bitcraps_host::sys::path_argument(path.as_ref());
+        format!("{words}{trust}written to {path}; verify it with: bitcraps verify {argument}")
     })
 }
 

@@ -33,7 +33,10 @@ const ALL_KEYS: [(&str, &str); 18] = [
     ("S", "leave the table; contract bets play out, the others come down"),
     ("m", "list all tables"),
     ("Ctrl-L", "redraw the screen"),
-    ("Ctrl-Z", "suspend to the shell; fg resumes"),
+    (
+        "Ctrl-Z",
+        if cfg!(windows) { "not available on Windows" } else { "suspend to the shell; fg resumes" },
+    ),
     ("q", "quit; you keep your seat and your bets"),
 ];
 

@@ -24,7 +24,6 @@ use bitcraps_host::api::{ChatRequest, HostedSummary};
 use bitcraps_protocol::node::RESTORED_GAME;
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::feed::{Action, Feed, Payload, Submitter, Update};
@@ -33,8 +32,9 @@ use self::terminal::Tty;
 use self::theme::Theme;
 use super::args;
 use super::exit::{Interrupted, Stopped};
-use super::output::{Output, aside, has_unicode, words};
+use super::output::{Output, aside, words};
 use super::session::Session;
+use super::sys::{Signals, has_unicode};
 
 const TICK: Duration = Duration::from_millis(250);
 const INITIAL_CHIP: u64 = 10;
@@ -78,25 +78,6 @@ struct App {
     read_at: Instant,
 }
 
-struct ExitSignals([Signal; 3]);
-
-impl ExitSignals {
-    fn new() -> io::Result<Self> {
-        let kinds = [SignalKind::terminate(), SignalKind::hangup(), SignalKind::interrupt()];
-        let [one, two, three] = kinds.map(signal);
-        Ok(Self([one?, two?, three?]))
-    }
-
-    async fn next(&mut self) {
-        let [one, two, three] = &mut self.0;
-        tokio::select! {
-            _ = one.recv() => {}
-            _ = two.recv() => {}
-            _ = three.recv() => {}
-        }
-    }
-}
-
 impl App {
     fn start(
         session: Session,
@@ -121,7 +102,7 @@ impl App {
     /// Runs until the player quits, and returns a reminder if they are still seated.
     async fn run(mut self) -> anyhow::Result<Option<String>> {
         let mut keys = EventStream::new();
-        let mut signals = ExitSignals::new()?;
+        let mut signals = Signals::with_hangup()?;
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -156,7 +137,7 @@ impl App {
                     None
                 }
                 _ = tick.tick() => None,
-                () = signals.next() => return Err(Interrupted.into()),
+                () = signals.recv() => return Err(Interrupted.into()),
             };
             if let Some(request) = request
                 && self.execute(request)?
@@ -206,6 +187,9 @@ impl App {
                 self.visit(table);
             }
             Request::Redraw => self.tty.redraw()?,
+            Request::Suspend if cfg!(windows) => {
+                self.screen.show_error("Windows cannot suspend a program; press q to quit");
+            }
             Request::Suspend => self.tty.suspend()?,
             Request::Quit => return Ok(true),
         }

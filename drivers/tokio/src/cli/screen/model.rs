@@ -206,6 +206,13 @@ impl Screen {
     }
 
     pub(super) fn press(&mut self, key: KeyEvent) -> Option<Request> {
+        // Windows reports AltGr, which many layouts need for `@` or `ą`, as Ctrl and Alt.
+        let key = match cfg!(windows)
+            && key.modifiers.contains(KeyModifiers::CONTROL | KeyModifiers::ALT)
+        {
+            true => KeyEvent::from(key.code),
+            false => key,
+        };
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return match key.code {
                 KeyCode::Char('c' | 'd') => Some(Request::Quit),

@@ -12,11 +12,11 @@ use crossterm::terminal::{
 };
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
-use rustix::process::{Signal, getpid, kill_process};
 
 use super::draw::draw;
 use super::model::Screen;
 use super::theme::Theme;
+use crate::cli::sys;
 
 const PANICKED: i32 = 101;
 
@@ -55,7 +55,7 @@ impl Tty {
     /// Suspends the process, as Ctrl-Z does, until the shell resumes it.
     pub(super) fn suspend(&mut self) -> io::Result<()> {
         restore();
-        kill_process(getpid(), Signal::TSTP)?;
+        sys::suspend()?;
         enter()?;
         self.redraw()
     }

@@ -1,18 +1,14 @@
 //! Reads the console's lines from standard input, without suspending a background job.
 
-use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read};
+use std::io::{BufRead as _, BufReader, Read as _};
 use std::thread;
-use std::time::Duration;
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::getpgrp;
-use rustix::termios::tcgetpgrp;
 use tokio::sync::mpsc;
+
+use crate::cli::sys::Input;
 
 /// The maximum length of a line; the rest is read as another line.
 const LINE_BYTES: u64 = 4096;
-/// The interval at which a background job checks whether it is in the foreground again.
-const FOREGROUND_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Reads standard input on a thread, because a blocking read cannot be cancelled.
 pub(super) fn read_lines() -> mpsc::Receiver<String> {
@@ -27,26 +23,4 @@ pub(super) fn read_lines() -> mpsc::Receiver<String> {
         }
     });
     receiver
-}
-
-/// Standard input. A process that reads its terminal as a background job is suspended, even if the
-/// read began before Ctrl-Z and `bg`. So this waits in `poll`, and reads only in the foreground.
-struct Input;
-
-impl Read for Input {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let stdin = io::stdin();
-        let has_input = |timeout| poll(&mut [PollFd::new(&stdin, PollFlags::IN)], timeout);
-        while stdin.is_terminal() {
-            has_input(None)?;
-            // This fails for a terminal other than the controlling one, which has no job control.
-            if tcgetpgrp(&stdin).is_ok_and(|group| group != getpgrp()) {
-                thread::sleep(FOREGROUND_INTERVAL);
-            } else if has_input(Some(&Timespec { tv_sec: 0, tv_nsec: 0 }))? > 0 {
-                // The first input may have been the shell's `fg`.
-                break;
-            }
-        }
-        Ok(rustix::io::read(&stdin, buffer)?)
-    }
 }

@@ -6,6 +6,7 @@
 
 mod input;
 
+use std::env::consts::EXE_SUFFIX;
 use std::io::{self, IsTerminal as _};
 use std::pin::pin;
 use std::time::Duration;
@@ -202,13 +203,15 @@ fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
     // PowerShell may start piped text with a byte order mark.
     let line = line.trim_start_matches('\u{feff}');
     // Unlike a shell, keep the `#` of a label and the apostrophe of a name.
-    let quoted = line.contains(['"', '\'']).then(|| shlex::split(line)).flatten();
+    let quoted = line.contains(['"', '\'']).then(|| crate::cli::sys::split(line)).flatten();
     let words = quoted.unwrap_or_else(|| line.split_whitespace().map(Into::into).collect());
+    let is_program =
+        |word: &str| word.strip_suffix(EXE_SUFFIX).unwrap_or(word).ends_with("bitcraps");
     let mut words = match &words[..] {
-        [program, flag, _, rest @ ..] if program.ends_with("bitcraps") && flag == "--data-dir" => {
+        [program, flag, _, rest @ ..] if is_program(program) && flag == "--data-dir" => {
             rest.to_vec()
         }
-        [program, rest @ ..] if program.ends_with("bitcraps") => rest.to_vec(),
+        [program, rest @ ..] if is_program(program) => rest.to_vec(),
         all => all.to_vec(),
     };
     if words.len() > 1 && words[0] == "game" {

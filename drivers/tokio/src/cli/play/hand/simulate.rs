@@ -18,7 +18,8 @@ use serde::Serialize;
 use super::chart::Chart;
 use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, aside, grouped, has_unicode, signed};
+use crate::cli::output::{Output, aside, grouped, signed};
+use crate::cli::sys::has_unicode;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 

@@ -10,11 +10,6 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-pub(super) const PREVENTED: &str =
-    "note: idle sleep is blocked during the game; keep a laptop's lid open";
-pub(super) const NOT_PREVENTED: &str =
-    "warning: cannot prevent sleep; turn it off in this computer's power settings";
-
 /// How long the tools may take to get the lock. They usually need a few milliseconds.
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -28,14 +23,14 @@ const SYSTEMD: &[&str] = &["systemd-inhibit", "--what=idle", "--who=bitcraps", "
 const REASON: &str = "Hosting a game";
 
 /// Keeps the machine from sleeping when idle, until it is dropped or the process ends.
-pub(super) struct SleepLock {
+pub(crate) struct SleepLock {
     /// Owns the pipe.
     _tool: Child,
 }
 
 impl SleepLock {
     /// Takes the lock. Returns `None` if this system has no tool for it, refuses, or is too slow.
-    pub(super) async fn acquire() -> Option<Self> {
+    pub(crate) async fn acquire() -> Option<Self> {
         let desktop = std::env::var("XDG_CURRENT_DESKTOP").unwrap_or_default();
         let first = async {
             for tool in tools(std::env::consts::OS, &desktop) {
@@ -54,7 +49,6 @@ impl SleepLock {
         command.args(&tool[1..]).args(HOLD).current_dir("/").kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         // Keeps the terminal's Ctrl-C and Ctrl-Z from reaching the tool.
-        #[cfg(unix)]
         command.process_group(0);
         let mut child = command.spawn()?;
         child.stdout.take().expect("it is piped").read_u8().await?;

@@ -1,0 +1,12 @@
+//! What the command line does differently on Unix and Windows: signals, the terminal, the shell and
+//! the sleep lock. Both platforms define the same items.
+
+#[cfg(unix)]
+mod unix;
+#[cfg(windows)]
+mod windows;
+
+#[cfg(unix)]
+pub(super) use self::unix::*;
+#[cfg(windows)]
+pub(super) use self::windows::*;

@@ -1,0 +1,118 @@
+//! Linux, macOS and other Unix systems.
+
+mod input;
+mod sleep;
+pub(crate) mod supervisor;
+
+use std::borrow::Cow;
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+use std::process::Stdio;
+
+use anyhow::Context as _;
+use futures_util::future::select_all;
+use rustix::process::{Pid, Signal, getpid, kill_process};
+use tokio::process::{Child, Command};
+use tokio::signal::unix::{self, SignalKind};
+
+pub(crate) use self::input::Input;
+pub(crate) use self::sleep::SleepLock;
+
+/// Receives requests to stop from the moment it is created.
+pub(crate) struct Signals(Vec<unix::Signal>);
+
+impl Signals {
+    /// Receives SIGINT and SIGTERM.
+    pub(crate) fn new() -> io::Result<Self> {
+        Self::of(&[SignalKind::interrupt(), SignalKind::terminate()])
+    }
+
+    /// Also receives SIGHUP, for a program that cannot outlive its terminal.
+    pub(crate) fn with_hangup() -> io::Result<Self> {
+        Self::of(&[SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()])
+    }
+
+    fn of(kinds: &[SignalKind]) -> io::Result<Self> {
+        kinds.iter().copied().map(unix::signal).collect::<io::Result<_>>().map(Self)
+    }
+
+    /// Waits for the next signal.
+    pub(crate) async fn recv(&mut self) {
+        select_all(self.0.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
+    }
+}
+
+/// Prepares a `bitcraps` child process for [`request_stop`], and keeps Ctrl-C from reaching it.
+pub(crate) fn supervise(command: &mut Command) {
+    command.stdin(Stdio::null()).process_group(0);
+}
+
+/// Asks a child process that was prepared with [`supervise`] to stop.
+pub(crate) fn request_stop(child: &mut Child) -> io::Result<()> {
+    child.id().map_or(Ok(()), |id| signal(id, Signal::TERM))
+}
+
+/// Pauses or resumes a process.
+pub(crate) fn set_paused(process: u32, is_paused: bool) -> io::Result<()> {
+    signal(process, if is_paused { Signal::STOP } else { Signal::CONT })
+}
+
+fn signal(process: u32, signal: Signal) -> io::Result<()> {
+    Pid::from_raw(process.cast_signed()).map_or(Ok(()), |id| Ok(kill_process(id, signal)?))
+}
+
+/// Suspends this process, as Ctrl-Z does, until the shell resumes it.
+pub(crate) fn suspend() -> io::Result<()> {
+    Ok(kill_process(getpid(), Signal::TSTP)?)
+}
+
+/// Returns a process's resident memory in bytes, on Linux.
+pub(crate) fn resident_bytes(process: u32) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    let kilobytes = line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?;
+    Some(kilobytes * 1024)
+}
+
+/// Creates a new directory for this user in the temporary directory. Fails if it exists.
+pub(crate) fn create_temporary_directory(path: &Path) -> io::Result<()> {
+    std::fs::DirBuilder::new().mode(0o700).create(path)
+}
+
+/// Does nothing: terminals interpret escape sequences by default.
+pub(crate) fn prepare_terminal() {}
+
+/// Returns whether the POSIX locale uses UTF-8.
+pub(crate) fn has_unicode() -> bool {
+    let set = |name| std::env::var(name).ok().filter(|value: &String| !value.is_empty());
+    let locale = set("LC_ALL").or_else(|| set("LC_CTYPE")).or_else(|| set("LANG"));
+    locale.is_some_and(|locale| {
+        let locale = locale.to_lowercase();
+        locale.contains("utf-8") || locale.contains("utf8")
+    })
+}
+
+/// Returns `text` as one argument for the shell, if it can be quoted.
+pub(crate) fn quote(text: &str) -> Option<String> {
+    shlex::try_quote(text).ok().map(Cow::into_owned)
+}
+
+/// Returns the start of a command that runs the program at `path`.
+pub(crate) fn call(path: &str) -> String {
+    // Paths have no NUL, the one thing that cannot be quoted.
+    quote(path).unwrap_or_else(|| path.into())
+}
+
+/// Splits a command into words as the shell does. Returns `None` if a quote is not closed.
+pub(crate) fn split(line: &str) -> Option<Vec<String>> {
+    shlex::split(line)
+}
+
+/// Opens a link in the default browser, without waiting for it.
+pub(crate) fn open_link(link: &str) -> anyhow::Result<()> {
+    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let mut command = Command::new(program);
+    command.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command.spawn().map(drop).context(program)
+}
