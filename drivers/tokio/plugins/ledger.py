@@ -7,6 +7,7 @@ run = ["python3", "/path/to/ledger.py"]
 """
 import csv
 import http.client
+import io
 import json
 import os
 import re
@@ -19,10 +20,38 @@ FILE = "ledger.csv"
 COLUMNS = ["time", "block", "event", "table", "name", "round", "bet", "amount", "dice", "change", "balance", "peer"]
 
 
+class Pipe:
+    """The named pipe that replaces the socket on Windows, with the methods that `http.client` calls."""
+
+    def __init__(self) -> None:
+        with open("api.pipe", encoding="ascii") as file:
+            name = file.read()
+        for attempts_left in reversed(range(200)):
+            try:
+                self.file = open(name, "r+b", buffering=0)
+                break
+            except OSError:  # the pipe is busy for a moment after each connection
+                if not attempts_left:
+                    raise
+                time.sleep(0.05)
+
+    def sendall(self, data: bytes) -> None:
+        self.file.write(data)
+
+    def makefile(self, mode: str) -> io.BufferedReader:
+        return io.BufferedReader(self.file)
+
+    def close(self) -> None:
+        """Leaves the pipe to the response, which closes it."""
+
+
 class Node(http.client.HTTPConnection):
     """A connection to the node's socket in this plugin's directory."""
 
     def connect(self):
+        if os.name == "nt":
+            self.sock = Pipe()
+            return
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.connect("api.sock")
 
@@ -79,7 +108,7 @@ def append_entries(block, since):
 
 
 newest = append_entries(last_block(), 0)
-for line in sys.stdin:
+for line in sys.stdin.buffer:
     event = json.loads(line)
     # A table can return a bet or a bank in a block without transactions.
     if event["type"] in ("finalized", "missed"):

@@ -9,6 +9,7 @@ environment = { WEBHOOK_URL = "https://…" }     # for Discord also: WEBHOOK_FI
 import collections
 import email.utils
 import http.client
+import io
 import json
 import os
 import socket
@@ -32,10 +33,38 @@ alerts, news = collections.deque(maxlen=1000), collections.deque(maxlen=100)
 queued = threading.Semaphore(0)
 
 
+class Pipe:
+    """The named pipe that replaces the socket on Windows, with the methods that `http.client` calls."""
+
+    def __init__(self) -> None:
+        with open("api.pipe", encoding="ascii") as file:
+            name = file.read()
+        for attempts_left in reversed(range(200)):
+            try:
+                self.file = open(name, "r+b", buffering=0)
+                break
+            except OSError:  # the pipe is busy for a moment after each connection
+                if not attempts_left:
+                    raise
+                time.sleep(0.05)
+
+    def sendall(self, data: bytes) -> None:
+        self.file.write(data)
+
+    def makefile(self, mode: str) -> io.BufferedReader:
+        return io.BufferedReader(self.file)
+
+    def close(self) -> None:
+        """Leaves the pipe to the response, which closes it."""
+
+
 class Node(http.client.HTTPConnection):
     """A connection to the node's socket in this plugin's directory."""
 
     def connect(self):
+        if os.name == "nt":
+            self.sock = Pipe()
+            return
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.connect("api.sock")
 
@@ -97,7 +126,7 @@ def enqueue(queue, message):
 def read_events():
     """Queues a message for each event of interest. Never waits for the chat, so that no alert is missed."""
     known = seats()
-    for line in sys.stdin:
+    for line in sys.stdin.buffer:
         event = json.loads(line)
         kind = event["type"]
         if kind == "settled":
