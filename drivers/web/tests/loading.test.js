@@ -220,6 +220,23 @@ test('a browser that opens only its first WebSocket joins', async () => {
   await page.locator('.seat', { hasText: /Cleo|You/ }).waitFor();
 });
 
+test('a page that has been online does not reload when its WebSockets fail', async () => {
+  const [night, page] = await Promise.all([host(), phone()]);
+  /** @type {import('playwright-core').WebSocketRoute[]} */
+  const sockets = [];
+  let isBlocked = false;
+  await page.routeWebSocket('**/link', (socket) => void (isBlocked ? socket.close() : sockets.push(socket, socket.connectToServer())));
+  await page.goto(night.link);
+  await page.locator('#join-name').fill('Dana');
+  await button(page, 'Join with 500 chips').tap();
+  await hasChips(page, 500);
+  const loadedAt = await page.evaluate(() => performance.timeOrigin);
+  isBlocked = true;
+  await Promise.all(sockets.map((socket) => socket.close()));
+  await page.locator('#bar', { hasText: 'Try another browser' }).waitFor();
+  assert.equal(await page.evaluate(() => performance.timeOrigin), loadedAt);
+});
+
 test('a browser that opens no WebSocket is told so', async () => {
   const [night, page] = await Promise.all([host(), phone()]);
   await limitSockets(page, 0);

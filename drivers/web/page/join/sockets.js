@@ -26,6 +26,8 @@ export const areSocketsBlocked = () => probes > 0;
 /** Runs until the node halts. @param {import('../node/node.js').PageNode} node @param {() => void} reload */
 export async function watchSockets(node, reload) {
   const genesis = ofGame.get('genesis');
+  let wasOnline = node.condition.online;
+  node.addEventListener('change', () => (wasOnline ||= node.condition.online));
   while (!node.condition.halted) {
     await sleep(PROBE_MS);
     const isUnopened = () => node.links.unopenedMs(ROOT.href) >= PROBE_MS;
@@ -35,7 +37,8 @@ export async function watchSockets(node, reload) {
     const name = probes === 1 && (await findServer(ROOT).catch(() => null))?.local_name;
     if (name) node.links.suggest(`${name}:${ROOT.port || 80}`);
     // A first visit takes one WebSocket for the genesis and one to play. Once that is stored, a reload needs only one.
-    if (probes === RELOAD_PROBES && ofGame.get('genesis') !== genesis) return reload();
+    // A page that has been online had both, and would only lose its pending bets.
+    if (probes === RELOAD_PROBES && !wasOnline && ofGame.get('genesis') !== genesis) return reload();
     if (probes === ADVICE_PROBES) showBar(node, doorText.join.noSocket, [text.again, reload]);
   }
   hideBar(node);

@@ -9,7 +9,7 @@ import { callOf } from '../table/stage.js';
 import { say, signed } from '../text/format.js';
 import { counted, words } from '../text/social.js';
 import { save } from '../ui/device.js';
-import { h, put, redraw } from '../ui/dom.js';
+import { h, put, redraw, tell } from '../ui/dom.js';
 import { pair } from '../ui/pieces.js';
 import { Sheet } from '../ui/sheet.js';
 import { Absence } from './absence.js';
@@ -28,6 +28,9 @@ export class Rolls {
   #game;
   #sheet = new Sheet('rolls-sheet', text.title);
   #missedSheet = new Sheet('missed-sheet', words.missed.title);
+  #summary = h('p', { id: 'missed', role: 'status' });
+  /** The absence in that sheet. @type {Absence | null} */
+  #reported = null;
   /** @type {Book | null} */
   #book = null;
   /** The latest roll that is recorded or being fetched. @type {{table: number, round: number} | null} */
@@ -55,6 +58,8 @@ export class Rolls {
     const { node, id } = this.#game;
     const scene = node.company.latest(id);
     this.#wasAway ||= document.hidden;
+    // The refusal of a bet that was made offline can arrive after the receipts.
+    if (this.#reported) tell(this.#summary, this.#reported.summary);
     if (!scene) return;
     if (this.#book?.player !== scene.you.key) [this.#book, this.#seen] = [new Book(node.condition.network, scene.you.key), null];
     const { table, seat, roll } = scene;
@@ -102,17 +107,17 @@ export class Rolls {
       this.#game.tell(absence.summary);
       return;
     }
-    const summary = h('p', { id: 'missed', role: 'status' });
     const list = h('ol', { class: 'roll-list' });
     const more = h('button', { type: 'button' }, words.missed.more);
     const draw = () => {
-      put(summary, absence.summary);
+      tell(this.#summary, absence.summary);
       put(list, ...absence.own.map((roll) => this.#row(roll.dice, roll.round, roll)));
       more.hidden = absence.waiting === 0;
     };
     more.addEventListener('click', () => !this.#isFetching && void this.#load(absence, table, book).then(draw));
+    this.#reported = absence;
     draw();
-    this.#missedSheet.open(summary, list, more);
+    this.#missedSheet.open(this.#summary, list, more);
   }
 
   /** @param {Scene} scene @param {Book} book */
