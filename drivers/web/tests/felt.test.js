@@ -55,6 +55,15 @@ for (const [name, size] of Object.entries(SIZES)) {
     }));
 }
 
+test('the table fits the browser windows of small laptops and tablets', () =>
+  screens.open(scene('point'), { size: SIZES.laptop }, async (page) => {
+    for (const size of [{ width: 1024, height: 730 }, { width: 1280, height: 600 }, { width: 1366, height: 650 }, { width: 1366, height: 705 }]) {
+      await page.setViewportSize(size);
+      await drawn(page);
+      assert.deepEqual({ size, faults: (await measure(page)).faults }, { size, faults: [] });
+    }
+  }));
+
 /** The spots of a group that arrow keys reach from its tab stop, and those that a finger finds. @param {Page} page @param {string} group */
 const reach = (page, group) =>
   page.evaluate((group) => {
@@ -151,7 +160,7 @@ test('the table shows what each total would win, the recent rolls, and one name 
     assert.deepEqual([await page.locator('.roll-list div > b').first().textContent(), await page.locator('#words').textContent()], ['Hard eight', 'Hard eight']);
 
     await show(page, afterRoll(scene('comeout', { round: 8 }), [3, 4], 'seven_out'));
-    assert.equal(await page.locator('#preview').textContent(), 'Bet to see here what each roll would win or lose.');
+    assert.equal(await page.locator('#preview').textContent(), 'Place a bet to see what each roll wins or loses.');
     await show(page, { ...scene('point', { round: 9 }), preview: undefined });
     assert.equal(await page.locator('#preview').textContent(), '');
   }));

@@ -59,7 +59,7 @@ export const words = {
 
   preview: {
     label: 'What the next roll would win or lose for you',
-    none: 'Bet to see here what each roll would win or lose.',
+    none: 'Place a bet to see what each roll wins or loses.',
     wins: 'wins {n}',
     loses: 'loses {n}',
     even: 'wins nothing',
@@ -127,7 +127,7 @@ export const words = {
     rolling: ['Rolling…', 'No more bets'],
     needsLine: ['Roll', 'Bet the pass line first'],
     needsBet: ['Roll', 'Place a bet first'],
-    roll: ['Roll', 'Everyone is ready'],
+    roll: ['Roll', 'Throw the dice'],
     rollEarly: ['Roll', '{n} still betting'],
     rollSent: ['Rolling…', '{n} still betting'],
     ready: ['Ready', '{who} has the dice'],
