@@ -1,8 +1,7 @@
 // @ts-check
 /**
  * A page from another machine over plain HTTP, where browsers withhold functions that they have on
- * `localhost`: two network namespaces with a cable between them. Their addresses exist nowhere else.
- * Also, the address that `host` chooses on laptops with several networks.
+ * `localhost`. Also, the address that `host` chooses on laptops with several networks.
  */
 
 import assert from 'node:assert/strict';
@@ -13,27 +12,11 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
+import { GUEST, HOUSE, ip, plug, unplug } from './cable.js';
 import { Network, ask, joinAs, node, start } from './network.js';
 import { PHONE, arrive, choose, hasChips, place, visit, wrong } from './people.js';
 
-const HOUSE = { namespace: `craps-house-${process.pid}`, device: 'house', address: '192.168.77.1' };
-const GUEST = { namespace: `craps-guest-${process.pid}`, device: 'guest', address: '192.168.77.2' };
-
-/** @param {string} words */
-const ip = (words) => execFileSync('ip', words.split(' '), { stdio: 'pipe' });
-
-/** Why there are no namespaces here; empty if there are. */
-function refusal() {
-  if (process.getuid?.() !== 0) return 'only root can make network namespaces';
-  try {
-    for (const { namespace } of [HOUSE, GUEST]) ip(`netns add ${namespace}`);
-    return '';
-  } catch (error) {
-    return `"ip netns" does not work here: ${error instanceof Error ? error.message : error}`;
-  }
-}
-
-const skip = refusal() || false;
+const skip = plug() || false;
 /** @type {Network | undefined} */
 let network;
 /** @type {import('playwright-core').Browser | undefined} */
@@ -41,23 +24,12 @@ let browser;
 
 before(async () => {
   if (skip) return;
-  ip(`link add ${HOUSE.device} netns ${HOUSE.namespace} type veth peer name ${GUEST.device} netns ${GUEST.namespace}`);
-  for (const { namespace, device, address } of [HOUSE, GUEST]) {
-    ip(`-n ${namespace} address add ${address}/30 dev ${device}`);
-    for (const name of ['lo', device]) ip(`-n ${namespace} link set ${name} up`);
-  }
   [network, browser] = await Promise.all([Network.start(HOUSE), launch(GUEST.namespace)]);
 });
 after(async () => {
   await browser?.close();
   await network?.close();
-  for (const { namespace } of [HOUSE, GUEST]) {
-    try {
-      ip(`netns delete ${namespace}`);
-    } catch {
-      // It was not made.
-    }
-  }
+  unplug();
 });
 
 test('a phone on the same network plays, and gets its chips back, over plain HTTP', { skip }, async () => {

@@ -194,10 +194,11 @@ export class Night {
   /** The short forms of the group link. */
   shortCode = { address: '', code: '', link: '', qr_link: '' };
 
-  /** @param {string} folder @param {string[]} flags */
-  constructor(folder, flags) {
+  /** @param {string} folder @param {string[]} flags @param {Place} [place] */
+  constructor(folder, flags, place = { address: '127.0.0.1' }) {
     this.folder = folder;
     this.flags = flags;
+    this.place = place;
   }
 
   /**
@@ -205,12 +206,13 @@ export class Night {
    *
    * @param {string[]} [flags] Further options of `bitcraps host`.
    * @param {object} [rules] Further house rules. By default the house never throws before the test does.
+   * @param {Place} [place] Without a namespace, the node listens on 127.0.0.1, and the address is only that of the links.
    */
-  static async start(flags = [], rules = {}) {
+  static async start(flags = [], rules = {}, place) {
     const folder = await mkdtemp(join(tmpdir(), 'bitcraps-night-'));
     const file = join(folder, 'rules.json');
     await writeFile(file, JSON.stringify({ window_ms: 1000, shooter_ms: 3_600_000, ...rules }));
-    const night = new Night(folder, ['--rules', file, ...flags]);
+    const night = new Night(folder, ['--rules', file, ...flags], place);
     await night.run();
     return night;
   }
@@ -219,10 +221,12 @@ export class Night {
   async run(keepsAddress = false) {
     const port = keepsAddress ? this.#port : await freePort();
     this.#port = port;
-    const options = ['--as', 'Anna', '--buy-in', '500', '--listen', '127.0.0.1:0', '--lan', 'off', '--web', `127.0.0.1:${port}`];
-    this.#running = await start(node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags), '"hosting"');
-    if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port, keepsAddress ? this.#front?.port : 0);
-    this.origin = `http://127.0.0.1:${this.#front?.port ?? port}/`;
+    const { address, namespace } = this.place;
+    const [there, own] = namespace ? [['ip', 'netns', 'exec', namespace], address] : [[], '127.0.0.1'];
+    const options = ['--as', 'Anna', '--buy-in', '500', '--listen', `${own}:0`, '--lan', 'off', '--web', `${own}:${port}`];
+    this.#running = await start([...there, ...node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags)], '"hosting"');
+    if (process.env.BITCRAPS_PAGE === 'source' && !namespace) this.#front = await fromSource(port, keepsAddress ? this.#front?.port : 0);
+    this.origin = `http://${address}:${this.#front?.port ?? port}/`;
     const { link, host_link: hostLink, short_code: shortCode } = JSON.parse(this.#running.line);
     this.shortCode = shortCode;
     [this.link, this.hostLink] = [this.here(link ?? ''), this.here(hostLink ?? '')];
