@@ -4,6 +4,7 @@ mod machine;
 mod model;
 
 use std::ffi::OsString;
+use std::fs;
 
 use bitcraps_protocol::journal::Entry;
 use tempfile::TempDir;

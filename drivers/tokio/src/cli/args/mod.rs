@@ -345,8 +345,8 @@ mod tests {
         let bet = |words: &[&str]| {
             let line = ["bitcraps", "bet", "1"].iter().chain(words);
             match Cli::try_parse_from(line).map(|cli| cli.command) {
-                Ok(Command::Play(Play::Bet { stake, .. })) => {
-                    let stakes = stake.0.iter().map(|(bet, amount)| format!("{bet} {amount}"));
+                Ok(Command::Play(Play::Bet { stake: Stake::Known(stakes), .. })) => {
+                    let stakes = stakes.iter().map(|(bet, amount)| format!("{bet} {}", amount.0));
                     stakes.collect::<Vec<_>>().join(", ")
                 }
                 Ok(other) => panic!("{other:?} is not a bet"),
