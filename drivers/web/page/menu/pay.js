@@ -7,9 +7,8 @@
 
 import { Refused } from '../node/node.js';
 import { hasNamesake, lookUp } from '../social/names.js';
-import { say } from '../text/format.js';
+import { listNames, say } from '../text/format.js';
 import { menuText } from '../text/menu.js';
-import { listOf } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { copyable } from '../ui/device.js';
 import { h, tell } from '../ui/dom.js';
@@ -101,6 +100,6 @@ async function recipientOf({ company }, keys, typed) {
   await company.refresh(keys);
   const { key, similar } = lookUp(typed, keys);
   if (key) return company.person(key);
-  const names = listOf(similar.map((other) => company.person(other)), 'disjunction');
+  const names = listNames(similar.map((other) => company.person(other)), 'disjunction');
   throw new Refused('bad_request', say(similar.length ? words.unclear : words.unknown, { name: typed, names }));
 }

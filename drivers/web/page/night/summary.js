@@ -6,9 +6,9 @@
  */
 
 import { ranking } from '../social/standings.js';
-import { chips, say, signed } from '../text/format.js';
+import { chips, listNames, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
-import { counted, listOf } from '../text/social.js';
+import { counted } from '../text/social.js';
 import { figuresOf } from './figures.js';
 
 /**
@@ -64,7 +64,7 @@ function verdictOf(rows) {
   if (rows.every(({ net }) => net === 0)) return { winners: [], title: rows.length ? verdict.even : verdict.nobody, detail: '' };
   const winners = rows.filter(({ rank }) => rank === 1);
   const [best, isTie] = [winners[0]?.net ?? 0, winners.length > 1];
-  const values = { who: listOf(winners, 'conjunction', 3), chips: counted(Math.abs(best), 'chip') };
+  const values = { who: listNames(winners, 'conjunction', 3), chips: counted(Math.abs(best), 'chip') };
   const title = rows.length === 1 ? (best > 0 ? verdict.beatHouse : verdict.lostToHouse) : isTie ? verdict.tie : best > 0 ? verdict.wins : verdict.best;
   const result = best > 0 ? (isTie ? verdict.upEach : verdict.up) : best < 0 ? (isTie ? verdict.downEach : verdict.down) : verdict.level;
   const detail = [say(result, values), best <= 0 && rows.length > 1 && verdict.houseWon].filter(Boolean).join(' ');

@@ -5,8 +5,8 @@
  * @module
  */
 
-import { say } from '../text/format.js';
-import { listOf, words } from '../text/social.js';
+import { listNames, say } from '../text/format.js';
+import { words } from '../text/table.js';
 
 /** @typedef {import('../../types.js').Person} Person */
 
@@ -68,7 +68,7 @@ export function stallOf(all, connected, quorum, isLong = false) {
   const missing = Math.max(1, Math.min(validators.length, all.length - quorum + 1));
   const { stall } = words;
   const sentence = missing === 1 ? stall.one : missing === validators.length ? stall.all : stall.some;
-  const names = listOf(validators, missing === 1 ? 'disjunction' : 'conjunction');
+  const names = listNames(validators, missing === 1 ? 'disjunction' : 'conjunction');
   const text = validators.length ? say(sentence, { names, n: missing }) : stall.unknown;
   return { validators, missing, text: isLong ? `${text} ${stall.ifLost}` : text };
 }

@@ -6,8 +6,8 @@
  */
 
 import { nameOf } from '../felt/bets.js';
-import { chips, clock, say } from '../text/format.js';
-import { listOf, trouble, words } from '../text/social.js';
+import { chips, clock, listNames, say } from '../text/format.js';
+import { trouble, words } from '../text/social.js';
 import { save } from '../ui/device.js';
 import { h, put } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
@@ -34,7 +34,7 @@ const RECEIPT_BYTES = 4 << 20;
 export function whoCouldKnow(validators, parties, isDealt) {
   if (isDealt) return text.dealt;
   const sentence = validators.length === 1 ? text.alone : parties === validators.length ? text.all : text.some;
-  return say(sentence, { names: listOf(validators), n: parties });
+  return say(sentence, { names: listNames(validators), n: parties });
 }
 
 /** @param {Parameters<typeof whoCouldKnow>} facts */
@@ -144,7 +144,7 @@ export class Proof {
     const { validators: keys, is_dealt: isDealt } = await company.signers(shows.receipt);
     await company.people([...keys, ...(shows.shooter ? [shows.shooter] : []), ...shows.bets.map(({ player }) => player)]);
     const validators = keys.map((key) => company.person(key));
-    const named = (/** @type {number[]} */ indexes) => listOf(validators.filter((_, index) => indexes.includes(index)));
+    const named = (/** @type {number[]} */ indexes) => listNames(validators.filter((_, index) => indexes.includes(index)));
     const facts = [
       say(text.thrown, { name: shows.shooter ? company.person(shows.shooter).name : text.house, time: clock(shows.time_ms) }),
       say(text.signed, { names: named(shows.signers), n: shows.signers.length, all: shows.validators }),

@@ -5,8 +5,7 @@
  * @module
  */
 
-import { say } from '../text/format.js';
-import { listOf, words as companyWords } from '../text/social.js';
+import { listNames, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { lacksLineBet } from './autopilot.js';
 import { plain } from './game.js';
@@ -26,14 +25,14 @@ import { plain } from './game.js';
 const { status } = words;
 
 /** @param {{name: string}[]} people */
-const names = (people) => listOf(people, 'conjunction', 3);
+const names = (people) => listNames(people, 'conjunction', 3);
 
 /** A problem with the connection or the network, or an empty string. @param {Game} game */
 export function warningOf(game) {
   if (game.node.condition.deceived) return status.deceived;
   if (game.isOffline) return status.offline;
   if (game.scene?.stuck && !game.scene.stall) return status.stuck;
-  return game.scene?.stall ? `${game.scene.stall.text} ${companyWords.stall.ifLost}` : '';
+  return game.scene?.stall ? `${game.scene.stall.text} ${words.stall.ifLost}` : '';
 }
 
 /**

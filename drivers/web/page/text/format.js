@@ -121,3 +121,15 @@ export const text = {
     repeater_plus: 'Repeater plus {n}',
   }),
 };
+
+/**
+ * Returns `anna, bert and chloe`, or `anna, bert and 4 others` if there are more than `limit`.
+ *
+ * @param {{name: string}[]} people
+ * @param {'conjunction' | 'disjunction'} [type]
+ */
+export function listNames(people, type = 'conjunction', limit = 6) {
+  const names = people.map(({ name }) => name);
+  if (names.length > limit) names.splice(limit - 1, Infinity, `${names.length - limit + 1} others`);
+  return new Intl.ListFormat('en-GB', { type }).format(names);
+}

@@ -1,23 +1,11 @@
 // @ts-check
 /**
- * The English text of chat, standings, rolls, the proof, the lobby and a stalled network.
+ * The English text of chat, standings, rolls, the proof and the lobby.
  *
  * @module
  */
 
 import { chips, sentence } from './format.js';
-
-/**
- * Returns `anna, bert and chloe`, or `anna, bert and 4 others` if there are more than `limit`.
- *
- * @param {{name: string}[]} people
- * @param {'conjunction' | 'disjunction'} [type]
- */
-export function listOf(people, type = 'conjunction', limit = 6) {
-  const names = people.map(({ name }) => name);
-  if (names.length > limit) names.splice(limit - 1, Infinity, `${names.length - limit + 1} others`);
-  return new Intl.ListFormat('en-GB', { type }).format(names);
-}
 
 /** Returns `1 roll` or `2 rolls`. @param {number} count @param {string} noun */
 export const counted = (count, noun) => `${chips(count)} ${noun}${count === 1 ? '' : 's'}`;
@@ -31,14 +19,6 @@ export function trouble(error) {
 export const words = {
   you: 'You',
   loading: 'Loading…',
-
-  stall: {
-    one: "Waiting for {names}'s computer…",
-    all: 'Waiting for the computers of {names}…',
-    some: 'Waiting for at least {n} of {names} to reconnect…',
-    unknown: 'Waiting for the computers that run the game…',
-    ifLost: 'If they are gone for good, the host can move everyone’s chips to a new game.',
-  },
 
   chat: {
     title: 'Chat',

@@ -7,6 +7,14 @@
  */
 
 export const words = {
+  stall: {
+    one: "Waiting for {names}'s computer…",
+    all: 'Waiting for the computers of {names}…',
+    some: 'Waiting for at least {n} of {names} to reconnect…',
+    unknown: 'Waiting for the computers that run the game…',
+    ifLost: 'If they are gone for good, the host can move everyone’s chips to a new game.',
+  },
+
   header: {
     chips: ' chips',
     inPlay: '{n} in play',
