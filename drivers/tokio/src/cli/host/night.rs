@@ -1,5 +1,6 @@
 //! Starts or continues a night: its table, the game and the group invitation. Each step reads the
-//! chain first, so an interrupted start is completed by the next one.
+//! chain first, so an interrupted start is completed by the next one. The exception is a player who
+//! is being unseated during a roll, and stays removed.
 
 pub(super) mod plan;
 
@@ -362,11 +363,7 @@ async fn unseat_strangers(client: &Client, game: &GameView) -> anyhow::Result<()
         aside("Players whom you have not admitted were seated, and have lost their seats.");
     }
     for player in strangers {
-        // A stranger must not keep a seat by rolling without a pause.
-        if !unseat(client, &game.host.peer, game.table, &player).await? {
-            aside(&format!("warning: a player is removed; to undo that, type: readmit {player}"));
-            execute(client, OperationRequest::Remove { table: game.table, player }).await?;
-        }
+        unseat(client, &game.host.peer, game.table, &player).await?;
     }
     Ok(())
 }

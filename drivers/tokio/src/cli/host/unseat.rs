@@ -11,10 +11,11 @@ use bitcraps_tokio::client::Client;
 use tokio::time::{Instant, sleep};
 
 use super::night::{RETRIES, execute, found};
+use crate::cli::output::aside;
 use crate::cli::output::labels::label;
 use crate::cli::session::wait_until_final;
 
-/// The time after which [`unseat`] stops waiting for a pause between two rolls.
+/// The time after which [`unseat`] stops waiting for a roll to end.
 const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const ROLLING: &str = "the dice are rolling, so the shooter keeps them; try again after the roll";
@@ -46,33 +47,49 @@ pub(crate) async fn skip_shooter(
     Ok((readmitted, done))
 }
 
-/// Unseats `player`, whose bets are returned or play out. Returns `false` if the dice were in the
-/// air at every attempt.
+/// Unseats `player`, whose bets are returned or play out. A player whose seat is not free within
+/// [`TIMEOUT`] stays removed.
 pub(super) async fn unseat(
     client: &Client,
     own: &str,
     table: u32,
     player: &str,
-) -> anyhow::Result<bool> {
+) -> anyhow::Result<()> {
     let deadline = Instant::now() + TIMEOUT;
-    while let Some(view) = found(client.table(table).await)?
-        && seated(&view).any(|key| key == player)
-    {
-        if Instant::now() >= deadline {
-            return Ok(false);
-        }
-        if player == own {
+    let is_seated = async || {
+        let view = found(client.table(table).await)?;
+        anyhow::Ok(view.is_some_and(|view| seated(&view).any(|key| key == player)))
+    };
+    if player == own {
+        while is_seated().await? && Instant::now() < deadline {
             // This is refused during a roll, and then repeated.
             let _ = execute(client, OperationRequest::Stand { table }).await;
-        } else if !view.rolling
-            && let Err(error) = remove_and_readmit(client, table, player).await
-            && found(client.table(table).await)?.is_some()
-        {
-            return Err(error);
+            sleep(POLL_INTERVAL).await;
+        }
+        return Ok(());
+    }
+    if let Err(error) = remove_and_readmit(client, table, player).await
+        && found(client.table(table).await)?.is_some()
+    {
+        return Err(error);
+    }
+    if !is_seated().await? {
+        return Ok(());
+    }
+    // The dice were in the air. Trying again would let a player keep the seat by rolling on.
+    let player = player.to_owned();
+    execute(client, OperationRequest::Remove { table, player: player.clone() }).await?;
+    while is_seated().await? {
+        if Instant::now() >= deadline {
+            aside(&format!("warning: a player is removed; to undo that, type: readmit {player}"));
+            return Ok(());
         }
         sleep(POLL_INTERVAL).await;
     }
-    Ok(true)
+    if found(client.table(table).await)?.is_some() {
+        execute(client, OperationRequest::Readmit { table, player }).await?;
+    }
+    Ok(())
 }
 
 /// Returns the keys of the players who have a seat and have not left.
