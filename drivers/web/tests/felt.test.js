@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { words } from '../page/text/table.js';
+import { tap } from './people.js';
 import { FRIENDS, STATES, after as afterRoll, scene } from './scenes.js';
 import { SIZES, Screens, audit, drawn, measure, sent, show, touch } from './screens.js';
 
@@ -175,7 +176,7 @@ test('a newcomer can have a bet and the game explained while the guide runs', ()
     await touch(page, '#explain');
     await touch(page, '[data-bet="odds:pass"]');
     await page.locator('#details', { hasText: /Point 6 or 8: 5 chips win6Point 5 or 9: 6 chips win9Point 4 or 10: 5 chips win10/ }).waitFor();
-    await page.getByRole('button', { name: 'How to play' }).tap();
+    await tap(page.getByRole('button', { name: 'How to play' }));
     await page.locator('#rules-sheet[open]', { hasText: 'play money' }).waitFor();
     await audit(page);
     assert.deepEqual(await sent(page), []);

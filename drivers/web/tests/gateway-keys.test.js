@@ -10,7 +10,7 @@ import { Profile, temporaryStore } from '../page/node/profile.js';
 import { Routes } from '../page/node/routes.js';
 import { launch } from './browser.js';
 import { Night, ask, joinAs, node, start } from './network.js';
-import { arrive, button, choose, closePages, hasChips } from './people.js';
+import { arrive, button, choose, closePages, hasChips, tap } from './people.js';
 import { audit } from './screens.js';
 import { fromSource } from './source.js';
 
@@ -99,10 +99,10 @@ async function moveTo(page, game, leavesKey) {
   await page.goto(linkTo(game));
   await page.getByText('This game lists your account from the earlier game “Kitchen”.').waitFor();
   await look(page, 'inherited');
-  await button(page, 'Continue with my chips').tap();
+  await tap(button(page, 'Continue with my chips'));
   await page.locator('#join-go', { hasText: 'Join with 500 chips' }).waitFor();
   assert.equal(await page.getByText('The host keeps a spare key').count(), Number(leavesKey));
-  await page.locator('#join-go').tap();
+  await tap(page.locator('#join-go'));
 }
 
 test('the host returns the key of a player who has lost their storage, and the gateway reads none of it', async () => {
@@ -117,10 +117,10 @@ test('the host returns the key of a player who has lost their storage, and the g
   await night.command('transfer', 'Maya', '77');
   await hasChips(maya, 577);
   await choose(maya, 'Key and recovery');
-  await button(maya, 'Remove the spare key').tap();
+  await tap(button(maya, 'Remove the spare key'));
   await maya.getByText('This table’s host is Anna.').waitFor();
   assert.deepEqual(await copies(night), []);
-  await button(maya, 'Leave a spare key with the host').tap();
+  await tap(button(maya, 'Leave a spare key with the host'));
   await button(maya, 'Remove the spare key').waitFor();
   await maya.getByText('Your return link', { exact: true }).click();
   const link = await maya.locator('#return-link').inputValue();
@@ -133,7 +133,7 @@ test('the host returns the key of a player who has lost their storage, and the g
 
   // A removal contains the key, so a host's word is not enough to send one.
   const other = await arrive(browser, link, SMALL);
-  await button(other, 'Play as Maya with 577 chips').tap();
+  await tap(button(other, 'Play as Maya with 577 chips'));
   await hasChips(other, 577);
   await choose(other, 'Key and recovery');
   await other.locator('#copy-state', { hasText: 'The host says that it has a spare key' }).waitFor();
@@ -171,7 +171,7 @@ test('chips and spare keys follow a game through two successors, and a new host 
   const returned = await recover(second, 'Rosa');
   await returned.locator('#join-go', { hasText: 'Join with 500 chips' }).waitFor();
   await returned.locator('#join-name').waitFor({ state: 'hidden' });
-  await returned.locator('#join-go').tap();
+  await tap(returned.locator('#join-go'));
   await hasChips(returned, 1000);
   await returned.context().close();
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, atTable, button, choose, closePages, go, hasChips, isUp } from './people.js';
+import { PHONE, WIDE, arrive, atTable, button, choose, closePages, go, hasChips, isUp, tap } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -58,15 +58,15 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   const screen = await page.locator('#entrance').innerText();
   for (const words of ['Anna invited you', 'Kitchen', 'Craps', 'play money', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
   await audit(page);
-  await page.locator('#join-go').tap();
+  await tap(page.locator('#join-go'));
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
 
-  await page.locator('#join-name').tap();
+  await tap(page.locator('#join-name'));
   await page.keyboard.type('Maya <b>');
-  await page.locator('#join-go').tap();
+  await tap(page.locator('#join-go'));
   await hasChips(page, 500);
   await page.locator('#rail [data-state="arrived"]', { hasText: 'You' }).waitFor();
-  await page.locator('#felt [data-bet="field"]').tap();
+  await tap(page.locator('#felt [data-bet="field"]'));
   await isUp(page, 'field', 5);
   assert.equal(await page.evaluate('window.persisted'), true);
   assert.equal(new URL(page.url()).hash, '#table=1');
@@ -101,7 +101,7 @@ test('only a tap claims a voucher, and a second one in the same tab adds its chi
   await shows(scanner, 'already used');
 
   await page.goto(await night.voucher());
-  await button(page, 'Take 500 chips').tap();
+  await tap(button(page, 'Take 500 chips'));
   await hasChips(page, 1000);
 });
 
@@ -134,8 +134,8 @@ test('a browser without storage is warned first, and keeps its chips through a s
   await joinAs(page, link, 'Priya');
   await hasChips(page, 500);
   await page.goto(await night.voucher(100));
-  await button(page, 'Play as Priya with 500 chips').tap();
-  await button(page, 'Take 100 chips').tap();
+  await tap(button(page, 'Play as Priya with 500 chips'));
+  await tap(button(page, 'Take 100 chips'));
   await hasChips(page, 600);
 });
 

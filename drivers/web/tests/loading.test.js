@@ -8,7 +8,7 @@ import { after, afterEach, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { atTable, arrive, button, choose, closePages, hasChips, place } from './people.js';
+import { atTable, arrive, button, choose, closePages, hasChips, place, tap } from './people.js';
 import { scene } from './scenes.js';
 import { SIZES, audit } from './screens.js';
 import { serve } from './serve.js';
@@ -125,7 +125,7 @@ test('the first bet needs no other file, and a player without a spare key is off
   await page.unroute(isLater);
   await button(page, 'Back up').waitFor();
   await save(page, 'offer');
-  await button(page, 'Back up').tap();
+  await tap(button(page, 'Back up'));
   const link = await page.locator('#return-link').inputValue();
   await audit(page);
   await save(page, 'return-link');
@@ -153,7 +153,7 @@ for (const name of ['table/dice.js', 'ui/base.css']) {
     await save(page, name.replace(/.*\./, ''));
     assert.ok(fault.left >= 96, `${100 - fault.left} requests`);
     fault.left = 0;
-    await button(page, 'Try again').tap();
+    await tap(button(page, 'Try again'));
     await isComplete(page);
   });
 }
@@ -163,7 +163,7 @@ test('a later part is retried, and a tap before it has loaded counts', async () 
   const faults = [await spoil(page, 'social/chat.js', 'fail', 1), await spoil(page, 'social/proof.js', 'stall', 1)];
   await openFixture(page);
   await page.locator('#bar', { hasText: 'Loading' }).waitFor();
-  await page.locator('#chat').tap();
+  await tap(page.locator('#chat'));
   await page.locator('#chat-sheet[open]').waitFor();
   assert.deepEqual([faults, await page.locator('#bar').count()], [[{ left: 0 }, { left: 0 }], 0]);
 });
@@ -176,11 +176,11 @@ test('a later part whose import fails offers a reload, but not without a server'
   await save(page, 'part');
   await audit(page);
   await page.context().setOffline(true);
-  await button(page, 'Try again').tap();
+  await tap(button(page, 'Try again'));
   await page.locator('#bar', { hasText: 'No answer' }).waitFor();
   await page.context().setOffline(false);
   fault.left = 0;
-  await Promise.all([page.waitForEvent('load'), button(page, 'Try again').tap()]);
+  await Promise.all([page.waitForEvent('load'), tap(button(page, 'Try again'))]);
   await choose(page, 'Roll history');
 });
 
@@ -199,7 +199,7 @@ test('the module and the network’s details are retried, and the typed name sta
   await page.locator('#join-error', { hasText: 'didn’t load' }).waitFor();
   await save(page, 'module');
   module.left = 1;
-  await button(page, 'Try again').tap();
+  await tap(button(page, 'Try again'));
   await button(page, 'Join with 500 chips').waitFor();
   assert.deepEqual([details.left, module.left, await page.locator('#join-name').inputValue()], [0, 0, 'Ben']);
 });
@@ -214,7 +214,7 @@ test('a browser that opens only its first WebSocket joins', async () => {
   await limitSockets(page, 1);
   await page.goto(night.link);
   await page.locator('#join-name').fill('Cleo');
-  await button(page, 'Join with 500 chips').tap();
+  await tap(button(page, 'Join with 500 chips'));
   await hasChips(page, 500);
   await place(page, 'pass');
   await page.locator('.seat', { hasText: /Cleo|You/ }).waitFor();
@@ -228,7 +228,7 @@ test('a page that has been online does not reload when its WebSockets fail', asy
   await page.routeWebSocket('**/link', (socket) => void (isBlocked ? socket.close() : sockets.push(socket, socket.connectToServer())));
   await page.goto(night.link);
   await page.locator('#join-name').fill('Dana');
-  await button(page, 'Join with 500 chips').tap();
+  await tap(button(page, 'Join with 500 chips'));
   await hasChips(page, 500);
   const loadedAt = await page.evaluate(() => performance.timeOrigin);
   isBlocked = true;
@@ -253,7 +253,7 @@ test('an app’s built-in browser gets advice before it gets a key', async () =>
   assert.equal(await page.evaluate(() => localStorage.length), 0);
   await audit(page);
   await save(page, 'embedded');
-  await button(page, 'Continue here').tap();
+  await tap(button(page, 'Continue here'));
   await button(page, 'Join with 500 chips').waitFor();
 });
 

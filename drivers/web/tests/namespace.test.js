@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
 import { GUEST, HOUSE, ip, plug, unplug } from './cable.js';
 import { Network, ask, joinAs, node, start } from './network.js';
-import { PHONE, arrive, choose, hasChips, place, visit, wrong } from './people.js';
+import { PHONE, arrive, choose, hasChips, place, tap, visit, wrong } from './people.js';
 
 const skip = plug() || false;
 /** @type {Network | undefined} */
@@ -43,14 +43,14 @@ test('a phone on the same network plays, and gets its chips back, over plain HTT
   await place(page, 'pass');
 
   await choose(page, 'Invite');
-  await page.getByRole('button', { name: 'Copy' }).tap();
+  await tap(page.getByRole('button', { name: 'Copy' }));
   await page.getByRole('button', { name: 'Copied' }).waitFor();
   assert.ok((await page.locator('#invite-link').inputValue()).startsWith(`http://${HOUSE.address}:`));
   assert.equal(await page.getByText('This address only works on this device').count(), 0);
   await page.context().close();
 
   const other = await arrive(browser, link, PHONE);
-  await other.locator('#join-return').tap();
+  await tap(other.locator('#join-return'));
   await other.locator('#field-former').fill('Maya');
   await other.keyboard.press('Enter');
   await network.command('game', 'return', 'Maya', await other.locator('#return-code:not(:empty)').innerText());

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
 import { GUEST, HOUSE, plug, unplug } from './cable.js';
 import { Night, joinAs } from './network.js';
-import { PATIENCE, arrive, atTable, balance, button, go, hasChips, isUp, landed, place, press, wrong } from './people.js';
+import { PATIENCE, arrive, atTable, balance, button, go, hasChips, isUp, landed, place, press, tap, wrong } from './people.js';
 import { SIZES } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -293,9 +293,9 @@ stage('a player without chips buys in again', async () => {
   const left = 500 + (chain.nets.get(bert.key) ?? 0);
   await hasChips(bert.page, left);
   if (left > 0) {
-    await button(bert.page, 'Maya: chips and bets').tap();
+    await tap(button(bert.page, 'Maya: chips and bets'));
     await bert.page.locator('#field-gift').fill(String(left));
-    await button(bert.page, 'Send chips').tap();
+    await tap(button(bert.page, 'Send chips'));
     await hasChips(bert.page, 0);
     await bert.page.keyboard.press('Escape');
   }

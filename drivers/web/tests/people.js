@@ -73,21 +73,26 @@ export const hasChips = (page, chips) =>
 /** The latest tap on each page. @type {WeakMap<Page, {x: number, y: number, at: number}>} */
 const taps = new WeakMap();
 
-/** Makes a tap that the page does not take for the second of a double tap. @param {Page} page @param {[number, number]} point @param {() => Promise<void>} tap */
-export async function singleTap(page, [x, y], tap) {
+/** Makes a tap that the page does not take for the second of a double tap. @param {Page} page @param {[number, number]} point @param {() => Promise<void>} touch */
+export async function singleTap(page, [x, y], touch) {
   const last = taps.get(page);
   if (last && Math.hypot(x - last.x, y - last.y) <= DOUBLE_TAP_PX + 2) await sleep(Math.max(0, last.at + DOUBLE_TAP_MS + 20 - Date.now()));
-  await tap();
+  await touch();
   taps.set(page, { x, y, at: Date.now() });
+}
+
+/** Taps an element once. @param {import('playwright-core').Locator} target */
+export async function tap(target) {
+  await target.waitFor();
+  const { x = 0, y = 0, width = 0, height = 0 } = (await target.boundingBox()) ?? {};
+  await singleTap(target.page(), [x + width / 2, y + height / 2], () => target.tap());
 }
 
 /** Taps on a touch screen, and clicks elsewhere. @param {Page} page @param {string} selector */
 export async function press(page, selector) {
   const isTouch = await page.evaluate(() => navigator.maxTouchPoints > 0);
   const target = page.locator(selector);
-  if (!isTouch) return target.click();
-  const { x = 0, y = 0, width = 0, height = 0 } = (await target.boundingBox()) ?? {};
-  await singleTap(page, [x + width / 2, y + height / 2], () => target.tap());
+  await (isTouch ? tap(target) : target.click());
 }
 
 /** Waits until a bet is final: its chip is there and nothing of it is on its way. @param {Page} page @param {string} bet @param {number} amount */

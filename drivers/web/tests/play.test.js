@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after as afterAll, before, test } from 'node:test';
+import { tap } from './people.js';
 import { FRIENDS, after, scene } from './scenes.js';
 import { SIZES, Screens, audit, centre, drawn, sent, show, touch } from './screens.js';
 
@@ -64,7 +65,7 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
     await does(['#undo', '#repeat'], ['bet pass 10', 'bet place:6 12']);
     await show(page, scene('comeout', { round: 8, shooter: 0 }));
     await touch(page, '#menu');
-    await page.getByRole('button', { name: 'Pass the dice on' }).tap();
+    await tap(page.getByRole('button', { name: 'Pass the dice on' }));
     await page.waitForFunction(() => /** @type {any} */ (window).node.sent.length);
     await does([], ['pass_dice']);
   }));
@@ -89,7 +90,7 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
     await touch(page, '#explain');
     await touch(page, spot('place:8'));
     await page.locator('#details', { hasText: /WinsIf an 8 is rolled before a 7.*6 chips win7Pays7 to 6House edge1.515 %.*Your bet12Also on itBert 6/ }).waitFor();
-    await page.getByRole('button', { name: 'Turn off' }).tap();
+    await tap(page.getByRole('button', { name: 'Turn off' }));
     await setNode(page, { refusal: 'the stake must be a multiple of 6, so that it can be paid exactly' });
     await page.locator('#details input').fill('7');
     await page.keyboard.press('Enter');
@@ -242,7 +243,7 @@ test('the guide follows a first hand, and can be skipped and restarted', () => {
     assert.deepEqual(await step(), ['', '']);
 
     await touch(page, '#menu');
-    await page.getByRole('button', { name: 'Teach me to play' }).tap();
+    await tap(page.getByRole('button', { name: 'Teach me to play' }));
     await drawn(page);
     assert.deepEqual(await step(), first);
     await touch(page, '#skip');

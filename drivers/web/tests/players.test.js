@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { button, choose } from './people.js';
+import { button, choose, tap } from './people.js';
 import { FRIENDS, keyOf, scene } from './scenes.js';
 import { SIZES, Screens, audit, measure, sent, show } from './screens.js';
 
@@ -144,15 +144,15 @@ test('chat and reactions appear at the avatar as text, stay on the rail, and go 
 
 test('a reaction is one ordinary chat line, and the standings are one tap away on a phone', () =>
   screens.open(scene('point'), { size: SIZES.small }, async (page) => {
-    await page.locator('#chat').tap();
+    await tap(page.locator('#chat'));
     await shoot(page, 'reactions');
     await button(page, 'Hooray').evaluate((/** @type {HTMLElement} */ reaction) => [reaction.click(), reaction.click()]);
     await page.locator('#chat-sheet').waitFor({ state: 'hidden' });
     assert.deepEqual(await page.evaluate('node.lines.map(({ text }) => text)'), ['🎉']);
-    await page.locator('#menu').tap();
+    await tap(page.locator('#menu'));
     await shoot(page, 'menu');
     await page.keyboard.press('Escape');
-    await page.locator('#standings').tap();
+    await tap(page.locator('#standings'));
     await page.locator('#standings-sheet[open]').waitFor();
   }));
 

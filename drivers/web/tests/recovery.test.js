@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, button, choose, closePages, hasChips } from './people.js';
+import { PHONE, WIDE, arrive, button, choose, closePages, hasChips, tap } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -64,8 +64,8 @@ test('the host returns a key at a new address and in another browser, and an imp
 
   await maya.goto(night.link);
   await maya.locator('#join-name').fill(' maya');
-  await maya.locator('#join-go').tap();
-  await button(maya, 'I’m Maya: get my 577 chips back').tap();
+  await tap(maya.locator('#join-go'));
+  await tap(button(maya, 'I’m Maya: get my 577 chips back'));
   const code = await codeOf(maya);
   await audit(maya);
   const eve = await arrive(browser, night.link, PHONE);
@@ -119,7 +119,7 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await phone.getByText('This game is private').waitFor();
   await phone.goto(link);
   await phone.getByText(LINK_WARNING).waitFor();
-  await button(phone, 'Play as Rita with 300 chips').tap();
+  await tap(button(phone, 'Play as Rita with 300 chips'));
   await hasChips(phone, 300);
   assert.equal(new URL(phone.url()).hash, '#table=1');
   await phone.context().close();
@@ -151,7 +151,7 @@ test('a copy that another device removed stays removed, and a stale tab cannot s
   const link = await first.locator('#return-link').inputValue();
   await first.goto('about:blank');
   const second = await arrive(browser, link, PHONE);
-  await button(second, 'Play as Tess with 500 chips').tap();
+  await tap(button(second, 'Play as Tess with 500 chips'));
   await hasChips(second, 500);
   await choose(second, 'Key and recovery');
   await button(second, 'Remove the spare key').click();

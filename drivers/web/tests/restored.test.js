@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs, node, start } from './network.js';
-import { arrive, button, closePages, hasChips, place } from './people.js';
+import { arrive, button, closePages, hasChips, place, tap } from './people.js';
 import { audit } from './screens.js';
 
 test('a page explains a restore, and rejoins with its key only after a tap', async (context) => {
@@ -33,7 +33,7 @@ test('a page explains a restore, and rejoins with its key only after a tap', asy
   await page.reload();
   await message.waitFor();
 
-  await button(page, 'Rejoin the game').tap();
+  await tap(button(page, 'Rejoin the game'));
   await button(page, 'Join with 500 chips').waitFor();
   await joinAs(page, page.url(), 'Maya');
   await hasChips(page, 500);

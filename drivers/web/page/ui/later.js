@@ -28,6 +28,9 @@ export const loadedVersion = servedVersion();
 let modules = [];
 /** The modules that a retry has loaded, by path. @type {Map<string | undefined, unknown>} */
 const copies = new Map();
+/** The imports that the player has been told about. @type {Set<unknown>} */
+const overdue = new Set();
+let advice = '';
 let retries = 0;
 let reload = () => location.reload();
 
@@ -42,23 +45,36 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
  * @returns {Promise<T>}
  */
 export async function later(load) {
-  const timer = setTimeout(() => showBar(timer, text.loading), NOTICE_MS);
-  let isLoaded = false;
-  const advise = (/** @type {string} */ words) => isLoaded || showBar(timer, words, [text.again, tryAgain]);
-  async function tryAgain() {
-    showBar(timer, text.loading);
-    // Without a server, a reload would replace the game with the browser's error page.
-    if ((await servedVersion()) === null) advise(text.noServer);
-    else if (!isLoaded) reload();
-  }
+  const report = () => {
+    overdue.add(load);
+    showState();
+  };
+  const timer = setTimeout(report, NOTICE_MS);
   const module = await importWithRetries(load, () => pathOf(load), () => {
-    clearTimeout(timer);
-    advise(text.partFailed);
+    advice ||= text.partFailed;
+    report();
   });
-  isLoaded = true;
   clearTimeout(timer);
-  hideBar(timer);
+  if (overdue.delete(load)) showState();
   return module;
+}
+
+/** All parts share one message, so that one's failure does not replace the result of a tap. */
+function showState() {
+  if (!overdue.size) {
+    advice = '';
+    hideBar(overdue);
+  } else if (advice) showBar(overdue, advice, [text.again, tryAgain]);
+  else showBar(overdue, text.loading);
+}
+
+async function tryAgain() {
+  showBar(overdue, text.loading);
+  // Without a server, a reload would replace the game with the browser's error page.
+  if ((await servedVersion()) === null) {
+    advice = text.noServer;
+    showState();
+  } else if (overdue.size) reload();
 }
 
 /** Sets the function that reloads the page without losing the player's key. @param {() => void} action */
