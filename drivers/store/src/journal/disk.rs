@@ -11,7 +11,8 @@ use crate::files;
 #[derive(Clone, Debug)]
 pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
-    file: Arc<File>,
+    /// `None` after [`close`](Self::close).
+    file: Option<Arc<File>>,
 }
 
 impl SegmentFile {
@@ -19,15 +20,24 @@ impl SegmentFile {
     pub(super) fn open(path: &Path, offset: u64) -> io::Result<Self> {
         let mut file = files::retry_while_in_use(|| File::options().write(true).open(path))?;
         file.seek(SeekFrom::Start(offset))?;
-        Ok(Self { path: path.to_owned(), file: Arc::new(file) })
+        Ok(Self { path: path.to_owned(), file: Some(Arc::new(file)) })
+    }
+
+    /// Releases the file, so that Windows can replace it.
+    pub(super) fn close(&mut self) {
+        self.file = None;
+    }
+
+    fn file(&self) -> io::Result<&File> {
+        self.file.as_deref().ok_or_else(|| io::Error::other("the segment could not be replaced"))
     }
 
     pub(super) fn truncate(&self, length: u64) -> io::Result<()> {
-        self.file.set_len(length)
+        self.file()?.set_len(length)
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let mut file = &*self.file;
+        let mut file = self.file()?;
         #[cfg(test)]
         super::cache::written(&self.path, file.stream_position()?, bytes.len());
         #[cfg(test)]
@@ -40,6 +50,6 @@ impl SegmentFile {
     pub(super) fn sync(&self) -> io::Result<()> {
         #[cfg(test)]
         super::cache::synced(&self.path)?;
-        files::sync_data(&self.file)
+        files::sync_data(self.file()?)
     }
 }

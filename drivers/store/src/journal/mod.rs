@@ -515,6 +515,10 @@ impl Journal {
             salt: random_salt()?,
             ..self.header
         };
+        // An empty segment has the same name as its successor.
+        if header.first == self.header.first {
+            self.disk.close();
+        }
         self.disk = create_segment(&self.directory, &header)?;
         self.key = header.key();
         self.dedup = Dedup::default();

@@ -169,6 +169,7 @@ impl Recovery {
             journal.mark()?;
         }
         if last.header.version < VERSION {
+            drop(last);
             journal.begin_segment()?;
         }
         Ok(journal)
