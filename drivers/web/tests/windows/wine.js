@@ -133,6 +133,8 @@ test('a data directory moves from Linux to Windows and back, and the reverse', a
   for (const [number, programs] of [[LINUX, WINDOWS, LINUX], [WINDOWS, LINUX, WINDOWS]].entries()) {
     const home = join(folder, `host ${number}`);
     for (const [turn, program] of programs.entries()) {
+      // A copy from Windows has no Unix permissions; this is the manual's step.
+      if (turn > 0 && program === LINUX) await run('chmod', '-R', 'go=', home);
       const running = await host(program, home);
       if (turn === 0) await command(program, home, 'sit', '1');
       assert.equal((await command(program, home, 'bet', '1', 'pass', '5')).on_table, 5 * (turn + 1));

@@ -52,7 +52,9 @@ fn show(flags: Flags, output: Output) -> anyhow::Result<()> {
         };
         let (name, value) = (longest(|it| &it.name), longest(|it| &it.value).min(40));
         let line = |it: &Choice| {
-            format!("{:<name$}  {:<value$}  {}", it.name, it.value.escape_debug(), it.origin)
+            // Paths on Windows have backslashes.
+            let text = it.value.escape_debug().to_string().replace(r"\\", r"\");
+            format!("{:<name$}  {text:<value$}  {}", it.name, it.origin)
         };
         view.settings.iter().map(line).collect::<Vec<_>>().join("\n")
     })?;
