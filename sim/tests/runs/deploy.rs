@@ -93,7 +93,7 @@ fn the_image_is_built_with_the_toolchain_and_sources_of_the_workspace() {
     let toml = |name| text(name).parse::<toml::Table>().unwrap();
     let toolchain = toml("../../rust-toolchain.toml");
     let version = toolchain["toolchain"]["channel"].as_str().unwrap();
-    assert_eq!(instructions("FROM")[0], format!("rust:{version}-slim-bookworm AS build"));
+    assert_eq!(instructions("FROM")[0], format!("rust:{version}-slim-trixie AS build"));
     assert_eq!(instructions("ENV"), [format!("RUSTUP_TOOLCHAIN={version}")]);
     // Cargo reads the manifest of every member.
     let workspace = toml("../../Cargo.toml");
