@@ -1,4 +1,4 @@
-//! What each possible roll would win or lose for a player, computed by settling copies of the table.
+//! A player's net result for each possible roll, computed by settling copies of the table.
 
 use alloc::vec;
 use alloc::vec::Vec;

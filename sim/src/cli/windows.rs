@@ -1,4 +1,4 @@
-//! What the command does differently on Windows.
+//! Windows support of the command.
 
 use winsafe::{HPROCESS, HSTD, co};
 

@@ -1,4 +1,4 @@
-//! What the command line does differently on Unix and Windows: signals, the terminal, the shell and
+//! Platform support of the command line for Unix and Windows: signals, the terminal, the shell and
 //! the sleep lock. Both platforms define the same items.
 
 #[cfg(unix)]
