@@ -146,16 +146,19 @@ pub fn play(
     rules: &Rules,
     keep_going: bool,
 ) -> Result<Played, PlayError> {
-    play_dyn(&mut input, &mut output, rules, keep_going)
+    play_with_warning(&mut input, &mut output, rules, keep_going, &mut drop)
 }
 
-/// Not generic, so that it is optimised even if the caller's crate is not.
-fn play_dyn(
+/// Like [`play`], and calls `warn` for the first line that is valid but probably not meant so.
+// Not generic, so that it is optimised even if the caller's crate is not.
+pub fn play_with_warning(
     input: &mut dyn BufRead,
     output: &mut dyn Write,
     rules: &Rules,
     keep_going: bool,
+    warn: &mut dyn FnMut(String),
 ) -> Result<Played, PlayError> {
+    let mut has_warned = false;
     let mut player = Script { rules, hand: None, names: Names::default() };
     let mut played = Played::default();
     let mut values = Values::new(input, LINE_BYTES as usize)?;
@@ -172,6 +175,10 @@ fn play_dyn(
                 Err(bad("", other.err().unwrap_or_else(|| NOT_AN_OBJECT.into())).into())
             }
         };
+        if let Some(warning) = player.names.warning.take().filter(|_| !has_warned) {
+            has_warned = true;
+            warn(format!("line {first}: {warning}"));
+        }
         match outcome {
             Ok(()) => {}
             Err(Stop::Io(error)) => return Err(error.into()),
@@ -397,10 +404,23 @@ mod tests {
         let (result, answers) = hand(["anna", "bert"]);
         let expected = (result, answers.replace("anna", "安娜").replace("bert", "B B"));
         assert_eq!(hand(["安娜", "B B"]), expected);
-        let refused = hand(["Mira", "MIRA"]).0.unwrap_err();
-        let both = r#"line 1: do[0].player: "MIRA" could be "Mira" or another player"#;
-        assert!(refused.starts_with(both), "{refused}");
         assert!(hand(["anna", " "]).0.unwrap_err().ends_with("1 to 64 bytes long"));
+    }
+
+    #[test]
+    fn names_that_differ_only_in_case_are_two_players_with_one_warning() {
+        let bet = |name| {
+            format!(r#"{{"do":[{{"op":"bet","bet":"field","amount":60,"player":"{name}"}}]}}"#)
+        };
+        let hand = [r#"{"bankroll":100}"#.into(), bet("Mira"), bet("MIRA"), bet("mira")].join("\n");
+        let mut output = Vec::new();
+        let mut warnings = Vec::new();
+        let warn = &mut |warning| warnings.push(warning);
+        play_with_warning(&mut hand.as_bytes(), &mut output, &Rules::default(), false, warn)
+            .unwrap();
+        assert_eq!(String::from_utf8(output).unwrap().matches(r#""accepted""#).count(), 3);
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with(r#"line 3: "Mira" and "MIRA" are two players"#));
     }
 
     #[test]

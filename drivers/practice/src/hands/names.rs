@@ -14,30 +14,25 @@ const GENERATED: &str = "\"fffffffffffffffffffffffffffffffffffffffffffffffffffff
 /// The names that one hand has used.
 #[derive(Default)]
 pub(super) struct Names {
-    /// The spelling and id of each name, by its lower case.
-    known: BTreeMap<String, (String, Name)>,
+    known: BTreeMap<String, Name>,
+    /// The first spelling of each name, by its lower case.
+    spellings: BTreeMap<String, String>,
+    /// A warning about two names that differ only in case, and so may be meant as one player.
+    pub(super) warning: Option<String>,
     /// The names with generated keys, as JSON strings. A key ends with its index.
     generated: Vec<String>,
 }
 
 impl Names {
-    /// Returns the id of a name. Fails if it differs from an earlier one only in case, because it
-    /// could mean the same player or another one.
+    /// Returns the id of a name.
     pub(super) fn id(&mut self, typed: &str) -> Result<Name, String> {
         let name = visible(typed);
         let lower = name.to_uppercase().to_lowercase();
         if name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return lower.parse().map_err(|_| "this key is reserved: use another".into());
         }
-        match self.known.get(&lower) {
-            Some((first, id)) if *first == name => return Ok(*id),
-            Some((first, _)) => {
-                return Err(format!(
-                    "{name:?} could be {first:?} or another player: use the same spelling, or a \
-                     name that differs in more than case"
-                ));
-            }
-            None => {}
+        if let Some(id) = self.known.get(&name) {
+            return Ok(*id);
         }
         if !(1..=NAME_BYTES).contains(&name.len()) {
             return Err(format!("a player's name must be 1 to {NAME_BYTES} bytes long"));
@@ -48,7 +43,14 @@ impl Names {
             return name.parse().map_err(full);
         }
         let id = name.parse().unwrap_or_else(|_| self.generate(&name));
-        self.known.insert(lower, (name, id));
+        let first = self.spellings.entry(lower).or_insert_with(|| name.clone());
+        if *first != name {
+            self.warning = Some(format!(
+                "{first:?} and {name:?} are two players, with a bankroll each: for one player, use \
+                 one spelling"
+            ));
+        }
+        self.known.insert(name, id);
         Ok(id)
     }
 

@@ -15,6 +15,7 @@ use bitcraps_tokio::house::{BadField, House};
 
 use crate::cli::args::{Hand, HandPlay};
 use crate::cli::exit::Usage;
+use crate::cli::output::aside;
 use crate::cli::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Hand) -> anyhow::Result<()> {
@@ -39,13 +40,26 @@ async fn export(session: &Session, table: u32) -> anyhow::Result<()> {
 /// Replays a hand file; the output is always JSON.
 fn play(arguments: &HandPlay) -> anyhow::Result<()> {
     let rules = rules(arguments.rules.as_deref())?;
-    let output = BufWriter::new(io::stdout().lock());
+    let output = &mut BufWriter::new(io::stdout().lock());
+    let warn = &mut |warning| aside(&format!("warning: {warning}"));
     let played = if arguments.file.as_os_str() == "-" {
-        hands::play(io::stdin().lock(), output, &rules, arguments.keep_going)
+        hands::play_with_warning(
+            &mut io::stdin().lock(),
+            output,
+            &rules,
+            arguments.keep_going,
+            warn,
+        )
     } else {
         let file = File::open(&arguments.file)
             .with_context(|| format!("cannot read {}", arguments.file.display()))?;
-        hands::play(BufReader::new(file), output, &rules, arguments.keep_going)
+        hands::play_with_warning(
+            &mut BufReader::new(file),
+            output,
+            &rules,
+            arguments.keep_going,
+            warn,
+        )
     };
     match played {
         Ok(Played { bad_lines: 0, .. }) => Ok(()),
