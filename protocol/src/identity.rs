@@ -16,10 +16,13 @@ use core::fmt;
 use core::str::FromStr;
 
 use curve25519_dalek::montgomery::MontgomeryPoint;
+use curve25519_dalek::{EdwardsPoint, Scalar};
 use ed25519_dalek::{Signer, SigningKey, Verifier as _, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use sha2::{Digest as _, Sha512};
 use zeroize::Zeroizing;
 
+use crate::multiples::KnownKeys;
 use crate::wire::{BadText, Hash, armor, compare_keys, encode, read_armored};
 
 /// The public Ed25519 key of a node, account or player. Displays as 64 hexadecimal digits.
@@ -109,7 +112,7 @@ impl Domain {
     }
 
     /// The bytes that a signature over `bytes` covers.
-    #[cfg(feature = "simulation")]
+    #[cfg(any(test, feature = "simulation"))]
     pub(crate) fn covers(self, context: &Context, bytes: &[u8]) -> Vec<u8> {
         signed_bytes(self, context, bytes)
     }
@@ -133,6 +136,35 @@ impl PeerId {
         signature: &Signature,
     ) -> Result<(), BadSignature> {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
+    }
+
+    /// Like [`verify`](Self::verify), in half the time once `keys` has a table for this key at `index`.
+    pub(crate) fn verify_known(
+        &self,
+        keys: &KnownKeys<EdwardsPoint>,
+        index: usize,
+        domain: Domain,
+        context: &Context,
+        bytes: &[u8],
+        signature: &Signature,
+    ) -> Result<(), BadSignature> {
+        let Some(key) = keys.get(index, || Some(self.decompress().ok()?.to_edwards())) else {
+            return self.verify(domain, context, bytes, signature);
+        };
+        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
+        let commitment = *signature.r_bytes();
+        let response = Scalar::from_canonical_bytes(*signature.s_bytes());
+        let response = response.into_option().ok_or(BadSignature)?;
+        let challenge = self.challenge(&commitment, &signed_bytes(domain, context, bytes));
+        let is_valid = !has_small_order(commitment)
+            && key.commitment(&response, &challenge).compress().0 == commitment;
+        if is_valid { Ok(()) } else { Err(BadSignature) }
+    }
+
+    /// The challenge of a signature by this key (RFC 8032, 5.1.7).
+    fn challenge(&self, commitment: &[u8; 32], signed: &[u8]) -> Scalar {
+        let hash = Sha512::new().chain_update(commitment).chain_update(self.0).chain_update(signed);
+        Scalar::from_bytes_mod_order_wide(&hash.finalize().into())
     }
 
     /// Fails for a key of small order.
@@ -291,15 +323,10 @@ impl Keypair {
         bytes: &[u8],
         nonce: u64,
     ) -> Signature {
-        use curve25519_dalek::{EdwardsPoint, Scalar};
-        use sha2::{Digest as _, Sha512};
-
         let nonce = Scalar::from(nonce) + Scalar::ONE;
         let point = EdwardsPoint::mul_base(&nonce).compress().0;
-        let signed = signed_bytes(domain, context, bytes);
-        let hash = Sha512::digest([&point[..], &self.peer.0, &signed].concat());
-        let proof =
-            nonce + Scalar::from_bytes_mod_order_wide(&hash.into()) * self.secret.to_scalar();
+        let challenge = self.peer.challenge(&point, &signed_bytes(domain, context, bytes));
+        let proof = nonce + challenge * self.secret.to_scalar();
         Signature(ed25519_dalek::Signature::from_components(point, proof.to_bytes()).to_bytes())
     }
 
@@ -469,8 +496,6 @@ mod tests {
     #[test]
     fn crafted_signatures_get_the_verdict_of_verify_strict() {
         use curve25519_dalek::constants::EIGHT_TORSION;
-        use curve25519_dalek::{EdwardsPoint, Scalar};
-        use sha2::{Digest as _, Sha512};
 
         let points = |scalar: Scalar| {
             EIGHT_TORSION.map(|it| (scalar, (EdwardsPoint::mul_base(&scalar) + it).compress().0))
@@ -478,6 +503,9 @@ mod tests {
         let all = |scalar: u8| [Scalar::ZERO, scalar.into()].into_iter().flat_map(points);
         let (mut accepted, mut only_plain) = (0, BTreeMap::new());
         for ((secret, key), (nonce, r)) in all(5).flat_map(|key| all(7).map(move |r| (key, r))) {
+            let tables = KnownKeys::new(1);
+            (0..crate::multiples::PLAIN_USES)
+                .for_each(|_| assert!(tables.get(0, || None).is_none()));
             for message in 0..6 {
                 let signed = signed_bytes(Domain::Vote, &context(1, 1), &[message]);
                 let hash = Sha512::digest([&r[..], &key, &signed].concat());
@@ -488,6 +516,15 @@ mod tests {
                 let signature = Signature(theirs.to_bytes());
                 let ours = PeerId(key).verify(Domain::Vote, &context(1, 1), &[message], &signature);
                 assert_eq!(ours.is_ok(), is_valid, "key {key:?}, R {r:?}");
+                let known = PeerId(key).verify_known(
+                    &tables,
+                    0,
+                    Domain::Vote,
+                    &context(1, 1),
+                    &[message],
+                    &signature,
+                );
+                assert_eq!(known, ours, "key {key:?}, R {r:?}");
                 accepted += usize::from(is_valid);
                 if !is_valid && !reference.is_weak() && reference.verify(&signed, &theirs).is_ok() {
                     only_plain.insert(r, key);

@@ -104,7 +104,7 @@
 //! beacon     craps        keyring  mesh  record
 //! block      hooks        session
 //! identity   link
-//! choices    rng          time     wire
+//! choices    multiples    rng      time  wire
 //! ```
 //!
 //! [`craps`] can therefore be reviewed without networking, and [`consensus`] without money: it
@@ -143,6 +143,7 @@ pub mod ledger;
 pub mod light;
 mod link;
 pub mod mesh;
+mod multiples;
 pub mod node;
 #[cfg(feature = "simulation")]
 mod observation;

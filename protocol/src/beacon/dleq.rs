@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::group::{Element, scalar, scalar_from_hash};
+use crate::multiples::KnownKey;
 use crate::wire::{Digest, Hash};
 
 /// A proof that two discrete logarithms are equal: 64 bytes, untrusted until verified.
@@ -45,15 +46,27 @@ impl Dleq {
 
     /// Whether this proves `statement`. Non-canonical scalars are rejected.
     pub(super) fn proves(&self, statement: Statement<'_>) -> bool {
+        self.proves_known(statement, None)
+    }
+
+    /// Like [`proves`](Self::proves), and faster with the `table` of the statement's public key.
+    pub(super) fn proves_known(
+        &self,
+        statement: Statement<'_>,
+        table: Option<&KnownKey<RistrettoPoint>>,
+    ) -> bool {
         let (Some(challenge), Some(response)) = (scalar(&self.challenge), scalar(&self.response))
         else {
             return false;
         };
-        let of_generator = RistrettoPoint::vartime_double_scalar_mul_basepoint(
-            &-challenge,
-            statement.public.point(),
-            &response,
-        );
+        let of_generator = match table {
+            Some(table) => table.commitment(&response, &challenge),
+            None => RistrettoPoint::vartime_double_scalar_mul_basepoint(
+                &-challenge,
+                statement.public.point(),
+                &response,
+            ),
+        };
         let of_base = RistrettoPoint::vartime_multiscalar_mul(
             [response, -challenge],
             [statement.base.point(), statement.image.point()],

@@ -279,7 +279,7 @@ impl Chain {
         } else if !self.mempool.has_room(&claim, weight) {
             return Err(SubmitRefusal::Full);
         }
-        self.mempool.insert(transaction, claim, weight, self.finalized().1.height);
+        self.mempool.insert(self.memo.share(transaction), claim, weight, self.finalized().1.height);
         self.note_arrival(claim.peer, was_ready);
         Ok(replaced)
     }

@@ -89,11 +89,6 @@ impl Blocks {
         Self { state, tip, finalized, executed: BTreeMap::new(), woken: BTreeMap::new() }
     }
 
-    /// Shares the state's memory with the other nodes of a simulation.
-    pub(super) fn shared(self, hooks: &Hooks) -> Self {
-        Self { state: self.state.shared(hooks), ..self }
-    }
-
     pub(super) const fn state(&self) -> &State {
         &self.state
     }

@@ -6,6 +6,7 @@
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::Bound;
@@ -134,7 +135,8 @@ struct Sender {
 
 #[derive(Clone, Debug)]
 struct Pending {
-    transaction: VerifiedTransaction,
+    /// Shared with the cache of verified transactions.
+    transaction: Arc<VerifiedTransaction>,
     leaf: Hash,
     /// The finalized height when it arrived.
     since: Height,
@@ -172,7 +174,7 @@ impl Mempool {
 
     /// The pending transaction with this nonce.
     pub(super) fn at(&self, peer: &PeerId, nonce: Nonce) -> Option<&VerifiedTransaction> {
-        self.by_sender.get(peer)?.pending.get(&nonce).map(|pending| &pending.transaction)
+        self.by_sender.get(peer)?.pending.get(&nonce).map(|pending| &*pending.transaction)
     }
 
     /// The total weight of a sender's transactions.
@@ -229,7 +231,7 @@ impl Mempool {
     /// [`victim`](Self::victim) then yields the transactions to evict for it.
     pub(super) fn insert(
         &mut self,
-        transaction: VerifiedTransaction,
+        transaction: Arc<VerifiedTransaction>,
         claim: Claim,
         weight: u64,
         finalized: Height,
@@ -260,7 +262,7 @@ impl Mempool {
         });
     }
 
-    pub(super) fn remove(&mut self, id: &TransactionId) -> Option<VerifiedTransaction> {
+    pub(super) fn remove(&mut self, id: &TransactionId) -> Option<Arc<VerifiedTransaction>> {
         let (peer, nonce) = self.by_id.remove(id)?;
         let pending = self.update(&peer, |sender| {
             let pending = sender.pending.remove(&nonce)?;
@@ -273,7 +275,7 @@ impl Mempool {
 
     /// Removes a transaction that could still be included.
     pub(super) fn evict(&mut self, id: &TransactionId) -> Option<VerifiedTransaction> {
-        self.remove(id).inspect(|_| self.evictions += 1)
+        self.remove(id).inspect(|_| self.evictions += 1).map(Arc::unwrap_or_clone)
     }
 
     pub(super) const fn evictions(&self) -> u64 {
@@ -380,14 +382,14 @@ impl Mempool {
                 && rest.clone().all(|(_, it)| is_recent(it.since));
             *last = *nonce;
             rest.next();
-            (!waits).then_some(&pending.transaction)
+            (!waits).then_some(&*pending.transaction)
         })
     }
 
     /// The pending transactions of one sender, by nonce.
     pub(super) fn of(&self, peer: &PeerId) -> impl Iterator<Item = &VerifiedTransaction> + use<'_> {
         let pending = self.by_sender.get(peer).into_iter().flat_map(|it| it.pending.values());
-        pending.map(|pending| &pending.transaction)
+        pending.map(|pending| &*pending.transaction)
     }
 
     /// Each sender with its pending transactions, by nonce.
@@ -395,13 +397,13 @@ impl Mempool {
         &self,
     ) -> impl Iterator<Item = (&PeerId, impl Iterator<Item = &VerifiedTransaction>)> {
         let senders = self.by_sender.iter();
-        senders.map(|(peer, sender)| (peer, sender.pending.values().map(|it| &it.transaction)))
+        senders.map(|(peer, sender)| (peer, sender.pending.values().map(|it| &*it.transaction)))
     }
 
     /// All pending transactions, by sender and nonce.
     pub(super) fn iter(&self) -> impl Iterator<Item = &VerifiedTransaction> {
         let pending = self.by_sender.values().flat_map(|sender| sender.pending.values());
-        pending.map(|pending| &pending.transaction)
+        pending.map(|pending| &*pending.transaction)
     }
 
     /// The next `count` transactions to re-announce to neighbours, pinned ones first. Each call
@@ -421,7 +423,8 @@ impl Mempool {
         let offers = all.filter_map(|(_, (peer, nonce))| {
             let sender = self.by_sender.get(peer)?;
             let pending = sender.pending.get(nonce).filter(|it| it.is_pinned == pinned)?;
-            (pinned || sender.readiness != Readiness::Blocked).then(|| pending.transaction.clone())
+            (pinned || sender.readiness != Readiness::Blocked)
+                .then(|| (*pending.transaction).clone())
         });
         let offers: Vec<VerifiedTransaction> = offers.take(count).collect();
         self.offered[usize::from(pinned)] = offers.last().map(VerifiedTransaction::id).or(last);

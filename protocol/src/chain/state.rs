@@ -471,10 +471,13 @@ impl State {
     /// Applies the changes of the next block. In a simulation, nodes share the result.
     pub(super) fn apply(&mut self, delta: Delta, hooks: &Hooks) {
         let Some(root) = delta.tree.root() else { return };
-        self.content = hooks.same(root, || {
-            Arc::make_mut(&mut self.content).apply(delta);
-            self.content.clone()
-        });
+        self.content = hooks.same(
+            || root,
+            || {
+                Arc::make_mut(&mut self.content).apply(delta);
+                self.content.clone()
+            },
+        );
     }
 
     /// Applies changes that were not hashed. The tree is stale until [`rehash`](Self::rehash).
@@ -489,9 +492,9 @@ impl State {
         Arc::make_mut(&mut self.content).tree.apply(delta);
     }
 
-    /// Shares the state's memory with the nodes of a simulation that have the same state.
-    pub(super) fn shared(self, hooks: &Hooks) -> Self {
-        Self { content: hooks.same(self.root(), || self.content) }
+    /// The state that `name` stands for. The nodes of a simulation make it once, and share it.
+    pub(super) fn shared(name: Hash, make: impl FnOnce() -> Self, hooks: &Hooks) -> Self {
+        Self { content: hooks.same(|| name, || make().content) }
     }
 }
 

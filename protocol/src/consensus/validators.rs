@@ -3,11 +3,14 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use curve25519_dalek::EdwardsPoint;
+
 use crate::block::{ValidatorIndex, View};
 #[cfg(feature = "simulation")]
 use crate::hooks::Signatures;
 use crate::hooks::{Flaw, Hooks};
 use crate::identity::{BadSignature, Context, Domain, Epoch, PeerId, Signature};
+use crate::multiples::KnownKeys;
 use crate::rng::Rng;
 use crate::wire::{Hash, limits};
 
@@ -17,6 +20,7 @@ pub struct ValidatorSet {
     members: Vec<PeerId>,
     indexes: BTreeMap<PeerId, ValidatorIndex>,
     leaders: Vec<ValidatorIndex>,
+    keys: KnownKeys<EdwardsPoint>,
     hooks: Hooks,
 }
 
@@ -39,7 +43,8 @@ impl ValidatorSet {
         for last in (1..leaders.len()).rev() {
             leaders.swap(last, rng.below(last as u64 + 1) as usize);
         }
-        Self { members, indexes, leaders, hooks: Hooks::default() }
+        let keys = KnownKeys::new(members.len());
+        Self { members, indexes, leaders, keys, hooks: Hooks::default() }
     }
 
     pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
@@ -102,7 +107,11 @@ impl ValidatorSet {
         signature: &Signature,
     ) -> Result<(), BadSignature> {
         let peer = self.peer(voter).ok_or(BadSignature)?;
-        self.hooks.verify(&peer, Domain::Vote, &self.voting_context(context), bytes, signature)
+        let context = &self.voting_context(context);
+        if !self.hooks.is_strict() {
+            return self.hooks.verify(&peer, Domain::Vote, context, bytes, signature);
+        }
+        peer.verify_known(&self.keys, voter.0.into(), Domain::Vote, context, bytes, signature)
     }
 
     /// The context that a vote's signature covers.

@@ -16,6 +16,7 @@ mod mesh;
 mod post;
 mod receipts;
 mod session;
+mod signatures;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -36,6 +37,7 @@ pub use mesh::mesh;
 pub use post::post;
 pub use receipts::receipts;
 pub use session::session;
+pub use signatures::signatures;
 pub use transactions::transactions;
 pub use wire::wire;
 
@@ -50,7 +52,7 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-/// The targets of this crate.
+/// The targets of this crate, apart from [`SIGNATURES`].
 pub const TARGETS: [Target; 12] = [
     Target { name: "wire", body: wire, seeds: wire::seeds },
     Target { name: "session", body: session, seeds: session::seeds },
@@ -65,6 +67,10 @@ pub const TARGETS: [Target; 12] = [
     Target { name: "light", body: light, seeds: light::seeds },
     Target { name: "receipts", body: receipts, seeds: receipts::seeds },
 ];
+
+/// The target for signature checks. It cannot join [`TARGETS`], whose length is part of its type.
+pub const SIGNATURES: Target =
+    Target { name: "signatures", body: signatures, seeds: signatures::seeds };
 
 /// Panics if a message is empty, or has control characters that a terminal would interpret.
 #[track_caller]

@@ -64,3 +64,8 @@ fn light_nodes_of_the_corpus_believe_nothing_untrue() {
 fn receipts_of_the_corpus_prove_nothing_else() {
     replay("receipts");
 }
+
+#[test]
+fn signatures_corpus() {
+    assert!(SIGNATURES.replay() > 0);
+}

@@ -29,6 +29,8 @@ use alloc::sync::Arc;
 #[cfg(feature = "simulation")]
 use core::any::Any;
 
+use serde::Serialize;
+
 use crate::identity::{BadSignature, Context, Domain, KeyCache, PeerId, Signature};
 use crate::wire::{Hash, limits};
 
@@ -249,8 +251,17 @@ impl Hooks {
         self.signatures.verify(peer, domain, context, bytes, signature)
     }
 
-    /// Like [`verify`](Self::verify), with a cache of public keys.
+    /// Whether signatures are verified as outside a simulation, so that cached keys apply.
     #[cfg_attr(not(feature = "simulation"), allow(clippy::unused_self, reason = "see above"))]
+    pub(crate) const fn is_strict(&self) -> bool {
+        #[cfg(feature = "simulation")]
+        if !matches!(self.signatures, Signatures::Strict) {
+            return false;
+        }
+        true
+    }
+
+    /// Like [`verify`](Self::verify), with a cache of public keys.
     pub(crate) fn verify_cached(
         &self,
         keys: &mut KeyCache,
@@ -260,8 +271,7 @@ impl Hooks {
         bytes: &[u8],
         signature: &Signature,
     ) -> Result<(), BadSignature> {
-        #[cfg(feature = "simulation")]
-        if !matches!(self.signatures, Signatures::Strict) {
+        if !self.is_strict() {
             return self.verify(peer, domain, context, bytes, signature);
         }
         keys.verify(peer, domain, context, bytes, signature)
@@ -287,7 +297,11 @@ impl Hooks {
     /// The value that `name` stands for.
     #[cfg(not(feature = "simulation"))]
     #[expect(clippy::unused_self, reason = "the simulation asks itself")]
-    pub(crate) fn same<T>(&self, _: Hash, make: impl FnOnce() -> Arc<T>) -> Arc<T> {
+    pub(crate) fn same<T>(
+        &self,
+        _: impl FnOnce() -> Hash,
+        make: impl FnOnce() -> Arc<T>,
+    ) -> Arc<T> {
         make()
     }
 
@@ -295,10 +309,18 @@ impl Hooks {
     #[cfg(feature = "simulation")]
     pub(crate) fn same<T: Any + Send + Sync>(
         &self,
-        name: Hash,
+        name: impl FnOnce() -> Hash,
         make: impl FnOnce() -> Arc<T>,
     ) -> Arc<T> {
         self.shared.same(name, make)
+    }
+
+    /// A copy of `value`, which simulated nodes share.
+    pub(crate) fn copy<T>(&self, value: &T) -> Arc<T>
+    where
+        T: Clone + Serialize + Send + Sync + 'static,
+    {
+        self.same(|| Hash::of("bitcraps 2026 shared value", value), || Arc::new(value.clone()))
     }
 
     /// The bytes of the one coin that `name` stands for.

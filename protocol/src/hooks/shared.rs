@@ -22,10 +22,17 @@ struct Findings {
     /// the sum of both, so that an entry that two threads wrote at once is none.
     coins: Vec<[AtomicU64; 6]>,
     /// Larger values, by name, for as long as somebody has them.
-    values: Mutex<BTreeMap<Hash, Weak<dyn Any + Send + Sync>>>,
+    values: Mutex<Values>,
 }
 
-/// Number of names after which those are forgotten whose values nobody has any more.
+#[derive(Default)]
+struct Values {
+    by_name: BTreeMap<Hash, Weak<dyn Any + Send + Sync>>,
+    /// The number that remained when the unused ones were last removed.
+    live: usize,
+}
+
+/// The least number of names at which those of unused values are removed.
 const VALUES: usize = 1024;
 
 impl Shared {
@@ -51,22 +58,24 @@ impl Shared {
     /// The value that `name` stands for.
     pub(super) fn same<T: Any + Send + Sync>(
         &self,
-        name: Hash,
+        name: impl FnOnce() -> Hash,
         make: impl FnOnce() -> Arc<T>,
     ) -> Arc<T> {
         let Some(known) = &self.0 else { return make() };
+        let name = name();
         let values = || known.values.lock().unwrap_or_else(PoisonError::into_inner);
-        let value = values().get(&name).and_then(Weak::upgrade);
+        let value = values().by_name.get(&name).and_then(Weak::upgrade);
         if let Some(value) = value.and_then(|value| value.downcast().ok()) {
             return value;
         }
         let value = make();
         let mut values = values();
-        if values.len() >= VALUES {
-            values.retain(|_, value| value.strong_count() > 0);
+        if values.by_name.len() >= VALUES.max(2 * values.live) {
+            values.by_name.retain(|_, value| value.strong_count() > 0);
+            values.live = values.by_name.len();
         }
         let shared: Arc<dyn Any + Send + Sync> = value.clone();
-        values.insert(name, Arc::downgrade(&shared));
+        values.by_name.insert(name, Arc::downgrade(&shared));
         value
     }
 

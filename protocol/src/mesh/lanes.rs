@@ -75,10 +75,6 @@ pub(super) struct Overflow;
 /// Overhead counted per queued message, in bytes; it bounds the number of small messages.
 const MESSAGE_COST_BYTES: usize = 64;
 
-/// The maximum capacity that an empty lane retains. Otherwise every link would keep the allocation
-/// of its largest burst.
-const IDLE_CAPACITY: usize = 8;
-
 /// How many messages may overtake one in the sync lane. Without a limit, a peer that fell behind
 /// because its link is saturated would never receive the blocks that it requests.
 const MAX_OVERTAKES: usize = 16;
@@ -198,6 +194,9 @@ impl Lanes {
         let overtakes = lane < Lane::Sync && !self.lanes[Lane::Sync.index()].messages.is_empty();
         self.overtakes = if overtakes { self.overtakes + 1 } else { 0 };
         message.id.map(|id| self.broadcasts.remove(&id));
+        if self.broadcasts.is_empty() {
+            self.broadcasts = BTreeMap::new();
+        }
         Some(message.packet)
     }
 
@@ -243,7 +242,8 @@ impl Queue {
     fn pop(&mut self) -> Option<Waiting> {
         let message = self.messages.pop_front()?;
         self.bytes -= message.packet.len() + MESSAGE_COST_BYTES;
-        if self.messages.is_empty() && self.messages.capacity() > IDLE_CAPACITY {
+        // Most lanes of most links are empty, and a new buffer is likelier to be in the CPU's cache.
+        if self.messages.is_empty() {
             self.messages = VecDeque::new();
         }
         Some(message)

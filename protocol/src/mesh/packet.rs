@@ -1,5 +1,7 @@
 //! The messages that neighbours exchange in a session.
 
+use core::cmp::Ordering;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +25,23 @@ pub(super) const BATCHED: usize = 32;
 
 /// A short peer id for announcements: the first eight bytes of its key. Finding another key with
 /// the same prefix takes 2^64 tries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Shorthand([u8; 8]);
+
+/// The order of the bytes, without a call of `memcmp`.
+impl Ord for Shorthand {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        u64::from_be_bytes(self.0).cmp(&u64::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for Shorthand {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 /// A node's role in relayed circuits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

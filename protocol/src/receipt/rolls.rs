@@ -17,8 +17,9 @@ use crate::chain::{
 };
 use crate::consensus::{Decided, Finalization};
 use crate::craps::{Dice, Phase, Round, Rules, Settlement};
+use crate::hooks::Hooks;
 use crate::identity::{Epoch, PeerId};
-use crate::wire::{List, decode_prefix, encode_exact, limits};
+use crate::wire::{Hash, List, decode_prefix, encode_exact, limits};
 
 /// Maximum number of rolls for which a node can issue receipts; the oldest is evicted.
 pub const ROLLS: usize = 1024;
@@ -42,17 +43,19 @@ pub struct Rolls {
     /// The cached rolls that have no coin yet, by the view of that coin.
     awaited: BTreeSet<(View, (TableId, Round))>,
     bytes: usize,
+    hooks: Hooks,
 }
 
+/// The rolls of a block share its finalization and its coin.
 #[derive(Debug)]
 struct CachedRoll {
     header: Header,
     /// The finalized blocks after it, up to the first that has its own finalization.
     trail: Vec<Header>,
-    finalization: Option<Finalization>,
+    finalization: Option<Arc<Finalization>>,
     /// Stored encoded: a decoded table takes several times as much memory.
-    evidence: Bytes,
-    coin: Option<CoinProof>,
+    evidence: Arc<Bytes>,
+    coin: Option<Arc<CoinProof>>,
 }
 
 /// The Merkle proofs against the state and the body of the roll's block.
@@ -72,9 +75,9 @@ pub struct Material {
     validators: List<PeerId, { limits::VALIDATORS }>,
     ends: Vec<Decided>,
     trail: Vec<Header>,
-    finalization: Finalization,
-    evidence: Bytes,
-    coin: CoinProof,
+    finalization: Arc<Finalization>,
+    evidence: Arc<Bytes>,
+    coin: Arc<CoinProof>,
 }
 
 /// The data needed to recompute a recent roll's settlement. It is not a proof.
@@ -83,8 +86,8 @@ pub struct Thrown {
     table: TableId,
     round: Round,
     header: Header,
-    evidence: Bytes,
-    coin: CoinProof,
+    evidence: Arc<Bytes>,
+    coin: Arc<CoinProof>,
 }
 
 /// The reason a receipt is unavailable.
@@ -112,7 +115,20 @@ impl Rolls {
     pub fn new(validators: List<PeerId, { limits::VALIDATORS }>) -> Self {
         let (kept, order) = (BTreeMap::new(), VecDeque::new());
         let validators = [(Epoch(0), validators)].into();
-        Self { validators, ends: [].into(), kept, order, awaited: BTreeSet::new(), bytes: 0 }
+        let awaited = BTreeSet::new();
+        Self {
+            validators,
+            ends: [].into(),
+            kept,
+            order,
+            awaited,
+            bytes: 0,
+            hooks: Hooks::default(),
+        }
+    }
+
+    pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
+        Self { hooks, ..self }
     }
 
     /// Handles the first finalized block of an epoch. The preceding closing block supplies the
@@ -167,10 +183,18 @@ impl Rolls {
         }
         let body = Body::decode_executed(body).expect("a final block was executed here");
         let (leaves, mut dice_keys) = (body.to_leaves(), BTreeMap::new());
+        let finalization = finalization.map(|it| self.hooks.copy(it));
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
                 let proof = leaves.prove_index(index).expect("the index is in range");
-                self.keep(header, finalization, table, (throw, proof), state, &mut dice_keys);
+                self.keep(
+                    header,
+                    finalization.clone(),
+                    table,
+                    (throw, proof),
+                    state,
+                    &mut dice_keys,
+                );
             }
         }
         Some(leaves)
@@ -179,12 +203,13 @@ impl Rolls {
     /// Gives a coin to the rolls that await it.
     fn add_coin(&mut self, proof: &CoinProof) {
         let first = (proof.view, (TableId(0), Round(0)));
+        let mut copy = None;
         while let Some(&(view, roll)) = self.awaited.range(first..).next()
             && view == proof.view
         {
             self.awaited.remove(&(view, roll));
             let kept = self.kept.get_mut(&roll).expect("evicted rolls are not awaited");
-            kept.coin = Some(proof.clone());
+            kept.coin = Some(copy.get_or_insert_with(|| self.hooks.copy(proof)).clone());
         }
     }
 
@@ -195,12 +220,13 @@ impl Rolls {
             |roll| kept[roll].finalization.is_none()
         });
         let open: Vec<(TableId, Round)> = open.copied().collect();
+        let finalization = finalization.filter(|_| !open.is_empty()).map(|it| self.hooks.copy(it));
         for roll in open {
             let Some(kept) = self.kept.get_mut(&roll) else { continue };
             // Validators of a later epoch cannot vouch for the roll.
             if kept.trail.len() < TRAIL && kept.header.epoch == header.epoch {
                 kept.trail.push(*header);
-                kept.finalization = finalization.cloned();
+                kept.finalization.clone_from(&finalization);
             }
         }
     }
@@ -209,7 +235,7 @@ impl Rolls {
     fn keep<'a>(
         &mut self,
         header: &Header,
-        finalization: Option<&Finalization>,
+        finalization: Option<Arc<Finalization>>,
         id: TableId,
         throw: (Throw, Proof),
         state: &'a State,
@@ -231,8 +257,9 @@ impl Rolls {
         let roll = (id, table.table.round());
         // The fields of `Evidence`, without copying the table.
         let evidence = encode_exact(&((table, table_proof), (dice_key, &*key_proof), throw));
+        let name = || Hash::of_bytes("bitcraps 2026 shared evidence", &evidence);
+        let evidence = self.hooks.same(name, || Arc::new(evidence.clone()));
         self.bytes += evidence.len();
-        let finalization = finalization.cloned();
         let kept =
             CachedRoll { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
         // A redraw replaces the frozen roll.
@@ -402,14 +429,14 @@ impl Material {
             header: self.header,
             validators: self.validators,
             trail: List::new(self.trail).expect("trails are bounded"),
-            finalization: self.finalization,
+            finalization: Arc::unwrap_or_clone(self.finalization),
             table: table.0,
             table_proof: table.1,
             dice_key: dice_key.0,
             dice_key_proof: dice_key.1,
             throw: throw.0,
             throw_proof: throw.1,
-            shares: self.coin.shares,
+            shares: self.coin.shares.clone(),
         })
     }
 }

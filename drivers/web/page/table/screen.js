@@ -7,7 +7,6 @@
  */
 
 import { Felt } from '../felt/felt.js';
-import { settle } from '../felt/flights.js';
 import { listen } from '../felt/gestures.js';
 import { MoreBets } from '../felt/more.js';
 import { chips, say } from '../text/format.js';
@@ -76,6 +75,8 @@ export class Screen {
   #wasShooter = false;
   /** @type {import('../ui/awake.js').Awake | undefined} */
   #awake;
+  /** @type {typeof import('../felt/flights.js') | undefined} */
+  #flights;
   /** The state of the clocks at the last drawing. */
   #clocks = '';
   /** The latest tap that took a bet down. @type {{spot: Spot, at: number} | null} */
@@ -95,6 +96,7 @@ export class Screen {
     this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
     this.#followGame();
     this.#followPlayer();
+    void later(() => import('../felt/flights.js')).then((flights) => (this.#flights = flights));
     void later(() => import('../ui/awake.js')).then(({ Awake }) => {
       this.#awake = new Awake();
       this.#stayAwake();
@@ -320,6 +322,6 @@ export class Screen {
     const net = isTv ? Object.values(roll.results).reduce((sum, result) => sum + result.net, 0) : roll.own.net;
     if (net) this.surroundings.sound.play(net > 0 ? 'win' : 'lose');
     const spot = (/** @type {string} */ bet) => this.felt.find(bet) ?? this.#more.find(bet);
-    settle(roll, this.game.scene?.players ?? [], { spot, seat: (key) => this.rail.find(key), isTv });
+    this.#flights?.settle(roll, this.game.scene?.players ?? [], { spot, seat: (key) => this.rail.find(key), isTv });
   }
 }

@@ -17,6 +17,11 @@ const DIAL_PAUSE: Duration = Duration::from_millis(50);
 impl Membership {
     /// Dials one endpoint, if one is due; returns the time of the next check.
     pub(super) fn dial(&mut self, now: Time) -> Option<Time> {
+        let gives_up = self.book.gives_up_at();
+        // This runs for every new link, and the rest takes time for every existing one.
+        if self.book.idle().next().is_none() {
+            return gives_up;
+        }
         let dials = self.book.dials();
         let stalled = self.neighbours.values().filter(|it| it.is_stalled);
         let works = |peer| self.neighbours.values().any(|it| it.peer == peer && !it.is_stalled);
@@ -40,9 +45,8 @@ impl Membership {
                 Some((preferred, endpoint.clone(), from))
             })
             .collect();
-        let gives_up = self.book.gives_up_at();
         // A validator can fall silent without an event here.
-        let missed = self.absentees.deadline(now).filter(|_| self.book.idle().next().is_some());
+        let missed = self.absentees.deadline(now);
         if dials >= DIALS {
             return gives_up.into_iter().chain(missed).min();
         }

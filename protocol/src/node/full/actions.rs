@@ -5,6 +5,9 @@ use alloc::string::String;
 
 use crate::event::{Action, Notice};
 
+/// The capacity that the queue retains when it is empty.
+const USUAL_ACTIONS: usize = 64;
+
 /// The actions that the driver has not polled yet, and whether the node has halted.
 #[derive(Debug, Default)]
 pub(crate) struct Actions {
@@ -22,6 +25,10 @@ impl Actions {
     }
 
     pub(super) fn pop(&mut self) -> Option<Action> {
+        // A broadcast queues an action for each link.
+        if self.queue.is_empty() {
+            self.queue.shrink_to(USUAL_ACTIONS);
+        }
         self.queue.pop_front()
     }
 

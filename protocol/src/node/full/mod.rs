@@ -109,8 +109,7 @@ impl Node {
     pub(super) fn assemble(setup: Setup, identity: LocalIdentity, hooks: Hooks, now: Time) -> Self {
         let Setup { genesis, keypair, proof, seed, config, keys, .. } = setup;
         let rng = Rng::new(seed);
-        let chain = Chain::new(&genesis)
-            .with_hooks(hooks.clone())
+        let chain = Chain::with_hooks(&genesis, hooks.clone())
             .with_idle_interval(config.consensus.idle_quiet);
         let network = chain.network();
         let context = Context { network, epoch: Epoch(0) };

@@ -94,18 +94,24 @@ impl Fetcher {
         self.download.as_ref().is_some_and(|download| download.deadline_passed(now))
     }
 
-    /// Returns the links to request offers from, if a request is due: those that are not sources.
+    /// Whether to request offers. Any neighbour can keep a download active by claiming a great height,
+    /// so this runs for every event and must not depend on the number of links.
+    pub(super) fn is_request_due(&self, now: Time) -> bool {
+        let Progress { request_at, refresh_at, .. } = self.progress;
+        let due = |it: &Download| if it.has_sources() { refresh_at } else { request_at };
+        self.download.as_ref().is_some_and(|download| due(download) <= now)
+    }
+
+    /// Starts a request for offers. Returns the links to send it to: those that are not sources.
     /// Otherwise one slow source would keep out peers that connect later or have timed out once.
     pub(super) fn request_offers(&mut self, now: Time, mut links: Vec<LinkId>) -> Vec<LinkId> {
         let Some(download) = &self.download else { return Vec::new() };
         let progress = &mut self.progress;
-        if !download.has_sources() && now >= progress.request_at {
-            progress.request_at = now + self.config.patience;
-            progress.attempts += 1;
-        } else if download.has_sources() && now >= progress.refresh_at {
+        if download.has_sources() {
             progress.refreshes = (progress.refreshes + 1).min(MAX_REFRESH_DOUBLINGS);
         } else {
-            return Vec::new();
+            progress.request_at = now + self.config.patience;
+            progress.attempts += 1;
         }
         progress.refresh_at = now + self.config.patience * (2 << progress.refreshes);
         links.retain(|link| !download.is_source(*link));

@@ -177,10 +177,12 @@ impl Node {
         if self.sync.fetcher.has_timed_out(self.now) {
             self.drive_download(download::Input::Tick);
         }
-        if self.sync.fetcher.is_active() {
+        if self.sync.fetcher.is_request_due(self.now) {
             for link in self.sync.fetcher.request_offers(self.now, self.links_and_circuits()) {
                 self.unicast(link, &Packet::AskSnapshot);
             }
+        }
+        if self.sync.fetcher.is_active() {
             self.drain();
         }
     }

@@ -77,6 +77,7 @@ enum Piece {
 impl ProofCache {
     pub(super) fn new(founders: Vec<PeerId>, hooks: Hooks) -> Self {
         let rolls = Rolls::new(List::new(founders).expect("the genesis has the same limit"));
+        let rolls = rolls.with_hooks(hooks.clone());
         let (headers, transactions, tip, pieces, timers, receipts) = Default::default();
         Self { rolls, headers, transactions, tip, pieces, timers, receipts, hooks }
     }
