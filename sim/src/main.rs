@@ -4,7 +4,9 @@ mod cli;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
+#[cfg(feature = "mimalloc")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The main thread's stack has 1 MiB on Windows, so this runs with the 8 MiB of other systems.
 #[cfg(windows)]
@@ -20,7 +22,7 @@ fn main() -> ExitCode {
 }
 
 fn run() -> ExitCode {
-    match cli::Cli::parse().run() {
+    match cli::Cli::read().and_then(cli::Cli::run) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             cli::print_error(&error);

@@ -34,7 +34,7 @@ pub struct Watch<'a> {
     pub trace: Option<&'a Path>,
     /// If set, a timeline is recorded, with the frames that are sent in this span of microseconds.
     pub timeline: Option<(u64, u64)>,
-    /// Called periodically to show progress.
+    /// Called periodically and at the end, to show progress.
     pub told: Option<fn(&World)>,
 }
 
@@ -211,6 +211,7 @@ fn execute(
     };
     world.recorder.finish().expect("the trace can be written");
     world.count_relayed();
+    watch.told.into_iter().for_each(|told| told(&world));
     crate::coverage::collect(&mut world);
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));

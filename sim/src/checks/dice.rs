@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::beacon::generation::{Member, Participant, Step};
-use bitcraps_protocol::beacon::{CoinId, CoinProof, DiceKey, SealingSecret, ShareSecret};
+use bitcraps_protocol::beacon::{Coin, CoinId, CoinProof, DiceKey, SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, State, TableId, ValidatorCard};
 use bitcraps_protocol::craps::{Dice, Round};
@@ -26,6 +26,8 @@ pub(super) struct DiceTable {
     shown: Known<(TableId, Round), Dice>,
     /// The keys that a complaint has retired while rolls were pending.
     retired: BTreeSet<KeyId>,
+    /// The coin that was last computed. The rolls of a view share it.
+    last_coin: Option<((View, KeyId), Coin)>,
 }
 
 /// The epoch and the version of a dice key.
@@ -58,6 +60,7 @@ impl DiceTable {
             keys,
             ordered: Known::new(),
             shown: Known::new(),
+            last_coin: None,
             retired: BTreeSet::new(),
         }
     }
@@ -168,15 +171,21 @@ impl DiceTable {
     }
 
     /// Computes the dice of a roll from the coin of its view.
-    fn expected(&self, view: View, of: KeyId, table: TableId, round: Round) -> Option<Dice> {
+    fn expected(&mut self, view: View, of: KeyId, table: TableId, round: Round) -> Option<Dice> {
+        if self.last_coin.is_none_or(|(last, _)| last != (view, of)) {
+            self.last_coin = Some(((view, of), self.coin(view, of)?));
+        }
+        self.last_coin.map(|(_, coin)| Dice::from_bytes(coin.dice_bytes(table.0, round.0)))
+    }
+
+    fn coin(&self, view: View, of: KeyId) -> Option<Coin> {
         let Opened { key, secrets } = self.keys.get(&of)?;
         let (network, epoch) = (self.network, of.0);
         let id = CoinId { network, epoch, key_version: key.version, view };
         let input = id.input();
         let shares = secrets.iter().map(|secret| (secret.index(), secret.coin_share(&input)));
         let proof = CoinProof { view, shares: List::new(shares.collect()).ok()? };
-        let coin = proof.verify(key, network, epoch).ok()?;
-        Some(Dice::from_bytes(coin.dice_bytes(table.0, round.0)))
+        proof.verify(key, network, epoch).ok()
     }
 }
 
@@ -207,6 +216,7 @@ mod tests {
             keys: Known::new(),
             ordered: Known::new(),
             shown: Known::new(),
+            last_coin: None,
             retired: BTreeSet::new(),
         }
     }

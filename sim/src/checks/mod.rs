@@ -47,7 +47,7 @@ use forgeries::Forgeries;
 use keys::AllKeys;
 use ledger::Ledger;
 use pace::Pace;
-pub use tally::{Tally, add_faces, is_fair};
+pub use tally::{Caught, Tally, add_faces, is_fair};
 use terms::Terms;
 use timeouts::Timeouts;
 pub use violation::{Check, Violation};
@@ -80,6 +80,8 @@ pub struct Checks {
     pub reached: BTreeMap<&'static str, u64>,
     /// The counts for sound nodes so far.
     pub tally: Tally,
+    /// The hostile nodes that sound ones have found out.
+    pub caught: Caught,
     nullified: BTreeSet<(Epoch, View)>,
     violation: Option<Violation>,
 }
@@ -133,6 +135,7 @@ impl Checks {
             timeouts: Timeouts::default(),
             loaded: BTreeSet::new(),
             overhears: false,
+            caught: Caught::default(),
             finals: Known::new(),
             reached: BTreeMap::new(),
             tally: Tally { faces: vec![0; 36], faces_of_hostile: vec![0; 36], ..Tally::default() },
@@ -365,6 +368,7 @@ impl Checks {
     pub fn accused(&mut self, now: Time, place: usize, validator: ValidatorIndex, what: &str) {
         self.evidences.accused(place, validator);
         let accused = self.terms.at(place).place(validator);
+        self.caught.accused.extend(accused.filter(|it| self.byzantine.contains(it)));
         if accused.is_none_or(|accused| !self.faulty.contains(&accused)) {
             let message = format!("sound validator {validator} is accused: it {what}");
             self.violate(now, Check::Accountability, place, message);
@@ -384,7 +388,9 @@ impl Checks {
 
     /// Checks a fault for which a node blames a peer.
     pub fn blamed(&mut self, now: Time, place: usize, culprit: usize, fault: Fault) {
-        if !self.byzantine.contains(&culprit) {
+        if self.byzantine.contains(&culprit) {
+            self.caught.penalised.insert(culprit);
+        } else {
             let message = format!("honest node {culprit} is blamed for {fault:?}");
             self.violate(now, Check::Blame, place, message);
         }

@@ -1,8 +1,18 @@
 //! The counts of a run, and the chi-square test of its dice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+
+/// Hostile nodes that sound ones have found out, by index. Silence and delay cannot be proved.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Caught {
+    /// Validators against which a node holds signed evidence.
+    pub accused: BTreeSet<usize>,
+    /// Nodes that a neighbour has penalised for an invalid message or a flood.
+    pub penalised: BTreeSet<usize>,
+}
 
 /// Counts of the blocks, rolls, bets and votes of sound nodes in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

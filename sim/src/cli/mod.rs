@@ -11,14 +11,19 @@ mod resources;
 mod rounding;
 mod run;
 mod saved;
+mod summary;
 mod swarm;
 mod sweep;
 #[cfg(windows)]
 mod windows;
 
+use std::error::Error as _;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
+use anyhow::anyhow;
+use bitcraps_api::parse_error::describe;
+use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 
 use flags::seeds;
@@ -121,6 +126,23 @@ pub(crate) fn print_error(error: &anyhow::Error) {
 }
 
 impl Cli {
+    /// Parses the arguments. Exits after printing the help, or an error that needs no rewording.
+    pub(crate) fn read() -> anyhow::Result<Self> {
+        Self::try_parse().map_err(|error| {
+            let context = |kind| error.get(kind).map(ToString::to_string);
+            match (
+                context(ContextKind::InvalidArg),
+                context(ContextKind::InvalidValue),
+                error.source(),
+            ) {
+                (Some(option), Some(value), Some(cause)) => {
+                    anyhow!("invalid value '{value}' for '{option}': {}", describe(&cause))
+                }
+                _ => error.exit(),
+            }
+        })
+    }
+
     /// Runs the command and returns its exit code.
     pub(crate) fn run(self) -> anyhow::Result<u8> {
         bitcraps_sim::run::quiet_panics();

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
+use bitcraps_sim::checks::Caught;
 use bitcraps_sim::config::Config;
 use bitcraps_sim::coverage::{self, is_variant};
 use bitcraps_sim::failure::Failure;
@@ -19,12 +20,32 @@ use bitcraps_sim::{sometimes, verdict};
 
 use super::files::replay_command;
 use super::resources::Resources;
+use super::summary;
 
-/// Formats the report of one run, which is saved at `kept` if it failed.
-pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> String {
-    let Report { config, tally, traffic, .. } = report;
-    let mut text = format!(
-        "seed {}: {} validators, {} of them hostile, {}; topology {}, {}\n",
+/// The report of one run.
+pub(super) struct Printed<'a> {
+    pub(super) report: &'a Report,
+    pub(super) summary: &'a Summary,
+    pub(super) caught: &'a Caught,
+    pub(super) resources: Resources,
+    /// The file in which the run is saved if it failed.
+    pub(super) kept: &'a Path,
+    /// Whether to add the traffic and all counters, which fill more than a screen.
+    pub(super) has_details: bool,
+}
+
+/// Formats the report of one run, beginning with the verdict.
+pub(super) fn report(printed: &Printed<'_>) -> String {
+    let Printed { report, summary, caught, resources, kept, has_details } = *printed;
+    let Report { config, tally, .. } = report;
+    let mut text = summary::verdict(report, summary, kept) + &vacuous(summary);
+    for warning in verdict::warnings(report) {
+        let _ = writeln!(text, "WARNING: {warning}");
+    }
+    text += &summary::attacks(report, caught);
+    let _ = writeln!(
+        text,
+        "\nseed {}: {} validators, {} of them hostile, {}; topology {}, {}",
         config.seed,
         config.nodes,
         config.byzantine,
@@ -34,10 +55,9 @@ pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> Stri
     );
     let _ = writeln!(
         text,
-        "{} simulated in {} ({} times real time), {} events{}",
+        "{} simulated in {}, {} events{}",
         seconds(report.simulated_us),
         seconds(report.real_us),
-        report.simulated_us / report.real_us.max(1),
         report.events,
         used(resources)
     );
@@ -54,16 +74,9 @@ pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> Stri
         latency(report.timing.to_final),
         latency(report.timing.to_dice)
     );
-    let _ = writeln!(text, "{}", frames(traffic));
     if let Some(Views { least, most, diameter, connected }) = report.views {
         let apart = if connected { "" } else { "; not all honest nodes are connected" };
         let _ = writeln!(text, "links: {least} to {most} per node, diameter {diameter}{apart}");
-    }
-    let _ = writeln!(text, "{}", gossip(&report.gossip));
-    let _ = writeln!(text, "{}", bytes(report));
-    let _ = writeln!(text, "{}", counters(report.counters.iter().filter(|it| !is_variant(it.0))));
-    if !report.followed.is_empty() {
-        let _ = writeln!(text, "strategies: {}", counters(report.followed.iter()));
     }
     for Changed { validators, blocks, ms, bytes } in &report.changed {
         let _ = writeln!(
@@ -83,14 +96,20 @@ pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> Stri
             liveness.permille()
         );
     }
+    text += &if has_details { details(report) } else { HINT.to_owned() };
     let _ = writeln!(text, "digest {}", report.digest);
-    if let Some(violation) = &report.violation {
-        let _ = writeln!(text, "VIOLATED: {violation}\n  {}", replay_command(kept));
-    }
-    for warning in verdict::warnings(report) {
-        let _ = writeln!(text, "WARNING: {warning}");
-    }
     text
+}
+
+const HINT: &str = "--details adds the traffic, the faults and all attacks\n";
+
+fn details(report: &Report) -> String {
+    let faults = counters(report.counters.iter().filter(|it| !is_variant(it.0)));
+    let mut lines = vec![frames(&report.traffic), gossip(&report.gossip), bytes(report), faults];
+    if !report.followed.is_empty() {
+        lines.push(format!("strategies: {}", counters(report.followed.iter())));
+    }
+    lines.join("\n") + "\n"
 }
 
 /// Formats the expected events that never happened.

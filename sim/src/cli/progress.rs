@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
+use bitcraps_sim::checks::Caught;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::Report;
 use bitcraps_sim::world::World;
@@ -20,9 +21,12 @@ pub(super) fn show(world: &World) {
     RUN.with(|run| run.borrow_mut().runs(world));
 }
 
-/// Removes the progress line when the run is over.
-pub(super) fn clear() {
-    RUN.with(|run| run.borrow().end());
+/// Removes the progress line when the run is over. Returns the nodes that were caught in it.
+pub(super) fn finish() -> Caught {
+    RUN.with_borrow(|run| {
+        run.end();
+        run.caught.clone()
+    })
 }
 
 /// The progress of a long command, on standard error: a line that is updated on a terminal,
@@ -37,6 +41,7 @@ pub(super) struct Progress {
     started: Instant,
     said: Instant,
     terminal: bool,
+    caught: Caught,
 }
 
 impl Progress {
@@ -55,11 +60,12 @@ impl Progress {
             started,
             said: started,
             terminal,
+            caught: Caught::default(),
         }
     }
 
     /// Caps the estimate of the remaining time at a budget.
-    pub(super) const fn within(self, budget: Option<Duration>) -> Self {
+    pub(super) fn within(self, budget: Option<Duration>) -> Self {
         Self { budget, ..self }
     }
 
@@ -84,6 +90,7 @@ impl Progress {
     }
 
     fn runs(&mut self, world: &World) {
+        self.caught.clone_from(&world.checks.caught);
         if !self.is_due() {
             return;
         }

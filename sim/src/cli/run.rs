@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use bitcraps_sim::checks::Caught;
 use bitcraps_sim::determinism::NETWORK_ONLY;
 use bitcraps_sim::failure::SavedRun;
 use bitcraps_sim::run::{self, Report, Watch};
@@ -11,6 +12,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::flags::RunFlags;
+use super::print::Printed;
 use super::resources::Resources;
 use super::{files, print, print_line, progress, rounding};
 
@@ -34,6 +36,9 @@ pub(super) struct Run {
     /// Save the run, passed or failed, as a self-contained HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    /// Also print the traffic, and how often each fault and attack happened
+    #[arg(long)]
+    details: bool,
     /// Print the report as JSON
     #[arg(long)]
     json: bool,
@@ -51,6 +56,8 @@ pub(super) struct Json<'a> {
     warnings: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     vacuous: Option<&'a [String]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    caught: Option<&'a Caught>,
     #[serde(flatten)]
     resources: Option<Resources>,
 }
@@ -63,6 +70,7 @@ impl<'a> Json<'a> {
             workload_happened: verdict::workload_happened(report),
             warnings: verdict::warnings(report),
             vacuous: None,
+            caught: None,
             resources: None,
         }
     }
@@ -72,7 +80,10 @@ impl Run {
     pub(super) fn run(mut self) -> anyhow::Result<u8> {
         self.flags.scenario = self.flags.scenario.or(self.file);
         self.flags.options.seed = self.seed;
-        let options = self.flags.resolve()?;
+        let mut options = self.flags.resolve()?;
+        if self.flags.file().is_none() {
+            options = options.with_default_workload()?;
+        }
         let config = options.config(options.seed())?;
         let [trace, out, save, html] =
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
@@ -81,7 +92,7 @@ impl Run {
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
         let execute = if is_network_only { run::run_network } else { run::run };
         let outcome = execute(&config, None, watch(trace, html));
-        progress::clear();
+        let caught = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.
             match base.digest().filter(|_| config == base.config) {
@@ -97,12 +108,11 @@ impl Run {
         let out = out.or(save).unwrap_or(Path::new("fail.sim"));
         let text = if self.json {
             let (vacuous, resources) = (Some(&summary.vacuous[..]), Some(resources));
-            serde_json::to_string(&Json { vacuous, resources, ..Json::of(report) })?
+            let caught = Some(caught);
+            serde_json::to_string(&Json { vacuous, caught, resources, ..Json::of(report) })?
         } else {
-            // Unfair dice are found in the summary, and are no violation of the run.
-            let unfair = summary.failures.keys().filter(|_| report.violation.is_none());
-            let unfair: String = unfair.map(|message| format!("VIOLATED: {message}\n")).collect();
-            print::report(report, resources, out) + &unfair + &print::vacuous(&summary)
+            let (summary, has_details) = (&summary, self.details);
+            print::report(&Printed { report, summary, caught, resources, kept: out, has_details })
         };
         print_line(&text)?;
 

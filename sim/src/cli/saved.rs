@@ -6,10 +6,12 @@ use anyhow::Context as _;
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::failure::{Failure, SavedRun};
 use bitcraps_sim::run::Watch;
+use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::{show, shrink};
 use clap::Args;
 
 use super::flags::seeds;
+use super::print::Printed;
 use super::progress::{self, Progress};
 use super::resources::Resources;
 use super::run::watch;
@@ -25,6 +27,9 @@ pub(super) struct Replay {
     /// Save the run as a self-contained HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    /// Also print the traffic, and how often each fault and attack happened
+    #[arg(long)]
+    details: bool,
 }
 
 #[derive(Debug, Args)]
@@ -60,8 +65,14 @@ impl Replay {
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
         files::check(Some(&self.file), &[trace, html])?;
         let outcome = saved.replay(watch(trace, html));
-        progress::clear();
-        print_line(&print::report(&outcome.report, Resources::used(), &self.file))?;
+        print_line(&print::report(&Printed {
+            report: &outcome.report,
+            summary: &Summary::default(),
+            caught: &progress::finish(),
+            resources: Resources::used(),
+            kept: &self.file,
+            has_details: self.details,
+        }))?;
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
         let (code, is_same) =
             (check.map_or(0, Check::exit_code), outcome.report.digest == saved.digest);
@@ -115,7 +126,7 @@ impl Show {
             (None, None) => show::html(&saved.replay(watch(None, Some(&self.html)))),
             _ => self.enlarged(&saved)?,
         };
-        progress::clear();
+        progress::finish();
         files::write(&self.html, page)?;
         Ok(0)
     }

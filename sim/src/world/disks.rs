@@ -39,6 +39,9 @@ impl World {
                     if matches!(entry, Entry::Ended(_)) {
                         is_milestone = true;
                         self.trials.note(place, Milestone::EpochEnd);
+                        if self.places[place].snapshot.end_epoch(self.events) {
+                            self.count("snapshot interrupted by an epoch");
+                        }
                     }
                     // Records that determine the node's epoch are also read each time.
                     if !matches!(entry, Entry::Ended(_) | Entry::BaseInEpoch { .. }) {
@@ -49,6 +52,10 @@ impl World {
                     self.violate(Check::Recovery, place, "a record cannot be read back".into());
                 }
             }
+        }
+        if let Some(height) = self.places[place].snapshot.note(record.label, self.events) {
+            let message = format!("the interrupted snapshot of height {height} is not made again");
+            self.violate(Check::Recovery, place, message);
         }
         if let Label::Block(height) = record.label {
             // The roll has no coin on the chain yet.

@@ -17,6 +17,7 @@ use bytes::Bytes;
 
 use super::World;
 use super::beliefs::Belief;
+use super::subscriptions::Receipts;
 use crate::process::Process;
 use crate::recorder::Kind;
 
@@ -38,6 +39,7 @@ pub(super) struct Client {
     pub(super) questions: BTreeMap<QuestionId, Subject>,
     /// The height of the newest pushed entries, if the current process has subscribed.
     pub(super) pushed: Option<Height>,
+    pub(super) receipts: Receipts,
 }
 
 impl World {
@@ -92,6 +94,7 @@ impl World {
         if let Some(Process::Light(node)) = &mut it.process {
             node.subscribe(it.clock.local(self.now), List::new(keys).expect("three keys"), rolls);
             it.client.pushed.get_or_insert(Height(0));
+            it.client.receipts.follow(rolls);
         }
     }
 
@@ -106,8 +109,9 @@ impl World {
                     let message = format!("a light node went back to height {}", header.height);
                     self.violate(crate::checks::Check::Agreement, place, message);
                 }
-            } else {
+            } else if let Subject::Receipt { table, round, .. } = subject {
                 self.count("light node was pushed a receipt");
+                self.check_pushed_roll(place, table, round);
             }
             self.on_proven(place, subject, proven);
         }
@@ -120,6 +124,7 @@ impl World {
         let Some(Process::Light(node)) = &mut it.process else { return };
         let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
         node.subscribe(now, keys, Some(table));
+        it.client.receipts.follow(Some(table));
         self.carry_out(place);
     }
 

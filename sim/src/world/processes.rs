@@ -26,6 +26,7 @@ impl World {
         }
         it.life += 1;
         (it.height, it.synced_at) = (Height(0), self.now);
+        (it.snapshot, it.client.receipts) = Default::default();
         let (life, kind) = (it.life, self.config.node_kind(place));
         let seed = self.seeds.fork(&format!("{place} {life}")).bytes32();
         let process = match kind {

@@ -207,6 +207,22 @@ fn a_run_without_bets_or_rolls_says_so() {
 }
 
 #[test]
+fn a_plain_run_plays_and_begins_with_its_verdict() {
+    let shell = Shell::new();
+    let run = "run --nodes 17 --byzantine 2 --strategy double-notarize --stand-in --clear";
+    let Ran { stdout, .. } = shell.expect(0, run);
+    assert!(stdout.starts_with("PASSED: no check failed; "), "{stdout}");
+    assert!(stdout.lines().count() < 24 && !stdout.contains("frames:"), "{stdout}");
+    assert!(
+        stdout.contains("of 1 kind: double-notarize\ncaught: 2 of 2 hostile nodes"),
+        "{stdout}"
+    );
+    let idle = shell.expect(0, &format!("run --tables 0 {SHORT} --details"));
+    assert!(idle.stdout.starts_with("INCOMPLETE: "), "{}", idle.stdout);
+    idle.says("no roll was settled").says("frames:");
+}
+
+#[test]
 fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     let shell = Shell::new();
     shell.write("file", "");
@@ -225,6 +241,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("sweep nodes --nodes 7", "the sweep varies nodes"),
         ("sweep loss 1%,200%", "loss = 200%: 200% is more than 100%"),
         ("run --loss-ppm 2000000", "use at most 1000000 ppm"),
+        ("run --nodes 4.5", "'--nodes <NODES>': expected a whole number"),
         ("run --players 1 --light 2", "raise --players to 2"),
         ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
         ("run wide.toml", "wide.toml: it is incomplete"),

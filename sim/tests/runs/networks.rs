@@ -1,7 +1,8 @@
 //! Whole runs with light nodes, relays, exclusions, an absent node and changes of the validators.
 
-use bitcraps_sim::config::{Config, Faults};
+use bitcraps_sim::config::{Config, Faults, Workload};
 use bitcraps_sim::run::{Report, Watch, run};
+use bitcraps_sim::scenario::Timeline;
 
 /// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
 fn passed(change: impl FnOnce(&mut Config)) -> Report {
@@ -140,4 +141,24 @@ fn unmet(report: &Report) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
     let requested = bitcraps_sim::verdict::Requested { changes, exclusions, ..Default::default() };
     requested.missing(std::slice::from_ref(report))
+}
+
+#[test]
+fn a_subscriber_is_pushed_the_rolls_that_it_missed() {
+    let report = passed(|config| {
+        (config.players, config.light, config.faulty_ms) = (2, 2, 1_500);
+        config.workload = Workload { regulars: true, tables: 1, every_ms: 20, ..config.workload };
+        let timeline = Timeline::parse("at 600ms disconnect 4,5 from rest; at 1s heal");
+        config.timeline = timeline.unwrap().compile(6).unwrap();
+    });
+    assert_reached(&report, &["subscriber caught up on rolls"]);
+}
+
+#[test]
+fn a_snapshot_that_an_epoch_interrupts_is_made_again() {
+    let report = passed(|config| {
+        (config.players, config.changes, config.snapshot_blocks) = (2, 6, 8);
+        (config.offloading, config.stand_in, config.seed) = (true, true, 3);
+    });
+    assert_reached(&report, &["snapshot interrupted by an epoch"]);
 }

@@ -8,6 +8,7 @@
 //! ```
 
 mod options;
+mod plain;
 mod timeline;
 pub mod units;
 

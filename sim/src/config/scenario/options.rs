@@ -270,7 +270,7 @@ impl Options {
     }
 
     /// Whether the options start from anything but the default network.
-    const fn is_predefined(&self) -> bool {
+    pub(super) const fn is_predefined(&self) -> bool {
         self.draw || self.profile.is_some() || self.base.is_some()
     }
 
@@ -484,7 +484,7 @@ fn choice<T: ValueEnum>(value: &str) -> anyhow::Result<T> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use clap::{CommandFactory as _, Parser};
 
     use super::*;
@@ -495,7 +495,7 @@ mod tests {
         options: Options,
     }
 
-    fn options(line: &str) -> Options {
+    pub(in super::super) fn options(line: &str) -> Options {
         Line::parse_from(["run"].into_iter().chain(line.split_whitespace())).options
     }
 
