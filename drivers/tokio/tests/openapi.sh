@@ -55,6 +55,7 @@ check("/v1/events", "?snapshot", lines=3)
 check("/v1/events", "?after=0", lines=8)
 PYTHON
 
+export SCHEMATHESIS_HOOKS=$here/openapi_hooks.py PYTHONDONTWRITEBYTECODE=1
 # Reads come first, because generated transactions may close the table.
 for method in GET POST; do
     "$bin/schemathesis" --config-file "$here/schemathesis.toml" run "$url/v1/openapi.json" \
