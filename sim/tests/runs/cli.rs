@@ -297,7 +297,10 @@ fn the_failure_of_a_scenario_replays_and_shrinks() {
     let scenario = "nodes = 5\nflaw = 'share-on-notarize'\ntimeline = 'at 10ms crash 4 for 9s'";
     shell.write("flawed.toml", scenario);
     shell.expect(10, "run flawed.toml").says("bitcraps-sim replay fail.sim");
-    shell.expect(10, "replay fail.sim").says("crash 1").says("The run fails as recorded.");
+    shell
+        .expect(10, "replay fail.sim --details")
+        .says("crash 1")
+        .says("The run fails as recorded.");
     shell.expect(0, "shrink fail.sim --attempts 12").says("to 0 decisions");
     shell.expect(10, "replay fail.sim").says("4 validators").says("The run fails as recorded.");
 }
