@@ -94,6 +94,11 @@ impl Network {
         self.validators.iter().map(|it| process::cpu_time(it.pid())).sum()
     }
 
+    /// The bytes that all validators together have sent to storage.
+    pub(crate) fn written_bytes(&self) -> Option<u64> {
+        self.validators.iter().map(|it| process::written_bytes(it.pid())).sum()
+    }
+
     /// The largest resident set that any validator has had.
     pub(crate) fn peak_rss_bytes(&self) -> Option<u64> {
         self.validators.iter().filter_map(|it| process::peak_rss_bytes(it.pid())).max()

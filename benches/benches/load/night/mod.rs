@@ -4,12 +4,14 @@
 //! The schedule is fixed, and a bet's latency counts from when it was due, so a network that falls
 //! behind cannot hide that by slowing the players down.
 //!
-//! A bet that is rejected, lost or never sent counts as late. Memory is level if no validator's
-//! median RSS in the last quarter is over 10 % above that in the second.
+//! A bet that is rejected, lost or never sent counts as late. The target for late bets applies to
+//! every ten minutes. Memory is level if no validator's median RSS in the last quarter is over 10 %
+//! above that in the second.
 
 mod lookup;
 mod memory;
 mod table;
+mod windows;
 
 use std::time::Duration;
 
@@ -29,6 +31,7 @@ use crate::{Bench, api};
 use lookup::Lookups;
 use memory::Memory;
 use table::{PERIOD, SEATS, Table};
+use windows::Windows;
 
 const DURATION: Duration = Duration::from_secs(600);
 
@@ -48,6 +51,7 @@ struct Night<'a> {
     tables: Vec<Table>,
     lookups: Lookups,
     memory: Memory,
+    windows: Windows,
     bets: Tally,
     rolls: Tally,
 }
@@ -103,6 +107,7 @@ impl<'a> Night<'a> {
             tables,
             lookups,
             memory,
+            windows: Windows::new(periods, count * SEATS),
             bets: Tally::default(),
             rolls: Tally::default(),
         })
@@ -130,7 +135,13 @@ impl<'a> Night<'a> {
                 let table = &mut self.tables[table::of_account(account)];
                 let tally = if table.is_rolling() { &mut self.rolls } else { &mut self.bets };
                 tally.record(&result);
+                if !table.is_rolling() && result.as_ref().is_ok_and(|time| *time <= ON_TIME) {
+                    self.windows.count_on_time(table.period());
+                }
                 table.on_ended(result.is_ok(), &self.lookups);
+            }
+            if self.windows.is_reading_due(elapsed) {
+                self.windows.add_reading(elapsed, &self.client.network);
             }
             if elapsed < duration {
                 self.memory.sample_if_due(elapsed);
@@ -140,6 +151,7 @@ impl<'a> Night<'a> {
                 self.print_progress(elapsed);
             }
         }
+        self.windows.add_reading(elapsed, &self.client.network);
         Ok(())
     }
 
@@ -170,6 +182,7 @@ impl<'a> Night<'a> {
         section
             .add("percent_on_time", "bets final within a second of being due, %", on_time)
             .at_least(MIN_PERCENT_ON_TIME);
+        self.windows.report(&mut section);
         section.add(
             "not_final",
             "bets rejected, lost or never sent",

@@ -131,6 +131,11 @@ impl Table {
         self.state = State::Betting { in_flight: 0 };
     }
 
+    /// The period of the bets that are in flight.
+    pub(super) const fn period(&self) -> u32 {
+        self.next.0
+    }
+
     pub(super) fn is_rolling(&self) -> bool {
         self.state == State::Rolling
     }
