@@ -1,29 +1,38 @@
 //! redb's file backend, with the same syncs as the journal. redb's own fail on a Mac's network
 //! share, which rejects `F_FULLFSYNC`.
+//!
+//! Large commits are synced in steps. A vote waits for the journal's sync, which would otherwise
+//! queue behind a hundred megabytes on the same disk.
 
 use std::fs::File;
 use std::io;
 use std::ops::Bound;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use redb::backends::FileBackend;
 use redb::{BackendError, StorageBackend};
 
-/// Delegates everything except `sync_data` to [`FileBackend`].
+const MAX_UNSYNCED_BYTES: usize = 4 << 20;
+
+/// Delegates everything except syncing to [`FileBackend`].
 #[derive(Debug)]
 pub(super) struct Backend {
     inner: FileBackend,
     /// A second handle of the same file.
     file: File,
+    unsynced_bytes: AtomicUsize,
 }
 
 impl Backend {
     pub(super) fn new(file: File) -> io::Result<Self> {
-        Ok(Self { inner: FileBackend::new(file.try_clone()?), file })
+        let inner = FileBackend::new(file.try_clone()?);
+        Ok(Self { inner, file, unsynced_bytes: AtomicUsize::new(0) })
     }
 }
 
 impl StorageBackend for Backend {
     fn sync_data(&self) -> Result<(), BackendError> {
+        self.unsynced_bytes.store(0, Ordering::Relaxed);
         Ok(crate::files::sync_data(&self.file)?)
     }
 
@@ -40,7 +49,9 @@ impl StorageBackend for Backend {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
-        self.inner.write(offset, data)
+        self.inner.write(offset, data)?;
+        let unsynced = self.unsynced_bytes.fetch_add(data.len(), Ordering::Relaxed) + data.len();
+        if unsynced >= MAX_UNSYNCED_BYTES { self.sync_data() } else { Ok(()) }
     }
 
     fn close(&self) -> Result<(), BackendError> {

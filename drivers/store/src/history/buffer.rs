@@ -16,8 +16,8 @@ use super::HistoryError;
 use super::entry::{Book, Entry, Owner, Session};
 use super::store::{AT_TABLES, BOOKS, ENTRIES, SEATS, SESSIONS, stored};
 
-/// The number of buffered entries at which they are written: about 8 MB.
-pub(super) const MAX_ENTRIES: usize = 1 << 16;
+/// The number of buffered entries at which they are written: about 16 MB.
+pub(super) const MAX_ENTRIES: usize = 1 << 17;
 /// The number of cached books or seats, of about 150 bytes each, above which they are all dropped.
 const MAX_CACHED: usize = 112_000;
 

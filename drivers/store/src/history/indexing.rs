@@ -19,11 +19,14 @@ const IDLE_POLL: Duration = Duration::from_secs(2);
 pub(super) const FAST_POLL: Duration = Duration::from_millis(5);
 /// The age at which a batch is cut short for a request that it satisfies.
 const MIN_BATCH_TIME: Duration = Duration::from_millis(250);
-/// The age at which a batch ends in any case.
-const MAX_BATCH_TIME: Duration = Duration::from_secs(10);
+/// The age at which a batch ends in any case. Once a book has pages of its own, every batch that
+/// adds to it rewrites them, so the load on the disk depends on the number of batches.
+const MAX_BATCH_TIME: Duration = Duration::from_secs(60);
+/// Half of the blocks that the most pruned journal retains, so that a lost batch can be derived again.
+const MAX_BATCH_BLOCKS: u64 = 2048;
 /// The number of entries per poll from which a batch stays open for the next poll, unless a request
-/// is waiting. The larger a batch, the more entries share each written page.
-const BUSY_ENTRIES: usize = 2048;
+/// is waiting.
+const BUSY_ENTRIES: usize = 64;
 /// The interval between durable commits. After a crash, later batches are derived again.
 const SYNC_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -51,10 +54,15 @@ impl<'a> Indexing<'a> {
         let (mut durable_at, mut is_durable) = (Instant::now(), true);
         while !self.is_stopped() {
             store.check_reads()?;
-            let (before, began, mut is_all) = (facts, Instant::now(), true);
-            let durable = began >= durable_at;
+            let before = facts;
+            let mut is_all = true;
+            let mut durable = false;
             if let Some(first) = self.next_unindexed(&mut replay, facts)? {
-                is_all = store.write(durable, &mut cache, |writer| {
+                let is_due = || {
+                    durable = Instant::now() >= durable_at;
+                    durable
+                };
+                is_all = store.write(is_due, &mut cache, |writer| {
                     let is_all = self.fill_batch(writer, first, &mut replay, &mut facts)?;
                     replay.check()?;
                     Ok(is_all)
@@ -65,7 +73,7 @@ impl<'a> Indexing<'a> {
             if facts != before {
                 is_durable = durable;
                 if durable {
-                    durable_at = began + SYNC_INTERVAL;
+                    durable_at = Instant::now() + SYNC_INTERVAL;
                 }
             }
             self.wake_waiters(facts);
@@ -75,7 +83,7 @@ impl<'a> Indexing<'a> {
                 (false, _) => Duration::ZERO,
             });
         }
-        if is_durable { Ok(()) } else { store.write(true, &mut cache, |_| Ok(())) }
+        if is_durable { Ok(()) } else { store.write(|| true, &mut cache, |_| Ok(())) }
     }
 
     /// Waits before the next attempt after an `error` that can pass, and logs the first of a series.
@@ -108,6 +116,7 @@ impl<'a> Indexing<'a> {
         facts: &mut Option<Coverage>,
     ) -> Result<bool, HistoryError> {
         let (began, mut next, mut polled) = (Instant::now(), Some(first), 0);
+        let last_height = replay.tip().0.height.0 + MAX_BATCH_BLOCKS;
         loop {
             if let Some(next) = &next {
                 self.write(writer, next, replay, facts)?;
@@ -118,7 +127,9 @@ impl<'a> Indexing<'a> {
             } else {
                 return Ok(true);
             }
-            let (now, is_full) = (Instant::now(), writer.buffered() >= MAX_ENTRIES);
+            let now = Instant::now();
+            let is_full =
+                writer.buffered() >= MAX_ENTRIES || replay.tip().0.height.0 >= last_height;
             let is_wanted = self.waiting.iter().any(|it| it.is_ready(*facts, now));
             let limit = if is_wanted { MIN_BATCH_TIME } else { MAX_BATCH_TIME };
             if is_full || now >= began + limit || self.is_stopped() {

@@ -150,6 +150,14 @@ impl History {
         }
     }
 
+    /// Has the block at `height` indexed soon, without waiting for it.
+    pub fn request(&self, height: u64) {
+        let (reply, _) = oneshot::channel();
+        // Fails only if indexing has failed, which reads report.
+        let _ =
+            self.waiters.send(Waiter { height, until: Instant::now() + CATCH_UP_TIMEOUT, reply });
+    }
+
     /// Returns the indexed range, or `None` before the first block.
     pub fn facts(&self) -> Result<Option<Coverage>, HistoryError> {
         self.store.facts()

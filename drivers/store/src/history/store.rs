@@ -211,11 +211,11 @@ impl Store {
         result
     }
 
-    /// Writes a batch atomically. A crash may lose the batches since the last `durable` one, which
-    /// are then derived again.
+    /// Writes a batch atomically. A crash may lose the batches since the last durable one, which
+    /// are then derived again. `is_durable` is called just before the commit.
     pub(super) fn write<T>(
         &self,
-        durable: bool,
+        is_durable: impl FnOnce() -> bool,
         cache: &mut RowCache,
         write: impl FnOnce(&mut BatchWriter<'_>) -> Result<T, HistoryError>,
     ) -> Result<T, HistoryError> {
@@ -223,16 +223,17 @@ impl Store {
         let database = database.as_ref().ok_or(HistoryError::Closed)?;
         contained(|| {
             let mut writing = database.begin_write()?;
-            let durability = if durable { Durability::Immediate } else { Durability::None };
-            writing.set_durability(durability)?;
-            // Avoids a scan of the whole file after a crash.
-            writing.set_quick_repair(durable);
             let mut writer = BatchWriter::open(&writing, cache)?;
             let written = write(&mut writer)?;
             let facts = writer.finish()?;
             if let Some(facts) = facts {
                 writing.open_table(FACTS)?.insert((), &*encode(&facts))?;
             }
+            let durable = is_durable();
+            let durability = if durable { Durability::Immediate } else { Durability::None };
+            writing.set_durability(durability)?;
+            // Avoids a scan of the whole file after a crash.
+            writing.set_quick_repair(durable);
             writing.commit()?;
             Ok(written)
         })

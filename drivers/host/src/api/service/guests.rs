@@ -120,6 +120,7 @@ impl Service {
         let Some(history) = self.handle.history().filter(|_| !purses.is_empty()) else { return };
         let (status, hub) = (self.handle.status(), self.hub.clone());
         let (player, height) = (status.peer, status.height.0);
+        history.request(height);
         let count =
             move || purses.iter().try_for_each(|it| it.count(player, height, &history, &hub));
         // The status must not depend on the history; it then shows the previous count.
