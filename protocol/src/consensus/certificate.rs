@@ -241,8 +241,9 @@ fn exactly<T, const MAX: usize>(
     quorum: usize,
     votes: impl Iterator<Item = T>,
 ) -> Option<List<T, MAX>> {
-    let votes: Vec<T> = votes.take(quorum).collect();
-    if votes.len() == quorum { List::new(votes).ok() } else { None }
+    let mut first = Vec::with_capacity(quorum);
+    first.extend(votes.take(quorum));
+    if first.len() == quorum { List::new(first).ok() } else { None }
 }
 
 fn verify(

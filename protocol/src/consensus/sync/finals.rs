@@ -221,7 +221,7 @@ impl Consensus {
                 self.sync.delayed.insert(link, (at, serving));
             } else if let Some(known) = self.sync.links.get_mut(&link) {
                 self.outputs.push_back(Output::Load(serving.next));
-                known.serving = Some(serving);
+                known.serving = Some(serving.into());
             }
         }
     }

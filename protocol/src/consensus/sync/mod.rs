@@ -8,6 +8,7 @@ mod finals;
 mod throttle;
 mod turns;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
@@ -90,7 +91,7 @@ struct Link {
     /// When it may next be sent votes that it lacks.
     next_votes: Time,
     /// The response that is being read from the journal for it.
-    serving: Option<Serving>,
+    serving: Option<Box<Serving>>,
     throttle: Throttle,
 }
 

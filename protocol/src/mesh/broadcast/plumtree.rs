@@ -159,8 +159,9 @@ struct Edge {
     lazy: Trees,
     /// While the link may be refused: the trees that the peer has pruned.
     unsettled: Option<Trees>,
-    /// For each tree, the time until which this link is protected from pruning.
-    holds_until: [Time; Tree::COUNT],
+    /// For each tree, the time until which this link is protected from pruning. Most links are
+    /// never grafted.
+    holds_until: Option<Box<[Time; Tree::COUNT]>>,
     /// Batched announcements; at most [`DIGESTS`].
     digests: BTreeSet<MessageId>,
     pulls: Bucket,
@@ -286,7 +287,7 @@ impl Plumtree {
             hears: self.neighbourhoods.add(link, Neighbourhood::of([Shorthand::of(peer)])),
             lazy: Trees::all(),
             unsettled: Some(Trees::default()),
-            holds_until: [now; Tree::COUNT],
+            holds_until: None,
             digests: BTreeSet::new(),
             pulls: Bucket::new(now, self.limits.pulled),
             repeats: Bucket::new(now, self.limits.repeated),
@@ -354,7 +355,8 @@ impl Plumtree {
                 if let Some(edge) = self.edges.get_mut(&link) {
                     edge.repeats.give(now, REPEATS_FOR_NEWS);
                     if asked == Some(link) {
-                        edge.holds_until[tree.index()] = now + GRAFT_HOLDS;
+                        let holds = edge.holds_until.get_or_insert_with(|| Box::new([now; _]));
+                        holds[tree.index()] = now + GRAFT_HOLDS;
                     }
                 }
                 self.latest = Some(Latest { id, body: body.clone(), holders });
@@ -385,7 +387,8 @@ impl Plumtree {
     /// that delivers little else.
     fn prune(&mut self, now: Time, link: LinkId, tree: Tree) {
         let Some(edge) = self.edges.get_mut(&link) else { return };
-        if now >= edge.holds_until[tree.index()] || !edge.repeats.take(now, 1) {
+        let is_protected = edge.holds_until.as_ref().is_some_and(|it| now < it[tree.index()]);
+        if !is_protected || !edge.repeats.take(now, 1) {
             edge.lazy.insert(tree);
             self.outputs.push_back(Output::Prune { link, tree });
         }
