@@ -26,8 +26,7 @@ const MAX_CROWDED_RATIO: f64 = 1.3;
 
 const NODE_THREAD: &str = "bitcraps-node";
 
-/// Transactions in flight. Nodes refuse some from 1,024 on, or if they finalize fewer than
-/// about 3,300 a second. The report notes such retries; `--window` avoids them.
+/// Transactions in flight. From 1,024 on, nodes refuse some.
 const WINDOW: usize = 1000;
 
 /// The throughput for which transactions are presigned. Any further ones are signed when due.

@@ -1,7 +1,6 @@
 //! Mempool admission and eviction.
 
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use super::allowance::{CHARGED_EMPTY_BLOCKS, Usage};
 use super::execute::{check_envelope, sender_account};
@@ -18,7 +17,7 @@ use crate::craps;
 use crate::hooks::Flaw;
 use crate::identity::PeerId;
 use crate::ledger::Account;
-use crate::time::{BlockTime, Time};
+use crate::time::BlockTime;
 
 /// The number of blocks after which a relayed transaction that cannot execute is evicted.
 pub(super) const STUCK_BLOCKS: u64 = 32;
@@ -104,15 +103,9 @@ impl Chain {
     }
 
     /// Whether the executable pending transactions, with those that wait for their signature
-    /// checks, would take too long to become final.
+    /// checks, fill a block.
     pub(crate) const fn is_congested(&self) -> bool {
-        self.mempool.ready_count() + self.unfinished_checks() >= self.congestion.threshold()
-    }
-
-    /// Adapts the congestion threshold after a final block with `executed` transactions. The latest
-    /// view took `view`.
-    pub(crate) fn measure_throughput(&mut self, now: Time, executed: usize, view: Duration) {
-        self.congestion.on_final(now, executed, self.mempool.ready_count(), view);
+        self.mempool.ready_count() + self.unfinished_checks() >= super::mempool::CONGESTED
     }
 
     /// Whether a sender has a transaction for the next block that it can pay for itself.

@@ -39,6 +39,11 @@ const PER_SENDER: usize = 2 * limits::BLOCK_TRANSACTIONS_PER_ACCOUNT;
 /// The number of mempool slots reserved for each validator.
 pub(super) const RESERVED: usize = 4;
 
+/// The number of executable transactions and unfinished signature checks that counts as congestion.
+/// It includes those in blocks that are not final yet, so fewer would keep blocks small. More would
+/// make everyone wait, on a slow network for longer than drivers hold frames back.
+pub(crate) const CONGESTED: usize = limits::BLOCK_TRANSACTIONS;
+
 /// The number of blocks that a transaction waits for a missing earlier nonce, which may still be in
 /// transit.
 const GAP_BLOCKS: u64 = 4;

@@ -2,7 +2,6 @@
 //! local policy, on which safety does not depend.
 
 use core::iter::successors;
-use core::time::Duration;
 
 use super::{Consensus, Demand};
 use crate::block::{BlockHash, Header};
@@ -48,11 +47,6 @@ impl Consensus {
     /// Until when the leader may collect transactions without putting the view at risk.
     pub(crate) fn batch_until(&self) -> Time {
         self.pacemaker.batch_until()
-    }
-
-    /// The length of the last successful view that had something to order.
-    pub(crate) const fn latest_view_time(&self) -> Duration {
-        self.pacemaker.latest()
     }
 
     /// Whether views succeed so quickly that one with twice the work would, too.

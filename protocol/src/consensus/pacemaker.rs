@@ -102,10 +102,6 @@ impl Pacemaker {
         self.entered_at + BATCH_DELAY.min(self.config.timeout_min / 16)
     }
 
-    pub(super) const fn latest(&self) -> Duration {
-        self.latest
-    }
-
     /// Whether views succeed so quickly that one with twice the work would, too.
     pub(super) fn has_headroom(&self) -> bool {
         self.successes >= STEADY_VIEWS

@@ -134,8 +134,6 @@ impl Node {
         self.sync.on_finalized(block, &hash, finalization, self.chain.state());
         self.privacy.index_block(block);
         let effects = finalized.effects;
-        let view_time = self.consensus.latest_view_time();
-        self.chain.measure_throughput(self.now, effects.executed.len(), view_time);
         if effects.key_generation {
             self.update_mesh_validators();
             self.schedule_key_generation();
