@@ -5,6 +5,8 @@
 //! latest answers.
 
 #[cfg(feature = "clock")]
+pub mod agreement;
+#[cfg(feature = "clock")]
 pub mod all_to_all;
 pub mod cases;
 #[cfg(feature = "clock")]

@@ -54,6 +54,16 @@ impl Committee {
 
     /// Returns a consensus machine that does not vote and has received nothing.
     pub fn observer(&self) -> Consensus {
+        self.start(self.set.clone(), None)
+    }
+
+    /// Returns the consensus machine of a validator, which shares no precomputed tables with others.
+    pub fn validator(&self, key: &Keypair) -> Consensus {
+        let members = self.keys.iter().map(Keypair::peer).collect();
+        self.start(ValidatorSet::new(members, &self.context), Some(key))
+    }
+
+    fn start(&self, set: ValidatorSet, key: Option<&Keypair>) -> Consensus {
         let genesis = Header {
             network: self.context.network,
             epoch: Epoch(0),
@@ -65,8 +75,8 @@ impl Committee {
             commitments: Commitments::default(),
             justification: Hash::default(),
         };
-        let (set, rng) = (self.set.clone(), Rng::new([1; 32]));
-        Consensus::new(self.context, set, None, genesis, Config::default(), Time::ZERO, rng)
+        let rng = Rng::new([1; 32]);
+        Consensus::new(self.context, set, key, genesis, Config::default(), Time::ZERO, rng)
     }
 }
 
