@@ -94,6 +94,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn large_writes_are_synced_in_steps() {
+        let backend = Backend::new(tempfile::tempfile().unwrap()).unwrap();
+        let unsynced_megabytes = [0, 1, 2, 3, 4].map(|index| {
+            backend.write(index << 20, &vec![0; 1 << 20]).unwrap();
+            backend.unsynced_bytes.load(Ordering::Relaxed) >> 20
+        });
+        assert_eq!(unsynced_megabytes, [1, 2, 3, 0, 1]);
+    }
+
+    #[test]
     fn the_database_is_locked_while_it_is_open() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let backend = || Backend::new(file.reopen().unwrap()).unwrap();
