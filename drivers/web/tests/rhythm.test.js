@@ -36,6 +36,8 @@ const mainButton = (page) => page.locator('#go > *').allTextContents();
  */
 const withClock = (answers, check) =>
   screens.open(answers, { size, prepare: (page) => page.clock.install() }, async (page) => {
+    // The parts that load after the table must see the first scene too.
+    await page.locator('#missed-sheet').waitFor({ state: 'attached' });
     await page.clock.pauseAt(await page.evaluate(() => Date.now() + 60_000));
     await check(page, async (ms, answers) => {
       if (answers) await page.evaluate((answers) => /** @type {any} */ (window).node.set(answers), answers);
