@@ -17,7 +17,7 @@ pub(super) struct Windows {
     readings: Vec<Reading>,
 }
 
-/// What all validators together have used so far.
+/// The cumulative CPU time and disk writes of all validators.
 struct Reading {
     elapsed: Duration,
     cpu_time: Duration,
