@@ -15,6 +15,7 @@ use core::cmp::Ordering;
 use core::fmt;
 use core::str::FromStr;
 
+use curve25519_dalek::edwards::CompressedEdwardsY;
 use curve25519_dalek::montgomery::MontgomeryPoint;
 use curve25519_dalek::{EdwardsPoint, Scalar};
 use ed25519_dalek::{Signer, SigningKey, Verifier as _, VerifyingKey};
@@ -138,29 +139,6 @@ impl PeerId {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
     }
 
-    /// Like [`verify`](Self::verify), in half the time once `keys` has a table for this key at `index`.
-    pub(crate) fn verify_known(
-        &self,
-        keys: &KnownKeys<EdwardsPoint>,
-        index: usize,
-        domain: Domain,
-        context: &Context,
-        bytes: &[u8],
-        signature: &Signature,
-    ) -> Result<(), BadSignature> {
-        let Some(key) = keys.get(index, || Some(self.decompress().ok()?.to_edwards())) else {
-            return self.verify(domain, context, bytes, signature);
-        };
-        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let commitment = *signature.r_bytes();
-        let response = Scalar::from_canonical_bytes(*signature.s_bytes());
-        let response = response.into_option().ok_or(BadSignature)?;
-        let challenge = self.challenge(&commitment, &signed_bytes(domain, context, bytes));
-        let is_valid = !has_small_order(commitment)
-            && key.commitment(&response, &challenge).compress().0 == commitment;
-        if is_valid { Ok(()) } else { Err(BadSignature) }
-    }
-
     /// The challenge of a signature by this key (RFC 8032, 5.1.7).
     fn challenge(&self, commitment: &[u8; 32], signed: &[u8]) -> Scalar {
         let hash = Sha512::new().chain_update(commitment).chain_update(self.0).chain_update(signed);
@@ -207,6 +185,59 @@ fn verify_strict(
         return Err(BadSignature);
     }
     key.verify(signed, &signature).map_err(|_| BadSignature)
+}
+
+/// Checks of votes by keys that may have tables, with the verdicts of [`PeerId::verify`].
+///
+/// A table halves the time of a check. A sixth of the rest is the field inversion that encodes the
+/// result, which these checks share. Unlike in batch verification, each equation must hold.
+pub(crate) struct VoteChecks<'a> {
+    keys: &'a KnownKeys<EdwardsPoint>,
+    context: &'a Context,
+    /// For each unfinished check, the commitment that its signature needs and the one that it has.
+    needed: Vec<EdwardsPoint>,
+    claimed: Vec<CompressedEdwardsY>,
+}
+
+impl<'a> VoteChecks<'a> {
+    pub(crate) const fn new(keys: &'a KnownKeys<EdwardsPoint>, context: &'a Context) -> Self {
+        Self { keys, context, needed: Vec::new(), claimed: Vec::new() }
+    }
+
+    /// Starts to check that `peer`, which has this `index` among the keys, signed `bytes`. Success
+    /// means nothing until [`finish`](Self::finish) succeeds too.
+    pub(crate) fn start(
+        &mut self,
+        peer: &PeerId,
+        index: usize,
+        bytes: &[u8],
+        signature: &Signature,
+    ) -> Result<(), BadSignature> {
+        let Some(key) = self.keys.get(index, || Some(peer.decompress().ok()?.to_edwards())) else {
+            return peer.verify(Domain::Vote, self.context, bytes, signature);
+        };
+        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
+        let commitment = *signature.r_bytes();
+        if has_small_order(commitment) {
+            return Err(BadSignature);
+        }
+        let response = Scalar::from_canonical_bytes(*signature.s_bytes());
+        let response = response.into_option().ok_or(BadSignature)?;
+        let signed = signed_bytes(Domain::Vote, self.context, bytes);
+        self.needed.push(key.commitment(&response, &peer.challenge(&commitment, &signed)));
+        self.claimed.push(CompressedEdwardsY(commitment));
+        Ok(())
+    }
+
+    /// Succeeds if all signatures are valid whose check was started successfully.
+    pub(crate) fn finish(self) -> Result<(), BadSignature> {
+        let is_valid = match &self.needed[..] {
+            [] => true,
+            [needed] => needed.compress().0 == self.claimed[0].0,
+            needed => EdwardsPoint::compress_batch_alloc(needed) == self.claimed,
+        };
+        if is_valid { Ok(()) } else { Err(BadSignature) }
+    }
 }
 
 /// A cache of decompressed public keys, which saves about a tenth of a signature check. It holds at
@@ -516,15 +547,10 @@ mod tests {
                 let signature = Signature(theirs.to_bytes());
                 let ours = PeerId(key).verify(Domain::Vote, &context(1, 1), &[message], &signature);
                 assert_eq!(ours.is_ok(), is_valid, "key {key:?}, R {r:?}");
-                let known = PeerId(key).verify_known(
-                    &tables,
-                    0,
-                    Domain::Vote,
-                    &context(1, 1),
-                    &[message],
-                    &signature,
-                );
-                assert_eq!(known, ours, "key {key:?}, R {r:?}");
+                let context = context(1, 1);
+                let mut checks = VoteChecks::new(&tables, &context);
+                let known = checks.start(&PeerId(key), 0, &[message], &signature);
+                assert_eq!(known.and(checks.finish()), ours, "key {key:?}, R {r:?}");
                 accepted += usize::from(is_valid);
                 if !is_valid && !reference.is_weak() && reference.verify(&signed, &theirs).is_ok() {
                     only_plain.insert(r, key);

@@ -147,6 +147,7 @@ mod multiples;
 pub mod node;
 #[cfg(feature = "simulation")]
 mod observation;
+mod outputs;
 pub mod receipt;
 mod record;
 pub mod rng;

@@ -9,6 +9,7 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
+use core::hint::black_box;
 use core::ops::{AddAssign, Neg, SubAssign};
 use core::sync::atomic::{AtomicU8, Ordering};
 
@@ -20,18 +21,21 @@ use once_cell::race::OnceBox;
 /// Browsers verify few signatures, and small devices lack the memory.
 const ENABLED: bool = cfg!(target_pointer_width = "64");
 
-/// The uses of a key before it gets a table, which costs as much as three signature checks.
+/// The uses of a key before it gets a table, which costs up to ten signature checks.
 /// Verifying a receipt or passing through an old epoch therefore builds none.
-pub(crate) const PLAIN_USES: u8 = 8;
+pub(crate) const PLAIN_USES: u8 = 16;
 
 /// The bits of a reduced scalar.
 const SCALAR_BITS: usize = 253;
 
-/// 56 kB. A validator has two keys, for votes and for shares, so 512 validators take 58 MB.
-type KeyTable<P> = Table<P, 6, 4>;
+/// At most 195 kB.
+type KeyTable<P> = Table<P, 7>;
 
-/// 655 kB, once for each group and process.
-type GeneratorTable<P> = Table<P, 8, 1>;
+/// The rows of all tables for one list of keys: 31 MB. An epoch has lists for votes and for shares.
+const MAX_ROWS: usize = 3_072;
+
+/// 2.1 MB, once for each group and process.
+type GeneratorTable<P> = Table<P, 10>;
 
 /// An element of a group whose keys get tables.
 pub(crate) trait Point:
@@ -56,7 +60,7 @@ pub(crate) trait Point:
 impl Point for EdwardsPoint {
     fn generator_table() -> &'static GeneratorTable<Self> {
         static TABLE: OnceBox<GeneratorTable<EdwardsPoint>> = OnceBox::new();
-        TABLE.get_or_init(|| Box::new(Table::new(ED25519_BASEPOINT_POINT)))
+        TABLE.get_or_init(|| Box::new(Table::new(ED25519_BASEPOINT_POINT, 1)))
     }
 
     /// Multiplying by the cofactor 8 is the only public use of the cheaper doubling formula.
@@ -69,43 +73,46 @@ impl Point for EdwardsPoint {
 impl Point for RistrettoPoint {
     fn generator_table() -> &'static GeneratorTable<Self> {
         static TABLE: OnceBox<GeneratorTable<RistrettoPoint>> = OnceBox::new();
-        TABLE.get_or_init(|| Box::new(Table::new(RISTRETTO_BASEPOINT_POINT)))
+        TABLE.get_or_init(|| Box::new(Table::new(RISTRETTO_BASEPOINT_POINT, 1)))
     }
 }
 
 /// The multiples of a point for signed digits of `WIDTH` bits (the comb of Lim and Lee, 1994). It has
-/// a row for every `STRIDE`th digit; each of the others costs `WIDTH` doublings for all rows together.
-pub(crate) struct Table<P, const WIDTH: usize, const STRIDE: usize>(Vec<P>);
+/// a row for every `stride`th digit; each of the others costs `WIDTH` doublings for all rows together.
+pub(crate) struct Table<P, const WIDTH: usize> {
+    multiples: Vec<P>,
+    stride: usize,
+}
 
-impl<P: Point, const WIDTH: usize, const STRIDE: usize> Table<P, WIDTH, STRIDE> {
+impl<P: Point, const WIDTH: usize> Table<P, WIDTH> {
     /// The last digit has room for a carry.
     const DIGITS: usize = (SCALAR_BITS + 1).div_ceil(WIDTH);
     /// The largest digit, and the length of a row.
     const COLUMNS: usize = 1 << (WIDTH - 1);
-    const ROWS: usize = Self::DIGITS.div_ceil(STRIDE);
 
-    fn new(mut point: P) -> Self {
-        let mut multiples = Vec::with_capacity(Self::ROWS * Self::COLUMNS);
-        for _ in 0..Self::ROWS {
+    fn new(mut point: P, stride: usize) -> Self {
+        let rows = Self::DIGITS.div_ceil(stride);
+        let mut multiples = Vec::with_capacity(rows * Self::COLUMNS);
+        for _ in 0..rows {
             let mut multiple = P::identity();
             for _ in 0..Self::COLUMNS {
                 multiple += &point;
                 multiples.push(multiple);
             }
-            point = multiple.doubled(WIDTH * (STRIDE - 1) + 1);
+            point = multiple.doubled(WIDTH * (stride - 1) + 1);
         }
-        Self(multiples)
+        Self { multiples, stride }
     }
 
     /// The digits of a scalar, lowest first, each above `-COLUMNS` and at most `COLUMNS`.
     fn digits(scalar: &Scalar) -> [i16; 64] {
-        const { assert!(4 <= WIDTH && WIDTH <= 8) };
+        const { assert!(4 <= WIDTH && WIDTH <= 14) };
         let byte = |index: usize| scalar.as_bytes().get(index).copied().unwrap_or(0);
         let mut digits = [0; 64];
         let mut carry = 0;
         for (index, digit) in digits.iter_mut().enumerate().take(Self::DIGITS) {
             let bit = index * WIDTH;
-            let window = u16::from_le_bytes([byte(bit / 8), byte(bit / 8 + 1)]) >> (bit % 8);
+            let window = u32::from_le_bytes([0, 1, 2, 3].map(|it| byte(bit / 8 + it))) >> (bit % 8);
             let value = (window % (1 << WIDTH)) as i16 + carry;
             carry = i16::from(value > Self::COLUMNS as i16);
             *digit = value - (carry << WIDTH);
@@ -113,21 +120,25 @@ impl<P: Point, const WIDTH: usize, const STRIDE: usize> Table<P, WIDTH, STRIDE> 
         digits
     }
 
-    /// Adds the entries for every `STRIDE`th of the `digits` to `sum`.
+    /// Adds the entries for every `stride`th of the `digits` to `sum`.
     fn add_entries(&self, digits: &[i16], sum: &mut P) {
-        for (row, digit) in self.0.chunks_exact(Self::COLUMNS).zip(digits.iter().step_by(STRIDE)) {
-            match usize::from(digit.unsigned_abs()) {
-                0 => {}
-                column if *digit > 0 => *sum += &row[column - 1],
-                column => *sum -= &row[column - 1],
-            }
+        let rows = self.multiples.chunks_exact(Self::COLUMNS);
+        let entries = rows.zip(digits.iter().step_by(self.stride)).filter_map(|(row, digit)| {
+            Some((&row[usize::from(digit.unsigned_abs()).checked_sub(1)?], *digit > 0))
+        });
+        // Tables do not fit into the caches. Reading all entries first lets the misses overlap.
+        for (entry, _) in entries.clone() {
+            black_box(*entry);
+        }
+        for (entry, is_positive) in entries {
+            if is_positive { *sum += entry } else { *sum -= entry }
         }
     }
 
     fn product(&self, scalar: &Scalar) -> P {
         let digits = Self::digits(scalar);
         let mut sum = P::identity();
-        for offset in (0..STRIDE).rev() {
+        for offset in (0..self.stride).rev() {
             self.add_entries(&digits[offset..], &mut sum);
             if offset > 0 {
                 sum = sum.doubled(WIDTH);
@@ -141,9 +152,13 @@ impl<P: Point, const WIDTH: usize, const STRIDE: usize> Table<P, WIDTH, STRIDE> 
 pub(crate) struct KnownKey<P>(KeyTable<P>);
 
 impl<P: Point> KnownKey<P> {
-    /// Negates the point, not the scalar: an Ed25519 key need not have prime order.
-    pub(crate) fn new(key: P) -> Self {
-        Self(Table::new(-key))
+    /// Builds the table for one of `keys` keys. More keys get fewer rows, and so more doublings.
+    fn new(key: P, keys: usize) -> Self {
+        let rows = (MAX_ROWS / keys).max(1);
+        // A stride of 1 would double the size, and save only 2 % of a check.
+        let stride = KeyTable::<P>::DIGITS.div_ceil(rows).max(2);
+        // Negates the point, not the scalar: an Ed25519 key need not have prime order.
+        Self(Table::new(-key, stride))
     }
 
     /// Returns `response·G − challenge·K`, in variable time.
@@ -177,13 +192,15 @@ impl<P: Point> KnownKeys<P> {
         index: usize,
         key: impl FnOnce() -> Option<P>,
     ) -> Option<&KnownKey<P>> {
-        let slot = self.0.as_ref().filter(|_| ENABLED)?.get(index)?;
+        let slots = self.0.as_ref().filter(|_| ENABLED)?;
+        let slot = slots.get(index)?;
         let uses = slot.uses.load(Ordering::Relaxed);
         if uses < PLAIN_USES {
             slot.uses.store(uses + 1, Ordering::Relaxed);
             return None;
         }
-        slot.table.get_or_init(|| Box::new(key().map(KnownKey::new))).as_ref()
+        let table = || key().map(|key| KnownKey::new(key, slots.len()));
+        slot.table.get_or_init(|| Box::new(table())).as_ref()
     }
 }
 
@@ -203,9 +220,9 @@ mod tests {
     /// Random scalars, and those whose digits are all at or next to the limit where they carry.
     fn scalars() -> impl Strategy<Value = Scalar> {
         let repeated =
-            (prop_oneof![Just(6usize), Just(8)], any::<u8>()).prop_map(|(width, digit)| {
+            (prop_oneof![Just(7usize), Just(10)], any::<u16>()).prop_map(|(width, digit)| {
                 let radix = Scalar::from(1u16 << width);
-                let digit = Scalar::from(u16::from(digit) % (1 << width));
+                let digit = Scalar::from(digit % (1 << width));
                 (0..252 / width).fold(Scalar::ZERO, |sum, _| sum * radix + digit)
             });
         prop_oneof![
@@ -218,13 +235,16 @@ mod tests {
 
     proptest! {
         #[test]
-        fn tables_give_the_same_point(secret in scalars(), torsion in 0..8usize, s in scalars(), c in scalars()) {
+        fn tables_give_the_same_point(
+            secret in scalars(), torsion in 0..8usize, keys in 1..=512usize,
+            s in scalars(), c in scalars(),
+        ) {
             let key = EdwardsPoint::mul_base(&secret) + EIGHT_TORSION[torsion];
             let expected = EdwardsPoint::vartime_double_scalar_mul_basepoint(&c, &-key, &s);
-            prop_assert_eq!(KnownKey::new(key).commitment(&s, &c), expected);
+            prop_assert_eq!(KnownKey::new(key, keys).commitment(&s, &c), expected);
             let key = RistrettoPoint::mul_base(&secret);
             let expected = RistrettoPoint::vartime_double_scalar_mul_basepoint(&c, &-key, &s);
-            prop_assert_eq!(KnownKey::new(key).commitment(&s, &c), expected);
+            prop_assert_eq!(KnownKey::new(key, keys).commitment(&s, &c), expected);
         }
     }
 
@@ -244,7 +264,9 @@ mod tests {
 
     #[test]
     fn tables_have_the_documented_size() {
-        assert_eq!(size_of_val(&KnownKey::new(ED25519_BASEPOINT_POINT).0.0[..]), 56_320);
-        assert_eq!(size_of_val(&EdwardsPoint::generator_table().0[..]), 655_360);
+        let size = |keys| size_of_val(&*KnownKey::new(ED25519_BASEPOINT_POINT, keys).0.multiples);
+        assert_eq!([1, 161, 162, 512].map(size), [194_560, 194_560, 133_120, 61_440]);
+        assert!((1..=512).all(|keys| keys * size(keys) <= 31_457_280));
+        assert_eq!(size_of_val(&*EdwardsPoint::generator_table().multiples), 2_129_920);
     }
 }

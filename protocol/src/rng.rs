@@ -45,9 +45,49 @@ impl Rng {
     }
 }
 
+/// An [`Rng`] in an eighth of the memory, for simulations with a stream for each link.
+#[cfg(feature = "simulation")]
+#[derive(Clone, Debug)]
+pub struct CompactRng {
+    seed: [u8; 32],
+    words: u64,
+}
+
+#[cfg(feature = "simulation")]
+impl CompactRng {
+    /// Continues the stream `rng`.
+    pub fn new(rng: &Rng) -> Self {
+        Self { seed: rng.seed, words: rng.stream.get_word_pos() as u64 }
+    }
+
+    /// Lets `draw` use the stream, whose buffer is computed again each time.
+    pub fn with<T>(&mut self, draw: impl FnOnce(&mut Rng) -> T) -> T {
+        let mut rng = Rng::new(self.seed);
+        rng.stream.set_word_pos(self.words.into());
+        let drawn = draw(&mut rng);
+        *self = Self::new(&rng);
+        drawn
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(feature = "simulation")]
+    #[test]
+    fn a_compact_stream_draws_the_same_numbers() {
+        let mut rng = Rng::new([7; 32]);
+        let mut compact = CompactRng::new(&rng);
+        for length in (0..300).map(|it| it % 14) {
+            let draw = |rng: &mut Rng| {
+                let mut bytes = [0; 14];
+                rng.fill(&mut bytes[..length]);
+                (bytes, rng.below(u64::MAX))
+            };
+            assert_eq!(compact.with(draw), draw(&mut rng));
+        }
+    }
 
     #[test]
     fn a_fork_depends_on_seed_and_label_only() {

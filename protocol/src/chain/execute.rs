@@ -76,7 +76,7 @@ pub struct Effects {
 pub(super) struct Terms {
     pub(super) network: NetworkId,
     /// The cards of the genesis' validators.
-    pub(super) founders: Arc<[ValidatorCard]>,
+    pub(super) founders: Arc<List<ValidatorCard, { limits::VALIDATORS }>>,
     pub(super) proof_of_work_bits: u8,
     pub(super) hooks: Hooks,
 }

@@ -2,16 +2,20 @@
 //!
 //! A certificate holds exactly q votes in ascending order of their voters.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Statement, ValidatorSet, Vote};
 use crate::block::{BlockHash, ValidatorIndex, View};
-use crate::hooks::Flaw;
+use crate::hooks::{Flaw, Hooks};
 use crate::identity::{Context, Signature};
 use crate::time::BlockTime;
-use crate::wire::{List, limits};
+use crate::wire::{Hash, List, limits};
+
+/// A node holds each certificate in several places, which share its signatures.
+type Signatures<T> = Arc<List<T, { limits::VALIDATORS }>>;
 
 /// A quorum notarized a block: its view may end, and other blocks may build on it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +24,7 @@ pub struct Notarization {
     pub view: View,
     /// The block.
     pub block: BlockHash,
-    votes: List<NotarizeSignature, { limits::VALIDATORS }>,
+    votes: Signatures<NotarizeSignature>,
 }
 
 /// A quorum nullified a view: it may end without a block.
@@ -28,7 +32,7 @@ pub struct Notarization {
 pub struct Nullification {
     /// The view.
     pub view: View,
-    votes: List<NullifySignature, { limits::VALIDATORS }>,
+    votes: Signatures<NullifySignature>,
 }
 
 /// A quorum finalized a block: it and its ancestors will never change.
@@ -38,7 +42,7 @@ pub struct Finalization {
     pub view: View,
     /// The block.
     pub block: BlockHash,
-    votes: List<FinalizeSignature, { limits::VALIDATORS }>,
+    votes: Signatures<FinalizeSignature>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,13 +117,17 @@ impl Notarization {
         verify(self.votes(), validators, context, known)
     }
 
+    pub(super) fn interned(self, hooks: &Hooks) -> Self {
+        Self { votes: intern(self.votes, hooks), ..self }
+    }
+
     /// Implements [`Flaw::EndNotFinal`]: treats the notarize votes as finalize votes.
     pub(super) fn taken_for_final(&self) -> Option<Finalization> {
         let taken = |vote: &NotarizeSignature| FinalizeSignature {
             voter: vote.voter,
             signature: vote.signature,
         };
-        let votes = List::new(self.votes.iter().map(taken).collect()).ok()?;
+        let votes = exactly(self.votes.len(), self.votes.iter().map(taken))?;
         Some(Finalization { view: self.view, block: self.block, votes })
     }
 
@@ -234,16 +242,25 @@ impl Finalization {
     ) -> Result<(), BadCertificate> {
         verify(self.votes(), validators, context, known)
     }
+
+    pub(super) fn interned(self, hooks: &Hooks) -> Self {
+        Self { votes: intern(self.votes, hooks), ..self }
+    }
+}
+
+/// Lets simulated nodes share the memory of equal certificates.
+fn intern<T>(votes: Signatures<T>, hooks: &Hooks) -> Signatures<T>
+where
+    T: Eq + Serialize + Send + Sync + 'static,
+{
+    hooks.intern(|| Hash::of("bitcraps 2026 shared certificate", &votes), votes.clone())
 }
 
 /// The first `quorum` votes, or `None` if there are fewer.
-fn exactly<T, const MAX: usize>(
-    quorum: usize,
-    votes: impl Iterator<Item = T>,
-) -> Option<List<T, MAX>> {
+fn exactly<T>(quorum: usize, votes: impl Iterator<Item = T>) -> Option<Signatures<T>> {
     let mut first = Vec::with_capacity(quorum);
     first.extend(votes.take(quorum));
-    if first.len() == quorum { List::new(first).ok() } else { None }
+    if first.len() == quorum { List::new(first).ok().map(Arc::new) } else { None }
 }
 
 fn verify(
@@ -252,7 +269,7 @@ fn verify(
     context: &Context,
     known: impl Fn(&Vote) -> bool,
 ) -> Result<(), BadCertificate> {
-    let votes: Vec<Vote> = votes.collect();
+    let mut votes: Vec<Vote> = votes.collect();
     let ascending = votes.windows(2).all(|pair| pair[0].voter < pair[1].voter)
         || validators.hooks().has(Flaw::VotersRepeated);
     if votes.len() != validators.quorum() || !ascending {
@@ -262,7 +279,6 @@ fn verify(
         matches!(vote.statement, Statement::Finalize { .. })
             && validators.hooks().has(Flaw::EndNotFinal)
     };
-    let good =
-        |vote: &Vote| known(vote) || vote.verify(validators, context).is_some() || is_taken(vote);
-    if votes.iter().all(good) { Ok(()) } else { Err(BadCertificate) }
+    votes.retain(|vote| !known(vote) && !is_taken(vote));
+    validators.verify(&votes, context).map_err(|_| BadCertificate)
 }

@@ -108,7 +108,7 @@ impl Consensus {
         let hash = block.hash();
         self.deliver_wanted(&hash, &block);
         let notarization = self.notarization_of(block.header.view, &hash);
-        self.tree.insert(Arc::new(block));
+        self.tree.insert(self.validators.hooks().intern(|| hash, Arc::new(block)));
         if let Some(notarization) = notarization {
             self.tree.certify(&notarization);
         }

@@ -2,6 +2,7 @@
 //! and nowhere else.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use super::{Finalization, Notarization, Nullification, Statement, Verified, Vote};
 use crate::block::{BlockHash, ValidatorIndex, View};
@@ -10,9 +11,10 @@ use crate::link::Suspicion;
 /// The votes and certificates of one view: for each validator the first vote of each kind.
 #[derive(Debug, Default)]
 pub(super) struct Round {
-    notarize: BTreeMap<ValidatorIndex, Vote>,
-    nullify: BTreeMap<ValidatorIndex, Vote>,
-    finalize: BTreeMap<ValidatorIndex, Vote>,
+    /// Each of these is sorted by voter.
+    notarize: Vec<Vote>,
+    nullify: Vec<Vote>,
+    finalize: Vec<Vote>,
     /// The block of the leader's first proposal, which is in the tree.
     pub(super) proposal: Option<BlockHash>,
     /// The leader signed two proposals, so this node does not finalize the view.
@@ -59,9 +61,9 @@ impl Round {
     /// The stored vote of the same kind and voter.
     pub(super) fn kept(&self, vote: &Vote) -> Option<&Vote> {
         match vote.statement {
-            Statement::Notarize { .. } => self.notarize.get(&vote.voter),
-            Statement::Nullify { .. } => self.nullify.get(&vote.voter),
-            Statement::Finalize { .. } => self.finalize.get(&vote.voter),
+            Statement::Notarize { .. } => find(&self.notarize, vote.voter),
+            Statement::Nullify { .. } => find(&self.nullify, vote.voter),
+            Statement::Finalize { .. } => find(&self.finalize, vote.voter),
         }
     }
 
@@ -69,7 +71,7 @@ impl Round {
     pub(super) fn votes_of(&self, voter: ValidatorIndex) -> impl Iterator<Item = &Vote> {
         [&self.notarize, &self.nullify, &self.finalize]
             .into_iter()
-            .filter_map(move |votes| votes.get(&voter))
+            .filter_map(move |votes| find(votes, voter))
     }
 
     /// Whether some validator may refuse to finalize this view.
@@ -79,7 +81,7 @@ impl Round {
 
     /// The block for which this validator cast its notarize vote.
     pub(super) fn notarized_by(&self, voter: ValidatorIndex) -> Option<BlockHash> {
-        match self.notarize.get(&voter)?.statement {
+        match find(&self.notarize, voter)?.statement {
             Statement::Notarize { block, .. } => Some(block),
             Statement::Nullify { .. } | Statement::Finalize { .. } => None,
         }
@@ -87,7 +89,7 @@ impl Round {
 
     /// The notarize, nullify and finalize votes.
     pub(super) fn votes(&self) -> [impl Iterator<Item = &Vote>; 3] {
-        [&self.notarize, &self.nullify, &self.finalize].map(BTreeMap::values)
+        [&self.notarize, &self.nullify, &self.finalize].map(|votes| votes.iter())
     }
 
     /// Stores a vote, unless there is one of its kind and voter. Returns whether it is new.
@@ -98,18 +100,17 @@ impl Round {
             Statement::Nullify { .. } => &mut self.nullify,
             Statement::Finalize { .. } => &mut self.finalize,
         };
-        let mut new = false;
-        votes.entry(vote.voter).or_insert_with(|| {
-            new = true;
-            vote
-        });
-        new
+        let Err(position) = votes.binary_search_by_key(&vote.voter, |it| it.voter) else {
+            return false;
+        };
+        votes.insert(position, vote);
+        true
     }
 
     /// Assembles the notarization, if a quorum notarized the same block.
     pub(super) fn notarization(&self, view: View, quorum: usize) -> Option<Notarization> {
         let block = quorum_block(&self.notarize, quorum)?;
-        Notarization::assemble(view, block, self.notarize.values(), quorum)
+        Notarization::assemble(view, block, self.notarize.iter(), quorum)
     }
 
     /// Assembles a nullification from votes that state `highest` or less. S2 counts a nullify vote
@@ -123,19 +124,20 @@ impl Round {
         if self.nullify.len() < quorum {
             return None;
         }
-        let shown = self.nullify.values().filter(|vote| stated_highest(vote) <= highest);
+        let shown = self.nullify.iter().filter(|vote| stated_highest(vote) <= highest);
         Nullification::assemble(view, shown, quorum)
     }
 
     /// Assembles the finalization, if a quorum finalized the same block.
     pub(super) fn finalization(&self, view: View, quorum: usize) -> Option<Finalization> {
         let block = quorum_block(&self.finalize, quorum)?;
-        Finalization::assemble(view, block, self.finalize.values(), quorum)
+        Finalization::assemble(view, block, self.finalize.iter(), quorum)
     }
 
     /// The voters of the notarize, nullify and finalize votes.
     pub(super) fn voters(&self) -> [impl Iterator<Item = ValidatorIndex> + '_; 3] {
-        [&self.notarize, &self.nullify, &self.finalize].map(|votes| votes.keys().copied())
+        [&self.notarize, &self.nullify, &self.finalize]
+            .map(|votes| votes.iter().map(|vote| vote.voter))
     }
 }
 
@@ -147,12 +149,16 @@ pub(super) const fn stated_highest(vote: &Vote) -> View {
     }
 }
 
-fn quorum_block(votes: &BTreeMap<ValidatorIndex, Vote>, quorum: usize) -> Option<BlockHash> {
+fn find(votes: &[Vote], voter: ValidatorIndex) -> Option<&Vote> {
+    votes.get(votes.binary_search_by_key(&voter, |it| it.voter).ok()?)
+}
+
+fn quorum_block(votes: &[Vote], quorum: usize) -> Option<BlockHash> {
     if votes.len() < quorum {
         return None;
     }
     let mut counts: BTreeMap<BlockHash, usize> = BTreeMap::new();
-    for vote in votes.values() {
+    for vote in votes {
         if let Statement::Notarize { block, .. } | Statement::Finalize { block, .. } =
             vote.statement
         {

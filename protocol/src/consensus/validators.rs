@@ -5,14 +5,18 @@ use alloc::vec::Vec;
 
 use curve25519_dalek::EdwardsPoint;
 
+use super::Vote;
 use crate::block::{ValidatorIndex, View};
 #[cfg(feature = "simulation")]
 use crate::hooks::Signatures;
 use crate::hooks::{Flaw, Hooks};
-use crate::identity::{BadSignature, Context, Domain, Epoch, PeerId, Signature};
+use crate::identity::{BadSignature, Context, Domain, Epoch, PeerId, VoteChecks};
 use crate::multiples::KnownKeys;
 use crate::rng::Rng;
-use crate::wire::{Hash, limits};
+use crate::wire::{Hash, encode, limits};
+
+/// The votes that share an inversion. It limits the checks that follow a forged vote.
+const VOTES_AT_ONCE: usize = 16;
 
 /// The validators of one epoch, in index order.
 #[derive(Clone, Debug)]
@@ -98,20 +102,22 @@ impl ValidatorSet {
         self.members.get(usize::from(index.0)).copied()
     }
 
-    /// Checks that a validator signed `bytes` as a vote in `context`.
-    pub(super) fn verify(
-        &self,
-        voter: ValidatorIndex,
-        context: &Context,
-        bytes: &[u8],
-        signature: &Signature,
-    ) -> Result<(), BadSignature> {
-        let peer = self.peer(voter).ok_or(BadSignature)?;
+    /// Checks that validators signed all these votes in `context`.
+    pub(super) fn verify(&self, votes: &[Vote], context: &Context) -> Result<(), BadSignature> {
         let context = &self.voting_context(context);
-        if !self.hooks.is_strict() {
-            return self.hooks.verify(&peer, Domain::Vote, context, bytes, signature);
-        }
-        peer.verify_known(&self.keys, voter.0.into(), Domain::Vote, context, bytes, signature)
+        votes.chunks(VOTES_AT_ONCE).try_for_each(|votes| {
+            let mut checks = VoteChecks::new(&self.keys, context);
+            for Vote { voter, statement, signature } in votes {
+                let peer = self.peer(*voter).ok_or(BadSignature)?;
+                let bytes = encode(statement);
+                if self.hooks.is_strict() {
+                    checks.start(&peer, voter.0.into(), &bytes, signature)?;
+                } else {
+                    self.hooks.verify(&peer, Domain::Vote, context, &bytes, signature)?;
+                }
+            }
+            checks.finish()
+        })
     }
 
     /// The context that a vote's signature covers.
@@ -139,7 +145,9 @@ impl ValidatorSet {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::identity::Epoch;
+    use crate::consensus::Statement;
+    use crate::identity::Keypair;
+    use crate::multiples::PLAIN_USES;
 
     fn set(n: u8) -> ValidatorSet {
         let context = Context { network: Hash([9; 32]), epoch: Epoch(0) };
@@ -154,6 +162,28 @@ mod tests {
             assert!(3 * f < n, "n = {n}");
             assert!(2 * q > n + f, "n = {n}: two quorums overlap in more than f");
             assert!(q <= n - f, "n = {n}: the honest alone are a quorum");
+        }
+    }
+
+    #[test]
+    fn a_forged_vote_is_found_at_every_position() {
+        let context = Context { network: Hash([9; 32]), epoch: Epoch(0) };
+        let keys: Vec<_> = (0..20).map(|seed| Keypair::from_seed([seed; 32])).collect();
+        let set = ValidatorSet::new(keys.iter().map(Keypair::peer).collect(), &context);
+        let votes = |view| -> Vec<Vote> {
+            let statement = Statement::Nullify { view: View(view), highest: View(0) };
+            let sign = |(voter, key)| statement.sign(voter, key, &context).into_inner();
+            set.indexes().zip(&keys).map(sign).collect()
+        };
+        let [valid, others] = [1, 2].map(votes);
+        // The first keys have tables from the start; the others get them during the test.
+        (0..PLAIN_USES).for_each(|_| assert_eq!(set.verify(&valid[..10], &context), Ok(())));
+        for position in (0..20).chain(0..20) {
+            let mut forged = valid.clone();
+            forged[position].signature = others[position].signature;
+            assert_eq!(set.verify(&forged, &context), Err(BadSignature), "{position}");
+            assert_eq!(forged[position].verify(&set, &context), None, "{position}");
+            assert_eq!(set.verify(&valid, &context), Ok(()));
         }
     }
 

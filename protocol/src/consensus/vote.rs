@@ -72,8 +72,7 @@ impl Statement {
 impl Vote {
     /// Checks that the voter is a validator and signed the statement.
     pub fn verify(self, validators: &ValidatorSet, context: &Context) -> Option<Verified<Self>> {
-        let bytes = encode(&self.statement);
-        validators.verify(self.voter, context, &bytes, &self.signature).ok()?;
+        validators.verify(&[self], context).ok()?;
         Some(Verified(self))
     }
 

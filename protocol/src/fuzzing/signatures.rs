@@ -12,7 +12,7 @@ use ed25519_dalek::VerifyingKey;
 use sha2::{Digest as _, Sha512};
 
 use super::Choices;
-use crate::identity::{Context, Domain, Epoch, KeyCache, PeerId, Signature};
+use crate::identity::{Context, Domain, Epoch, KeyCache, Keypair, PeerId, Signature, VoteChecks};
 use crate::multiples::{KnownKeys, PLAIN_USES};
 use crate::rng::Rng;
 use crate::wire::Hash;
@@ -36,10 +36,25 @@ fn accepted(bytes: &[u8]) -> usize {
     let bit = choices.byte();
     let salt = choices.byte();
     let peer = PeerId(key);
-    let tables = KnownKeys::new(1);
-    for _ in 0..PLAIN_USES {
-        tables.get(0, || None);
+    let honest = Keypair::from_seed([1; 32]);
+    let valid = honest.sign(Domain::Vote, &CONTEXT, &[]);
+    // The number of keys determines the shape of their tables.
+    let tables = KnownKeys::new(choices.pick(&[512, 200, 2]));
+    for index in [0, 1].repeat(PLAIN_USES.into()) {
+        tables.get(index, || None);
     }
+    // Checks a signature together with this many valid ones.
+    let among = |others, message: &[u8], signature: &Signature| {
+        let mut checks = VoteChecks::new(&tables, &CONTEXT);
+        for position in 0..=others {
+            if position == usize::from(salt) % (others + 1) {
+                checks.start(&peer, 0, message, signature)?;
+            } else {
+                checks.start(&honest.peer(), 1, &[], &valid)?;
+            }
+        }
+        checks.finish()
+    };
     let mut cache = KeyCache::default();
     let is_valid = |message: &[u8; 2]| {
         let signed = Domain::Vote.covers(&CONTEXT, message);
@@ -58,9 +73,10 @@ fn accepted(bytes: &[u8]) -> usize {
         let verdicts = [
             peer.verify(Domain::Vote, &CONTEXT, message, &signature),
             cache.verify(&peer, Domain::Vote, &CONTEXT, message, &signature),
-            peer.verify_known(&tables, 0, Domain::Vote, &CONTEXT, message, &signature),
+            among(0, message, &signature),
+            among(2, message, &signature),
         ];
-        assert_eq!(verdicts.map(|it| it.is_ok()), [expected; 3], "key {key:?}, {signature:?}");
+        assert_eq!(verdicts.map(|it| it.is_ok()), [expected; 4], "key {key:?}, {signature:?}");
         expected
     };
     (0..MESSAGES).map(|message| [salt, message]).filter(is_valid).count()

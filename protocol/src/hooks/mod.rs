@@ -315,6 +315,15 @@ impl Hooks {
         self.shared.same(name, make)
     }
 
+    /// Returns `value`, in the memory of a simulated node that has an equal one under this `name`.
+    pub(crate) fn intern<T>(&self, name: impl FnOnce() -> Hash, value: Arc<T>) -> Arc<T>
+    where
+        T: Eq + Send + Sync + 'static,
+    {
+        let other = self.same(name, || value.clone());
+        if Arc::ptr_eq(&other, &value) || other == value { other } else { value }
+    }
+
     /// A copy of `value`, which simulated nodes share.
     pub(crate) fn copy<T>(&self, value: &T) -> Arc<T>
     where

@@ -1,5 +1,6 @@
 //! The outbound queue of one link, in lanes by priority.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
@@ -99,7 +100,8 @@ impl From<Bytes> for Waiting {
 #[derive(Debug)]
 pub(super) struct Lanes {
     lane_bytes: usize,
-    lanes: [Queue; Lane::COUNT],
+    /// Allocated only while messages wait, which is rare on most links.
+    lanes: Option<Box<[Queue; Lane::COUNT]>>,
     /// Queued broadcasts, and whether they still have to be sent.
     broadcasts: BTreeMap<MessageId, bool>,
     /// The messages that have overtaken the oldest one in the sync lane.
@@ -114,7 +116,7 @@ struct Queue {
 
 impl Lanes {
     pub(super) fn new(lane_bytes: usize) -> Self {
-        Self { lane_bytes, lanes: Default::default(), broadcasts: BTreeMap::new(), overtakes: 0 }
+        Self { lane_bytes, lanes: None, broadcasts: BTreeMap::new(), overtakes: 0 }
     }
 
     pub(super) const fn limit(&mut self, lane_bytes: usize) {
@@ -122,7 +124,11 @@ impl Lanes {
     }
 
     pub(super) fn has_queued(&self, lane: Lane) -> bool {
-        !self.lanes[lane.index()].messages.is_empty()
+        self.queued_bytes(lane) > 0
+    }
+
+    fn queued_bytes(&self, lane: Lane) -> usize {
+        self.lanes.as_ref().map_or(0, |lanes| lanes[lane.index()].bytes)
     }
 
     /// Adds a message. A full lane drops its oldest ones. A broadcast that is already queued is not
@@ -133,7 +139,7 @@ impl Lanes {
         {
             return Ok(());
         }
-        let queue = &mut self.lanes[lane.index()];
+        let queue = &mut self.lanes.get_or_insert_default()[lane.index()];
         queue.push(message);
         while queue.bytes > self.lane_bytes && queue.messages.len() > 1 {
             match lane {
@@ -149,14 +155,14 @@ impl Lanes {
 
     /// Whether a further message of `bytes` would fill more than half of the control lane.
     pub(super) fn risks_overflow(&self, lane: Lane, bytes: usize) -> bool {
-        let queued = self.lanes[lane.index()].bytes;
+        let queued = self.queued_bytes(lane);
         lane == Lane::Control && queued > 0 && queued + bytes > self.lane_bytes / 2
     }
 
     /// The accounted size of the queued messages, in bytes.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
-        self.lanes.iter().map(|queue| queue.bytes).sum()
+        Lane::ALL.into_iter().map(|lane| self.queued_bytes(lane)).sum()
     }
 
     /// The size of the next message.
@@ -166,9 +172,10 @@ impl Lanes {
 
     /// The lane and the size of the next message.
     pub(super) fn next(&mut self) -> Option<(Lane, usize)> {
+        let lanes = self.lanes.as_mut()?;
         let overdue = (self.overtakes >= MAX_OVERTAKES).then_some(Lane::Sync);
         for lane in overdue.into_iter().chain(Lane::ALL) {
-            let queue = &mut self.lanes[lane.index()];
+            let queue = &mut lanes[lane.index()];
             while let Some(front) = queue.messages.front() {
                 let needed = front.id.is_none_or(|id| self.broadcasts.get(&id) == Some(&true));
                 if needed {
@@ -178,20 +185,21 @@ impl Lanes {
                 idle.map(|id| self.broadcasts.remove(&id));
             }
         }
+        self.lanes = None;
         None
     }
 
     /// The next message and its lane.
     pub(super) fn peek(&mut self) -> Option<(Lane, &Bytes)> {
         let (lane, _) = self.next()?;
-        Some((lane, &self.lanes[lane.index()].messages.front()?.packet))
+        Some((lane, &self.lanes.as_ref()?[lane.index()].messages.front()?.packet))
     }
 
     /// Removes the next message.
     pub(super) fn pop(&mut self) -> Option<Bytes> {
         let (lane, _) = self.next()?;
-        let message = self.lanes[lane.index()].pop()?;
-        let overtakes = lane < Lane::Sync && !self.lanes[Lane::Sync.index()].messages.is_empty();
+        let message = self.lanes.as_mut()?[lane.index()].pop()?;
+        let overtakes = lane < Lane::Sync && self.has_queued(Lane::Sync);
         self.overtakes = if overtakes { self.overtakes + 1 } else { 0 };
         message.id.map(|id| self.broadcasts.remove(&id));
         if self.broadcasts.is_empty() {
@@ -222,7 +230,7 @@ impl Lanes {
         if self.broadcasts.is_empty() {
             return;
         }
-        for message in self.lanes.iter().flat_map(|queue| &queue.messages) {
+        for message in self.lanes.iter().flat_map(|it| it.iter()).flat_map(|it| &it.messages) {
             if message.serial.is_some_and(|serial| serial.is_before(series, below))
                 && let Some(id) = message.id
                 && let Some(needed) = self.broadcasts.get_mut(&id)
@@ -242,7 +250,7 @@ impl Queue {
     fn pop(&mut self) -> Option<Waiting> {
         let message = self.messages.pop_front()?;
         self.bytes -= message.packet.len() + MESSAGE_COST_BYTES;
-        // Most lanes of most links are empty, and a new buffer is likelier to be in the CPU's cache.
+        // A new buffer is likelier to be in the CPU's cache.
         if self.messages.is_empty() {
             self.messages = VecDeque::new();
         }
@@ -324,6 +332,6 @@ mod tests {
         lanes.withdraw(MessageId::of(crate::mesh::Attempt(0), &[4]));
         assert_eq!(drain(&mut lanes), [0, 2, 6, 7].map(|number| Bytes::from(vec![number])));
         assert!(lanes.broadcasts.is_empty());
-        assert!(lanes.lanes.iter().all(|queue| queue.bytes == 0));
+        assert_eq!(lanes.held(), 0);
     }
 }

@@ -79,6 +79,9 @@ pub use twins::{Round, Scenario, bare_twins, scenarios, twins};
 /// Number of recent messages that are kept, to replay and to forge others from.
 const HISTORY: usize = 128;
 
+/// The size from which a message is worth looking for in the history, to save memory.
+const LARGE_BYTES: usize = 2_048;
+
 /// Name of the strategy with two nodes that share a key.
 const TWINS: &str = "equivocate";
 
@@ -412,6 +415,7 @@ impl Hostile {
 
     fn hear(&mut self, now: Time, incoming: Incoming, decisions: &mut Decisions) {
         let mut heard = None;
+        let mut is_large = false;
         match incoming.heard() {
             Heard::PeerUp(link, peer) => {
                 self.links.insert(link, peer);
@@ -423,6 +427,7 @@ impl Hostile {
                 if let Some(Ok(it @ PushMessage::Subscribe(_))) = PushMessage::decode(message) {
                     self.subscription = Some(it);
                 }
+                is_large = message.len() > LARGE_BYTES;
                 heard = Packet::decode(message).ok().map(|packet| (link, forge::plain(packet)));
             }
         }
@@ -433,7 +438,9 @@ impl Hostile {
             let is_transaction = matches!(packet, Packet::Transaction(_));
             let matching =
                 |on: On| on == On::Heard || (on == On::HeardTransaction && is_transaction);
-            self.remember(packet);
+            // Many neighbours send the same certificate, and clones share its memory.
+            let earlier = is_large.then(|| self.history.iter().rfind(|it| **it == packet));
+            self.remember(earlier.flatten().cloned().unwrap_or(packet));
             if let Some((Rule { act: Act::Drop, .. }, _)) = self.chance(matching, decisions) {
                 return self.followed("heard nothing");
             }
@@ -511,12 +518,13 @@ impl Hostile {
         if self.view.is_some() {
             self.samples.add(&packet);
         }
-        if !matches!(packet, Packet::Genesis(_) | Packet::AskGenesis) {
-            self.history.push_back(packet);
+        if matches!(packet, Packet::Genesis(_) | Packet::AskGenesis) {
+            return;
         }
-        if self.history.len() > HISTORY {
+        if self.history.len() == HISTORY {
             self.history.pop_front();
         }
+        self.history.push_back(packet);
     }
 
     fn followed(&mut self, what: &'static str) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::rng::{CompactRng, Rng};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
@@ -140,12 +140,13 @@ impl Fate {
 /// A random stream that is created on first use. Most are never used, and each direction of each
 /// pair has two.
 #[derive(Debug, Default)]
-struct Lazy(Option<Box<Rng>>);
+struct Lazy(Option<Box<CompactRng>>);
 
 impl Lazy {
     /// Returns the stream called `purpose` between these nodes, a fork of `root`.
-    fn get(&mut self, root: &Rng, purpose: &str, from: u16, to: u16) -> &mut Rng {
-        self.0.get_or_insert_with(|| Box::new(root.fork(&format!("{purpose} {from} {to}"))))
+    fn get(&mut self, root: &Rng, purpose: &str, from: u16, to: u16) -> &mut CompactRng {
+        let fork = || root.fork(&format!("{purpose} {from} {to}"));
+        self.0.get_or_insert_with(|| Box::new(CompactRng::new(&fork())))
     }
 }
 
@@ -329,7 +330,7 @@ impl Network {
         };
         it.free = left;
         let root = &self.rng;
-        let drawn = || self.latency.draw(it.latency.get(root, "latency", from, to));
+        let drawn = || it.latency.get(root, "latency", from, to).with(|rng| self.latency.draw(rng));
         let mut delay = self.latency.constant().unwrap_or_else(drawn);
         let faults = if faulty {
             let (faults, in_burst) = (&mut it.faults, &mut it.in_burst);
@@ -337,8 +338,9 @@ impl Network {
                 if !rates.hit_frames() {
                     return None;
                 }
-                let rng = faults.get(root, "frames", from, to);
-                draw_fault(rates, now < stable, rng, in_burst, &mut traffic.bursts)
+                let stream = faults.get(root, "frames", from, to);
+                stream
+                    .with(|rng| draw_fault(rates, now < stable, rng, in_burst, &mut traffic.bursts))
             };
             let schemed = schemed.filter(|_| now < stable).map(FrameFault::Delayed);
             let draw = || schemed.or_else(&mut draw);
@@ -398,7 +400,8 @@ impl Network {
             let (from, to) = (self.sender(edge) as u16, self.receiver(edge) as u16);
             let it = &mut self.edges[edge];
             for frame in std::mem::take(&mut it.held) {
-                let drawn = || self.latency.draw(it.latency.get(&self.rng, "latency", from, to));
+                let draw = |rng: &mut Rng| self.latency.draw(rng);
+                let drawn = || it.latency.get(&self.rng, "latency", from, to).with(draw);
                 let delay = self.latency.constant().unwrap_or_else(drawn);
                 it.arrives = it.arrives.max(Time::from_micros(now.as_micros() + delay));
                 released.push((edge, frame, it.arrives));

@@ -238,7 +238,7 @@ impl Plumtree {
     }
 
     pub(in crate::mesh) fn poll(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
+        crate::outputs::pop(&mut self.outputs)
     }
 
     pub(in crate::mesh) fn set_validators(&mut self, validators: BTreeSet<PeerId>) {

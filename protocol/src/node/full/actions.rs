@@ -5,9 +5,6 @@ use alloc::string::String;
 
 use crate::event::{Action, Notice};
 
-/// The capacity that the queue retains when it is empty.
-const USUAL_ACTIONS: usize = 64;
-
 /// The actions that the driver has not polled yet, and whether the node has halted.
 #[derive(Debug, Default)]
 pub(crate) struct Actions {
@@ -25,11 +22,7 @@ impl Actions {
     }
 
     pub(super) fn pop(&mut self) -> Option<Action> {
-        // A broadcast queues an action for each link.
-        if self.queue.is_empty() {
-            self.queue.shrink_to(USUAL_ACTIONS);
-        }
-        self.queue.pop_front()
+        crate::outputs::pop(&mut self.queue)
     }
 
     /// Stops the node permanently and notifies the driver.
