@@ -105,7 +105,14 @@ impl Chain {
     /// Whether the executable pending transactions, with those that wait for their signature
     /// checks, fill a block.
     pub(crate) const fn is_congested(&self) -> bool {
-        self.mempool.ready_count() + self.unfinished_checks() >= super::mempool::CONGESTED
+        self.may_be_congested(0)
+    }
+
+    /// Whether the network would be congested if this many other nodes each had as many unfinished
+    /// checks, of transactions that they have not gossiped yet.
+    pub(crate) const fn may_be_congested(&self, others: usize) -> bool {
+        let unchecked = self.unfinished_checks() * (1 + others);
+        self.mempool.ready_count() + unchecked >= super::mempool::CONGESTED
     }
 
     /// Whether a sender has a transaction for the next block that it can pay for itself.

@@ -196,6 +196,31 @@ fn a_parked_submission_takes_the_room_of_a_throttled_client() {
     assert!(net.node_mut(0).should_hold_frames(link));
 }
 
+#[test]
+fn a_throttled_client_leaves_room_for_other_validators() {
+    let mut net = Network::validators(4).players(1).start();
+    let keys = net.accounts(6, 500);
+    net.node_mut(0).enable_offloading();
+    net.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    let signed: Vec<_> = (1..=65).map(|nonce| net.sign(&keys[0], nonce, pay(&net, 1))).collect();
+    signed[..64].iter().for_each(|it| net.as_client(&Packet::Transaction(it.clone())));
+    let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
+    for job in net.signature_jobs() {
+        net.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    }
+    (0..20).for_each(|_| net.as_client(&Packet::Transaction(signed[64].clone())));
+    net.node_mut(0).report_dropped_to_clients(&signed[63].id(), &Objection::MempoolFull);
+
+    // 64 pending transactions and four times 240 unchecked ones make 1,024.
+    for (key, nonce) in keys[1..].iter().flat_map(|key| (1..=48).map(move |nonce| (key, nonce))) {
+        assert!(!net.node_mut(0).should_hold_frames(link));
+        let other = net.sign(key, nonce, pay(&net, 1));
+        net.node_mut(0).chain.hold_check(&other);
+    }
+    assert!(net.node_mut(0).should_hold_frames(link));
+    assert!(!net.node(0).chain.is_congested(), "other clients are not refused");
+}
+
 /// A stalled network in which a client submits ten transactions, and node 0 becomes congested while
 /// they are parked. Returns them, and the client's next one.
 fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransaction>) {

@@ -30,7 +30,7 @@ const JOB_SIGNATURES: usize = 32;
 const MAX_UNFINISHED: usize = 2048;
 /// The maximum number of parked transactions of one light node: twice its pending limit.
 const MAX_PARKED_PER_CLIENT: usize = 128;
-/// The same for a full node. One peer alone must not make an idle node congested.
+/// The same for a full node. One peer alone must not make an idle node refuse submissions.
 const MAX_PARKED_PER_PEER: usize = 512;
 
 /// The work that waits for jobs.

@@ -22,15 +22,31 @@ const RETRY_WINDOW: Duration = Duration::from_secs(1);
 /// The rate of overload refusals above which a link is throttled, because responding costs too
 /// much.
 const REFUSAL_RATE: Rate = Rate { burst: 16, per_second: 12 };
+/// The rate of overload refusals on all links together, above which each has the higher cost.
+const TOTAL_REFUSAL_RATE: Rate = Rate { burst: 64, per_second: 48 };
+/// It leaves a link a burst of four, so that others cannot get it throttled at its first refusal.
+const HIGH_REFUSAL_COST: u64 = 4;
+/// A final block makes room at all nodes at once. A node assumes that this many others fill it from
+/// their throttled links too.
+const CONCURRENT_NODES: usize = 3;
 /// How long a link stays throttled after it last had no room.
 const THROTTLE_DURATION: Duration = Duration::from_secs(3);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct LightClients {
     /// Bounded by the mesh's link limits.
     clients: BTreeMap<LinkId, Client>,
     /// The clients' pending transactions, so that resolving one does not visit every client.
     submitters: BTreeSet<(TransactionId, LinkId)>,
+    /// The overload refusals of all links.
+    refusals: Bucket,
+}
+
+impl Default for LightClients {
+    fn default() -> Self {
+        let refusals = Bucket::new(Time::ZERO, TOTAL_REFUSAL_RATE);
+        Self { clients: BTreeMap::new(), submitters: BTreeSet::new(), refusals }
+    }
 }
 
 #[derive(Debug)]
@@ -121,7 +137,8 @@ impl LightClients {
         parked: usize,
     ) -> bool {
         let Some(client) = self.clients.get_mut(&link) else { return false };
-        let limit = if chain.is_congested() { CONGESTED_SHARE } else { MAX_PENDING };
+        let is_congested = chain.may_be_congested(CONCURRENT_NODES);
+        let limit = if is_congested { CONGESTED_SHARE } else { MAX_PENDING };
         let must_wait = now < client.throttled_until && client.pending.len() + parked >= limit;
         if must_wait {
             client.throttled_until = now + THROTTLE_DURATION;
@@ -168,7 +185,7 @@ impl LightClients {
         let is_admitted =
             has_room && !client.overtakes(now, transaction) && admits(chain, transaction, pending);
         if !is_admitted {
-            client.refuse(now, transaction);
+            client.refuse(now, transaction, refusal_cost(now, &mut self.refusals));
         } else if let Some((nonce, _)) = client.refused.get_mut(&transaction.sender.peer) {
             // The next nonce may have been refused behind this one.
             *nonce = Nonce(transaction.nonce.0.saturating_add(1)).max(*nonce);
@@ -178,7 +195,7 @@ impl LightClients {
 
     /// Records a refusal because the link is over its work budget.
     pub(super) fn refuse(&mut self, now: Time, link: LinkId, transaction: &Transaction) {
-        self.clients.entry(link).and_modify(|client| client.refuse(now, transaction));
+        self.clients.entry(link).and_modify(|client| client.refuse(now, transaction, 1));
     }
 
     /// Records that the result of a transaction is to be reported on `link`.
@@ -203,6 +220,11 @@ impl LightClients {
     }
 }
 
+/// Counts an overload refusal in the `total` of all links, and returns its cost for its own link.
+fn refusal_cost(now: Time, total: &mut Bucket) -> u64 {
+    if total.take(now, 1) { 1 } else { HIGH_REFUSAL_COST }
+}
+
 impl Client {
     /// Whether a transaction would overtake one that was refused and is about to be retried.
     fn overtakes(&self, now: Time, transaction: &Transaction) -> bool {
@@ -210,8 +232,8 @@ impl Client {
         refused.is_some_and(|(nonce, until)| transaction.nonce > *nonce && now < *until)
     }
 
-    fn refuse(&mut self, now: Time, transaction: &Transaction) {
-        if !self.refusals.take(now, 1) {
+    fn refuse(&mut self, now: Time, transaction: &Transaction, cost: u64) {
+        if !self.refusals.take(now, cost) {
             self.throttled_until = now + THROTTLE_DURATION;
         }
         if self.refused.len() >= MAX_PENDING {
@@ -220,5 +242,31 @@ impl Client {
         if self.refused.len() < MAX_PENDING && !self.overtakes(now, transaction) {
             self.refused.insert(transaction.sender.peer, (transaction.nonce, now + RETRY_WINDOW));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::chain::{Operation, TableId};
+    use crate::identity::{Address, ProofOfWork};
+
+    #[test]
+    fn links_are_throttled_sooner_while_many_are_refused() {
+        let sender = Address { peer: PeerId([1; 32]), proof: ProofOfWork(0) };
+        let operation = Operation::Sit { table: TableId(1) };
+        let transaction = Transaction { sender, nonce: Nonce(1), expires: Height(9), operation };
+        let mut clients = LightClients::default();
+        let mut refusals_until_throttled = |link, now| {
+            clients.add(now, LinkId(link));
+            let client = clients.clients.get_mut(&LinkId(link)).unwrap();
+            (1..100).find(|_| {
+                client.refuse(now, &transaction, refusal_cost(now, &mut clients.refusals));
+                client.throttled_until > now
+            })
+        };
+        let counts = [1, 2, 3, 4, 5].map(|link| refusals_until_throttled(link, Time::ZERO));
+        assert_eq!(counts, [17, 17, 17, 14, 5].map(Some));
+        assert_eq!(refusals_until_throttled(6, Time::ZERO + RETRY_WINDOW), Some(17));
     }
 }

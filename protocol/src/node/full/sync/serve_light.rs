@@ -39,8 +39,8 @@ impl Node {
 
     /// Returns whether a driver should apply backpressure by holding this link's frames.
     ///
-    /// That is the case while the peer keeps submitting despite refusals and there is no room for
-    /// its next transaction. Delivering the frames anyway only wastes time on refusals.
+    /// That is the case while the peer keeps submitting despite refusals, and its next transaction
+    /// would probably be refused too, or add to congestion.
     pub fn should_hold_frames(&mut self, link: LinkId) -> bool {
         let parked = self.offload.parked_count(link);
         self.sync.clients.should_throttle(self.now, link, &self.chain, parked)
