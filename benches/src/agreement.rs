@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Commitments, Height, View};
-use bitcraps_protocol::consensus::{Consensus, Demand, Input, Message, Output, Past};
+use bitcraps_protocol::consensus::{Config, Consensus, Demand, Input, Message, Output, Past};
 use bitcraps_protocol::event::{LinkId, Record};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{decode, encode};
@@ -20,7 +20,7 @@ use crate::cpu_time;
 pub const DELTA: Duration = Duration::from_millis(10);
 
 /// The number of blocks before the measurement, in which timeouts adapt and caches fill.
-pub const WARM_UP: u64 = 10;
+pub const WARM_UP: u64 = 20;
 
 /// The cost and latency of some final blocks.
 #[derive(Clone, Copy, Debug)]
@@ -33,9 +33,12 @@ pub struct Measured {
     pub block_time: f64,
 }
 
-/// Runs until this many blocks after the warm-up are final at all validators.
-pub fn measure(validators: u16, blocks: u64) -> Measured {
-    let mut network = Network::new(validators);
+/// Runs until this many blocks after the warm-up are final at all validators. Votes are broadcast,
+/// unless the next leader `gathers` them.
+pub fn measure(validators: u16, blocks: u64, gathers: bool) -> Measured {
+    let gathers_from = if gathers { 1 } else { usize::MAX };
+    let config = Config { gathers_from, gathers_early: true, ..Config::default() };
+    let mut network = Network::new(validators, config);
     let first = network.run_until_final(Height(WARM_UP));
     let start = cpu_time();
     let last = network.run_until_final(Height(WARM_UP + blocks));
@@ -71,10 +74,10 @@ struct Progress {
 }
 
 impl Network {
-    fn new(count: u16) -> Self {
+    fn new(count: u16, config: Config) -> Self {
         let committee = Committee::new(count);
         let start = |key| {
-            let mut validator = committee.validator(key);
+            let mut validator = committee.validator(key, config);
             validator.resume(Time::ZERO, 0, Past::Known);
             validator
         };
@@ -150,6 +153,9 @@ impl Network {
                 self.send(index, (0..self.validators.len()).filter(|to| *to != index), &message);
             }
             Output::Send { link, message } => self.send(index, [link.0 as usize], &message),
+            Output::Hand { link, vote } => {
+                self.send(index, [link.0 as usize], &Message::Vote(vote))
+            }
             Output::Decide(block, _) => {
                 let block = &mut self.blocks[block.header.height.0 as usize - 1];
                 block.finals += 1;
@@ -175,7 +181,13 @@ mod tests {
 
     #[test]
     fn a_block_takes_two_hops_and_finality_three() {
-        let measured = measure(4, 20);
+        let measured = measure(4, 20, false);
         assert_eq!((measured.block_time, measured.finality), (2.0, 3.0));
+    }
+
+    #[test]
+    fn gathering_adds_two_hops_to_finality() {
+        let measured = measure(7, 20, true);
+        assert_eq!((measured.block_time, measured.finality), (2.0, 5.0));
     }
 }

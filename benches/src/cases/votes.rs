@@ -54,16 +54,16 @@ impl Committee {
 
     /// Returns a consensus machine that does not vote and has received nothing.
     pub fn observer(&self) -> Consensus {
-        self.start(self.set.clone(), None)
+        self.start(self.set.clone(), None, Config::default())
     }
 
     /// Returns the consensus machine of a validator, which shares no precomputed tables with others.
-    pub fn validator(&self, key: &Keypair) -> Consensus {
+    pub fn validator(&self, key: &Keypair, config: Config) -> Consensus {
         let members = self.keys.iter().map(Keypair::peer).collect();
-        self.start(ValidatorSet::new(members, &self.context), Some(key))
+        self.start(ValidatorSet::new(members, &self.context), Some(key), config)
     }
 
-    fn start(&self, set: ValidatorSet, key: Option<&Keypair>) -> Consensus {
+    fn start(&self, set: ValidatorSet, key: Option<&Keypair>, config: Config) -> Consensus {
         let genesis = Header {
             network: self.context.network,
             epoch: Epoch(0),
@@ -76,7 +76,7 @@ impl Committee {
             justification: Hash::default(),
         };
         let rng = Rng::new([1; 32]);
-        Consensus::new(self.context, set, key, genesis, Config::default(), Time::ZERO, rng)
+        Consensus::new(self.context, set, key, genesis, config, Time::ZERO, rng)
     }
 }
 

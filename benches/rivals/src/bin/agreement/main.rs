@@ -2,7 +2,7 @@
 //! Simplex of commonware: honest validators, a full mesh with links of 10 ms, and Ed25519
 //! signatures. An argument selects one number of validators.
 //!
-//! The first three rows do the same work: consensus alone, on tiny blocks, with journals in memory.
+//! The first four rows do the same work: consensus alone, on tiny blocks, with journals in memory.
 //! Every validator signs, verifies and decodes for itself, and the network is a bare queue. The
 //! rival's time includes its deterministic runtime, which a sans-IO core does not need. Its blocks
 //! travel outside the network, whereas ours are part of the proposal. Finality lasts from the
@@ -46,14 +46,15 @@ fn main() {
 }
 
 fn consensus_alone(nodes: u16, blocks: u64) {
-    let engines: [(_, fn(u16, u64) -> Measured); 3] = [
+    let engines: [(_, fn(u16, u64) -> Measured); 4] = [
         ("commonware simplex 2026.10.0", |nodes, blocks| {
             simplex::measure(nodes, blocks, Handoff::Wait)
         }),
         ("commonware, pipelined", |nodes, blocks| {
             simplex::measure(nodes, blocks, Handoff::Vote(()))
         }),
-        ("BitCraps, consensus alone", agreement::measure),
+        ("BitCraps, consensus alone", |nodes, blocks| agreement::measure(nodes, blocks, false)),
+        ("BitCraps, votes gathered", |nodes, blocks| agreement::measure(nodes, blocks, true)),
     ];
     for (name, measure) in engines {
         let Measured { time, finality, block_time } = measure(nodes, blocks);
