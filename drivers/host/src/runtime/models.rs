@@ -204,7 +204,7 @@ fn final_status_is_never_lost() {
             assert!(first.height <= reading.read().height, "a status of the past came back");
         });
         cell.try_publish(at(1), Standing::default());
-        cell.publish_last(at(2), Standing::default());
+        cell.publish_now(at(2), Standing::default());
         reader.join().unwrap();
         assert_eq!(cell.read().height.0, 2);
     });

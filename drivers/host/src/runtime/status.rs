@@ -74,8 +74,9 @@ impl StatusCell {
         true
     }
 
-    /// Publishes the final status. Waits for a reader, which takes only an instant.
-    pub(crate) fn publish_last(&self, status: Status, standing: Standing) {
+    /// Publishes a status that must not be late, such as the last. Waits for a reader, which takes
+    /// only an instant.
+    pub(crate) fn publish_now(&self, status: Status, standing: Standing) {
         let mut newest = lock(&self.newest);
         if !has(Bug::FinalStatusLost) || Arc::get_mut(&mut newest.0).is_some() {
             *newest = (Arc::new(status), Arc::new(standing));

@@ -74,16 +74,17 @@ async fn members_play_through_a_relay_and_change_the_key() {
     let flags = ["join", &hidden, "--peers", &middle, "--exchange", "off", "--listen", "off"];
     start(&cluster.home("remote"), &flags).await.kill().await.unwrap();
 
-    let made = answer(&first.data_dir, &["--json", "network", "rotate"]).await;
-    let id = serde_json::from_str::<serde_json::Value>(&made).unwrap()["id"].clone();
-    let id = id.as_str().unwrap();
+    let made = answer(&first.data_dir, &["network", "rotate"]).await;
+    assert!(made.contains("approved by 1 of the 2 validators required"), "{made}");
+    let id = made.split_whitespace().last().unwrap();
     until("the others have heard of it", async || {
         let pending = last.client.status().await.unwrap().private.unwrap().pending;
         pending.iter().any(|it| it.id == id).then_some(())
     })
     .await;
     assert_eq!(versions(&cluster).await, [0; 4]);
-    answer(&last.data_dir, &["network", "endorse", id]).await;
+    let endorsed = answer(&last.data_dir, &["network", "endorse", id]).await;
+    assert_eq!(endorsed.trim(), "the new key is in use");
     until("everybody has the new key", async || (versions(&cluster).await == [1; 4]).then_some(()))
         .await;
     plays(&cluster).await;

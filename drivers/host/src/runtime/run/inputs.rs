@@ -99,9 +99,13 @@ impl Loop {
             };
             return self.submit_light(command, Box::new(refused));
         };
+        // These have no result of their own: the caller reads their effect from the status.
+        let changes_key = matches!(command, Command::Rotate { .. } | Command::Endorse { .. });
         let submitted = node.submit(now, command);
         if let Err(refusal) = &submitted {
             self.metrics.counted.refused(refusal);
+        } else if changes_key {
+            self.status.publish_now(self.machine.status(), self.machine.standing());
         }
         reply(submitted);
         self.perform()

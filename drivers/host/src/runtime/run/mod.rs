@@ -157,7 +157,7 @@ impl Loop {
             Exit::Stopped => None,
             Exit::Failed { reason, .. } => Some(reason.clone()),
         });
-        self.status.publish_last(self.machine.status(), self.machine.standing());
+        self.status.publish_now(self.machine.status(), self.machine.standing());
         self.header_file.write();
         self.remember_validators();
         self.faults.write(&self.machine);

@@ -95,7 +95,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         }
         let is_halted = watch::Sender::new(false);
         let is_new = Cell::new(false);
-        let announce = async || announce(session, running, is_new.get(), !host.no_qr).await;
+        let announce = async || announce(session, running, is_new.take(), !host.no_qr).await;
         let print_link = async || announce().await.map(drop);
         let console = Console {
             session,
