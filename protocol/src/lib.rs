@@ -104,7 +104,7 @@
 //! beacon     craps        keyring  mesh  record
 //! block      hooks        session
 //! identity   link
-//! choices    multiples    rng      time  wire
+//! choices    multiples    outputs  rng  time  wire
 //! ```
 //!
 //! [`craps`] can therefore be reviewed without networking, and [`consensus`] without money: it
