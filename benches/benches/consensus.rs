@@ -5,6 +5,9 @@
 //! * `certificate`: verify a certificate of unknown votes. One element is one of its votes.
 //!
 //! For comparison: verifying as many signatures with bare ed25519-dalek.
+//!
+//! A node also verifies the votes beyond the quorum: they show who is active, can be evidence, and
+//! may have to be relayed.
 
 use bitcraps_benches::cases::votes::{Committee, hear, signed_bytes};
 use bitcraps_benches::criterion;

@@ -2,6 +2,9 @@
 //!
 //! Callgrind counts them, so the load of the machine does not matter. `../count` builds and runs
 //! this file, and compares the counts with `../counts.txt`. The setup of a path is not counted.
+//!
+//! The build uses portable cryptography, `memcpy` and `memcmp`, so the CPU does not matter either.
+//! The counts change with the compiler, `Cargo.lock` and, slightly, the C library (2.36).
 
 #![expect(missing_docs, unused_qualifications, reason = "what the harness's macros make")]
 

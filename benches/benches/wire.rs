@@ -1,8 +1,8 @@
 //! What does the canonical encoding cost?
 //!
 //! * Encode and decode a vote, a certificate of 100 validators and a block body of transfers.
-//!   Decoding rejects every encoding but the canonical one. For comparison: bare postcard, which
-//!   does not.
+//!   Decoding re-encodes the value, to reject every encoding but the canonical one. For comparison:
+//!   bare postcard, which does not.
 
 use std::fmt::Debug;
 

@@ -3,7 +3,8 @@
 //! an idle network to an overloaded one?
 //!
 //! The benchmark starts `bitcraps node` processes on loopback and loads them over light-client
-//! links. `--help` lists the parts and options.
+//! links. `--help` lists the parts and options. `.ci/long load` runs the default parts and
+//! `.ci/long soak` runs `night`, both with the `dist` profile.
 //!
 //! Each part starts a new network with default settings and journals in `TMPDIR`, which should be
 //! on a disk. The generator sends presigned transactions from 1,000 accounts.

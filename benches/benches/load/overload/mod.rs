@@ -1,7 +1,8 @@
 //! How much of its peak throughput does a network keep under overload? Does memory stay bounded,
 //! can another player still bet, and does every accepted transaction get a result?
 //!
-//! The load is first a closed loop to find the peak, then open loops at multiples of it.
+//! The load is first a closed loop to find the peak, then open loops at multiples of it. Each
+//! phase lasts 20 s by default.
 //!
 //! Retries count as offered load. A link sends at most 100 submissions a second, a node's limit;
 //! the rest are reported as not sent. Another player, with 1,000 chips and its own link, bets twice

@@ -1,5 +1,6 @@
 //! How many messages do simulators deliver per second of CPU time? Each of a hundred hosts sends
-//! 200 bytes to every other one every 100 ms, over links of 10 ms.
+//! 200 bytes to every other one every 100 ms, over links of 10 ms. madsim and turmoil run an async
+//! runtime for each host, which a sans-IO core does not need.
 
 use std::cell::Cell;
 use std::fmt::Write as _;
