@@ -24,7 +24,8 @@ pub(super) fn set_data_dir(directory: Option<&Path>) {
 }
 
 /// Replaces `bitcraps` in hints such as "take a seat with: bitcraps sit 1" with a command that runs
-/// this binary on the same data directory.
+/// this binary on the same data directory. A command for other people stands on a line of its own,
+/// and is left as it is.
 pub(super) fn pasteable(text: &str) -> Cow<'_, str> {
     match COMMAND_PREFIX.get() {
         Some(start) => with_start(text, start),
@@ -94,6 +95,8 @@ mod tests {
         assert_eq!(hint, "take a seat with: bitcraps --data-dir '/home/a/my node' sit 1");
         let complete = "start one with: bitcraps node --data-dir /x";
         assert_eq!(with_start(complete, &start), complete);
+        let for_others = "each of them runs:\n  bitcraps network upgrade";
+        assert_eq!(with_start(for_others, &start), for_others);
         assert_eq!(with_start("a table called bitcraps", &start), "a table called bitcraps");
     }
 

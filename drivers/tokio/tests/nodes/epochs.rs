@@ -136,6 +136,8 @@ async fn game_in_epoch_1() -> (Cluster, Bot) {
 
     cluster.upgrades(0..4).await;
     cluster.comes_to(1).await;
+    let again = cluster.says(0, &["network", "upgrade"]).await;
+    assert!(again.starts_with("nothing to upgrade"), "{again}");
     bot.rolls(2).await;
     (cluster, bot)
 }

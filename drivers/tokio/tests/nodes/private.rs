@@ -46,7 +46,8 @@ async fn members_play_through_a_relay_and_change_the_key() {
     let ticket = answer(&first.data_dir, &["invite", "--relay"]).await;
     let home = cluster.home("relay");
     let relay = ["relay", &ticket, "--listen", &middle, "--exchange", "off"];
-    let mut relay = start(&home, &relay).await;
+    let (mut relay, lines) = spawn_ready(command(&home, &relay)).await;
+    assert!(lines.last().unwrap().contains(" on network "), "{lines:?}");
     cluster.has_dice().await;
     plays(&cluster).await;
     let carried = Client::new(&home).status().await.unwrap();
@@ -76,6 +77,7 @@ async fn members_play_through_a_relay_and_change_the_key() {
 
     let made = answer(&first.data_dir, &["network", "rotate"]).await;
     assert!(made.contains("approved by 1 of the 2 validators required"), "{made}");
+    assert!(made.contains("\n  bitcraps network endorse "), "others have their own paths: {made}");
     let id = made.split_whitespace().last().unwrap();
     until("the others have heard of it", async || {
         let pending = last.client.status().await.unwrap().private.unwrap().pending;

@@ -152,8 +152,8 @@ fn check(request: &GroupRenewal) -> Result<(), Failure> {
 fn table(request: &GroupRenewal, game: Option<&Game>) -> Result<TableId, Failure> {
     let message = match (game, request.table.map(TableId)) {
         (Some(game), Some(table)) if table != game.table => format!(
-            "your game is at table {}: omit the table, or first start a night at table {} with \
-             the operation `start_night`",
+            "your game is at table {}: omit the table. Only the API can move a game to table {}, \
+             with the operation `start_night`",
             game.table.0, table.0
         ),
         (Some(game), _) => return Ok(game.table),

@@ -75,8 +75,13 @@ pub(crate) async fn run(
         Network::Successor(command) => successor::run(data_dir, command, session.output),
         Network::Upgrade => {
             let view = change::send(session, &ChangeRequest::Upgrade {}).await?;
-            if view.rules >= view.known_rules || session.client.status().await?.validator.is_none()
-            {
+            if view.rules >= view.known_rules {
+                let rules = view.rules;
+                return session.output.answer(&view, || {
+                    format!("nothing to upgrade: the network has rules {rules}, the newest known")
+                });
+            }
+            if session.client.status().await?.validator.is_none() {
                 return show(session, &view).await;
             }
             session.output.answer(&view, || {
@@ -212,10 +217,9 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             None => (view.genesis.clone(), "give this file to the other validators", ""),
         };
         format!(
-            "created the network \"{}\" ({}) with {count} validators: {files}\n{give}; each runs: \
-             bitcraps node --genesis FILE{flag}\nbehind routers, start the first with `bitcraps \
-             node --via GATEWAY`; the others pass the ticket from its `bitcraps invite` to \
-             `bitcraps join`",
+            "created the network \"{}\" ({}) with {count} validators: {files}\n{give}; each \
+             runs:\n  bitcraps node --genesis FILE{flag}\nbehind routers, start the first with \
+             `node --via GATEWAY`; the others pass the ticket from its `invite` to `join`",
             view.name,
             words::short(&view.network),
         )

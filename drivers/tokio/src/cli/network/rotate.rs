@@ -81,7 +81,7 @@ async fn approvals(session: &Session, id: &str) -> anyhow::Result<String> {
     Ok(match pending {
         Some((by, needed)) => format!(
             "the new key is approved by {by} of the {needed} validators required; others approve \
-             it with: bitcraps network endorse {id}"
+             it with:\n  bitcraps network endorse {id}"
         ),
         None => "the new key is in use".to_owned(),
     })

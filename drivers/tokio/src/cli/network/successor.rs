@@ -146,7 +146,7 @@ fn found(data_dir: &DataDir, arguments: FoundSuccessor, output: Output) -> anyho
             None => ("; give it to the validators and players".into(), ""),
         };
         format!(
-            "{}\nwrote {}{files}. Each of them, and you, runs: bitcraps network successor join \
+            "{}\nwrote {}{files}. Each of them, and you, runs:\n  bitcraps network successor join \
              FILE --into NEW_DIR{flag}",
             describe(&founded.view),
             founded.file

@@ -363,11 +363,15 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<Trust
         let monitor = monitor.map_or(String::new(), |address| format!(", health on {address}"));
         let trust = ready.trust.as_ref();
         let trust = trust.map_or(String::new(), |it| format!("\n{}", validators::sentences(it)));
+        let id = short(&ready.network);
+        // A relay has no genesis, and so does not know the name.
+        let network = match ready.name.as_str() {
+            "" => format!("network {id}"),
+            name => format!("\"{name}\" ({id})"),
+        };
         format!(
-            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}{trust}",
+            "ready: {} on {network}, {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}{trust}",
             short(&status.peer.to_string()),
-            ready.name,
-            short(&ready.network),
             ready.data_dir
         )
     })?;
