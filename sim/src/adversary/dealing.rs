@@ -36,34 +36,8 @@ pub fn read(signed: &SignedRecord) -> Option<Record> {
 
 /// Returns the kind of statement about a dice key in a message, if it is one.
 pub(super) fn kind_of(packet: &Packet) -> Option<Kind> {
-    match packet {
-        Packet::KeyGeneration(signed) => read(signed).map(|record| record.statement.kind()),
-        Packet::Consensus(_)
-        | Packet::Finalize { .. }
-        | Packet::Share { .. }
-        | Packet::AskShares { .. }
-        | Packet::Transaction(_)
-        | Packet::AskGenesis
-        | Packet::Genesis(_)
-        | Packet::AskSnapshot
-        | Packet::Snapshot(_)
-        | Packet::AskPart { .. }
-        | Packet::Part { .. }
-        | Packet::AskLight(_)
-        | Packet::Light(_)
-        | Packet::Letter(_)
-        | Packet::Chat(_)
-        | Packet::Sealed { .. }
-        | Packet::Hello
-        | Packet::Rotation(_)
-        | Packet::AskRotation
-        | Packet::AskEnds(_)
-        | Packet::Ends(_)
-        | Packet::Relayed { .. }
-        | Packet::Reaction { .. }
-        | Packet::InEpoch { .. }
-        | Packet::Compact(_) => None,
-    }
+    let Packet::KeyGeneration(signed) = packet else { return None };
+    read(signed).map(|record| record.statement.kind())
 }
 
 impl Hostile {

@@ -370,18 +370,6 @@ impl Seen {
 }
 
 fn vote(record: &Record) -> Option<Vote> {
-    match Entry::from_bytes(&record.bytes).ok()? {
-        Entry::Vote(vote) => Some(vote),
-        Entry::Block(_)
-        | Entry::Certificate(_)
-        | Entry::Decided(_)
-        | Entry::Barred { .. }
-        | Entry::Overridden
-        | Entry::Part { .. }
-        | Entry::Snapshot(_)
-        | Entry::Base { .. }
-        | Entry::BaseInEpoch { .. }
-        | Entry::Ended(_)
-        | Entry::Promises(_) => None,
-    }
+    let Ok(Entry::Vote(vote)) = Entry::from_bytes(&record.bytes) else { return None };
+    Some(vote)
 }

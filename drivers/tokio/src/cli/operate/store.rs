@@ -167,20 +167,7 @@ async fn snapshot(session: &Session) -> anyhow::Result<()> {
 impl Contents {
     fn note(&mut self, record: &Record) {
         match Entry::from_bytes(&record.bytes) {
-            Ok(Entry::Vote(_)) => self.votes += 1,
-            Ok(
-                Entry::Block(_)
-                | Entry::Certificate(_)
-                | Entry::Decided(_)
-                | Entry::Barred { .. }
-                | Entry::Overridden
-                | Entry::Part { .. }
-                | Entry::Snapshot(_)
-                | Entry::Base { .. }
-                | Entry::BaseInEpoch { .. }
-                | Entry::Ended(_)
-                | Entry::Promises(_),
-            ) => {}
+            Ok(entry) => self.votes += u64::from(matches!(entry, Entry::Vote(_))),
             Err(_) => {
                 self.unreadable.get_or_insert(self.records);
             }
