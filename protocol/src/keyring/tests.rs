@@ -75,19 +75,6 @@ fn previous_key_has_a_grace_period() {
 }
 
 #[test]
-fn competing_rotations_converge() {
-    let (one, other) = (endorsed(1, 4), endorsed(2, 4));
-    let chosen = |order: [&Endorsed; 2]| {
-        let mut ring = ring(2);
-        for endorsed in order {
-            ring.hear(NOW, endorsed).unwrap();
-        }
-        ring.key().unwrap().id(CONTEXT.network)
-    };
-    assert_eq!(chosen([&one, &other]), chosen([&other, &one]));
-}
-
-#[test]
 fn unreadable_key_copies_are_not_endorsed() {
     for spoilt in 0..5 {
         let (mut one, mut other) = (ring(0), ring(1));

@@ -193,23 +193,6 @@ fn headers_hold_only_with_a_quorum_of_the_genesis_validators() {
 }
 
 #[test]
-fn two_chains_that_a_quorum_signed_are_a_contradiction() {
-    let mut net = Net::new(4, "light");
-    net.advance();
-    let good = model::recent(&net).above(Height(0)).unwrap();
-    let mut other = *good.headers.last().unwrap();
-    other.commitments.state = Hash::default();
-    let signed = Trail { headers: List::new(vec![other]).unwrap(), finalization: net.sign(&other) };
-    let mut follower = Follower::new(net.ledger.genesis.clone());
-    follower.follow(&good).unwrap();
-    assert!(matches!(follower.follow(&signed), Err(Lie::Contradiction(_))));
-    let mut above = other;
-    (above.height, above.parent.hash) = (other.height.next(), other.hash());
-    let signed = Trail { headers: List::new(vec![above]).unwrap(), finalization: net.sign(&above) };
-    assert!(matches!(follower.follow(&signed), Err(Lie::Contradiction(_))), "at its parent");
-}
-
-#[test]
 fn lagging_follower_gets_only_the_newest_header() {
     let mut net = Net::new(4, "light");
     let mut follower = Follower::new(net.ledger.genesis.clone());

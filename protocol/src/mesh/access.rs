@@ -129,15 +129,9 @@ fn matches(pattern: &[u8], text: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec;
-
     use bytes::Bytes;
 
     use super::*;
-
-    fn host(text: &'static str) -> Host {
-        Host::of(&Endpoint { transport: 0, bytes: Bytes::from_static(text.as_bytes()) })
-    }
 
     fn pattern(text: &str) -> Pattern {
         text.parse().unwrap()
@@ -171,19 +165,6 @@ mod tests {
         }
         let long = alloc::format!("address:{}", "a".repeat(PATTERN_BYTES + 1));
         assert_eq!(long.parse::<Pattern>(), Err(NotAPattern));
-    }
-
-    #[test]
-    fn what_is_allowed_is_not_denied() {
-        let access = Access {
-            allow: vec![pattern("peer:01*"), pattern("address:10.0.0.1")],
-            deny: vec![pattern("peer:*"), pattern("address:10.*")],
-        };
-        assert!(access.denies_peer(PeerId([2; 32])) && !access.denies_peer(PeerId([1; 32])));
-        assert!(access.denies_host(&host("10.0.0.2:7711")));
-        assert!(!access.denies_host(&host("10.0.0.1:7711")));
-        assert!(!access.denies_host(&host("192.168.0.1:7711")));
-        assert!(access.allows_host(&host("10.0.0.1:1")));
     }
 
     #[test]

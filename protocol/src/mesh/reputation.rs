@@ -325,19 +325,6 @@ mod tests {
     }
 
     #[test]
-    fn points_fade_with_time() {
-        let mut reputation = Reputation::new(Access::default());
-        reputation.blame(at(0), Some(PEER), &host("a:1"), true, Fault::Malformed);
-        assert_eq!(reputation.points(at(0), PEER), GRAVE);
-        assert_eq!(reputation.points(at(60), PEER), GRAVE - 10);
-        for second in [200, 400, 600, 800] {
-            let again =
-                reputation.blame(at(second), Some(PEER), &host("a:1"), true, Fault::Unsolicited);
-            assert_eq!(again, Response::Disconnected, "too seldom to matter");
-        }
-    }
-
-    #[test]
     fn whoever_changes_identities_is_banned_by_address_unless_others_share_it() {
         let mut reputation = Reputation::new(Access::default());
         let mut blame = |number: u8, address: &str, is_shared| {

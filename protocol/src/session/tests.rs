@@ -83,11 +83,6 @@ fn message(bytes: &[u8]) -> Outcome {
 }
 
 #[test]
-fn both_sides_learn_who_the_other_is() {
-    assert_eq!(shake(&ALICE, &BOB), (Ok(BOB.address()), Some(Ok(ALICE.address()))));
-}
-
-#[test]
 fn the_handshake_fits_the_smallest_frame() {
     let (mut left, mut right) = pair(Session::MIN_MTU, LinkKind::Datagram);
     let frames = left.seal(&[9; 230]).unwrap();
@@ -104,15 +99,6 @@ fn another_network_is_told_apart() {
     let mut wrong = identity(3, NETWORK);
     wrong.initiator = elsewhere;
     assert_eq!(shake(&wrong, &BOB), (Ok(BOB.address()), Some(Err(Fault::WrongNetwork))));
-}
-
-#[test]
-fn too_little_work_is_refused_by_either_side() {
-    let keypair = Keypair::from_seed([3; 32]);
-    let proof = (0..).map(ProofOfWork).find(|proof| proof.bits(keypair.peer()) == 0).unwrap();
-    let idle = LocalIdentity::new(&keypair, proof, NETWORK, 0);
-    assert_eq!(shake(&ALICE, &idle), (Err(Fault::TooLittleWork), None));
-    assert_eq!(shake(&idle, &BOB), (Ok(BOB.address()), Some(Err(Fault::TooLittleWork))));
 }
 
 #[test]

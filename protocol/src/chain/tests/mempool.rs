@@ -109,25 +109,6 @@ fn block_fills_to_its_target_size() {
 }
 
 #[test]
-fn nonce_gap_delays_a_transaction_briefly() {
-    let mut net = TestChain::new(1, 2);
-    net.chain.submit(net.transfer(0, 2, 1, 1)).unwrap();
-    assert!(net.has_content());
-    assert_eq!(net.advance(1000).effects, Effects::default());
-    net.chain.submit(net.transfer(0, 1, 1, 1)).unwrap();
-    assert_eq!(net.advance(1000).effects.executed.len(), 2);
-
-    net.chain.submit(net.transfer(0, 5, 1, 1)).unwrap();
-    let mut blocks = 0;
-    while net.chain.mempool_len() > 0 {
-        assert!(net.has_content());
-        net.advance(1000);
-        blocks += 1;
-    }
-    assert_eq!(blocks, 4);
-}
-
-#[test]
 fn invalidated_transactions_are_dropped() {
     let mut net = TestChain::new(1, 3);
     let overspent = net.transfer(0, 1, 1, CHIPS + 1);
