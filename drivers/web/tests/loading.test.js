@@ -2,22 +2,16 @@
 /** The page on a weak network and in awkward browsers: files that fail or stall, blocked WebSockets, and storage that may not last. */
 
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
-import { posix } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
-import { gzipSync } from 'node:zlib';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { atTable, arrive, button, choose, closePages, hasChips, place, tap } from './people.js';
 import { scene } from './scenes.js';
 import { SIZES, audit } from './screens.js';
 import { serve } from './serve.js';
-import { pageFiles, pathOf } from './source.js';
+import { firstFiles, pageFiles } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
-
-/** The limit on the compressed files that the first bet needs. */
-const FIRST_BET_BYTES = 800_000;
 
 /** @type {import('playwright-core').Browser} */
 let browser;
@@ -41,22 +35,6 @@ after(async () => {
   fixtures?.close();
   await (await hosting)?.close();
 });
-
-/** Returns the compressed size of `index.html` and of each file that it needs without `import()`. */
-async function firstFiles() {
-  const files = await pageFiles();
-  /** @type {Map<string, number>} */
-  const sizes = new Map([['index.html', 0]]);
-  for (const name of sizes.keys()) {
-    const text = await readFile(files.get(name) ?? name, 'utf8');
-    sizes.set(name, gzipSync(text, { level: 9 }).length);
-    for (const [, path = ''] of text.matchAll(/(?:^import '| from '|(?:src|href)="|url\(['"]?)([\w./-]+\.(?:js|css|svg))/gm)) {
-      const needed = posix.join(name, '..', path);
-      if (!sizes.has(needed)) sizes.set(needed, 0);
-    }
-  }
-  return sizes.set('node.wasm', (await readFile(pathOf('built/node.wasm.gz'))).length);
-}
 
 /** Returns a phone that has not loaded anything yet. It has the fixture node's answers. */
 async function phone() {
@@ -104,12 +82,6 @@ async function isComplete(page) {
 async function save(page, name) {
   if (process.env.BITCRAPS_SHOTS) await page.screenshot({ path: `${process.env.BITCRAPS_SHOTS}/loading-${name}.png` });
 }
-
-test('the files of the first bet are small', async (t) => {
-  const total = [...(await firstFiles()).values()].reduce((sum, size) => sum + size);
-  t.diagnostic(`${total} bytes`);
-  assert.ok(total <= FIRST_BET_BYTES, `${total} bytes: load more with later()`);
-});
 
 test('the first bet needs no other file, and a player without a spare key is offered the return link', async () => {
   const [night, page, first] = await Promise.all([host(), phone(), firstFiles()]);

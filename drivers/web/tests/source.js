@@ -9,8 +9,9 @@
 import { readFile } from 'node:fs/promises';
 import { createServer, request as ask } from 'node:http';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 
 /** Where a file is; `BITCRAPS_WEB_BUILT` names another folder for what is built, as it does for `build`. @param {string} path */
 export function pathOf(path) {
@@ -22,6 +23,22 @@ export function pathOf(path) {
 export async function pageFiles() {
   const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
   return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, pathOf(path)]));
+}
+
+/** Returns the compressed size of `index.html` and of each file that it needs without `import()`. */
+export async function firstFiles() {
+  const files = await pageFiles();
+  /** @type {Map<string, number>} */
+  const sizes = new Map([['index.html', 0]]);
+  for (const name of sizes.keys()) {
+    const text = await readFile(files.get(name) ?? name, 'utf8');
+    sizes.set(name, gzipSync(text, { level: 9 }).length);
+    for (const [, path = ''] of text.matchAll(/(?:^import '| from '|(?:src|href)="|url\(['"]?)([\w./-]+\.(?:js|css|svg))/gm)) {
+      const needed = posix.join(name, '..', path);
+      if (!sizes.has(needed)) sizes.set(needed, 0);
+    }
+  }
+  return sizes.set('node.wasm', (await readFile(pathOf('built/node.wasm.gz'))).length);
 }
 
 /** @param {number} port The node's. @param {number} [own] @returns {Promise<{port: number, close: () => void}>} */

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     /// The limit on all files that a browser loads, compressed. The first bet has a lower one, in
-    /// `web/tests/loading.test.js`.
+    /// `web/tests/size.test.js`.
     const PAGE_BYTES: usize = 950_000;
 
     /// Returns the relative paths of all files under `directory`.
