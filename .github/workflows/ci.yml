@@ -54,6 +54,9 @@ jobs:
           brew install tmux
           for host in $(seq 2 254); do sudo ifconfig lo0 alias "127.0.0.$host" up; done
       - run: .ci/run
+        env:
+          # The incremental caches are too large to keep between jobs.
+          CARGO_INCREMENTAL: 0
 
   minimum-rust-version:
     runs-on: ubuntu-24.04
