@@ -24,8 +24,8 @@ pub(super) fn set_data_dir(directory: Option<&Path>) {
 }
 
 /// Replaces `bitcraps` in hints such as "take a seat with: bitcraps sit 1" with a command that runs
-/// this binary on the same data directory. A command for other people stands on a line of its own,
-/// and is left as it is.
+/// this binary on the same data directory. To prevent that in a command for other people, put it on
+/// a line of its own, or leave out `bitcraps`.
 pub(super) fn pasteable(text: &str) -> Cow<'_, str> {
     match COMMAND_PREFIX.get() {
         Some(start) => with_start(text, start),

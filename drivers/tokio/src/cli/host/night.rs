@@ -163,7 +163,7 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
             if rules > FIRST || status.insecure_dealer {
                 bail!(Usage(format!(
                     "this network has rules {rules}, and a game needs rules {HOSTED}: start it with \
-                     `bitcraps node`, and have its validators run `bitcraps network upgrade`"
+                     `bitcraps node`, and have its validators run `network upgrade`"
                 )));
             }
         }

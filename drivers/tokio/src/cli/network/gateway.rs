@@ -100,7 +100,7 @@ pub(crate) async fn run(
     let ready = Ready { ready: true, via: address(listen), listen, web_hash: fingerprint() };
     // Output that is not a terminal usually goes to a log, where the token does not belong.
     let hint = match token.is_none() || io::stdout().is_terminal() {
-        true => format!("Host a game through it with: bitcraps host --via '{}'", ready.via),
+        true => format!("Host a game through it with:\n  bitcraps host --via '{}'", ready.via),
         false => "To print the address for --via, repeat this command with --show-address.".into(),
     };
     output.answer(&ready, || format!("ready: gateway on {listen}\n{hint}"))?;

@@ -152,7 +152,7 @@ pub(crate) fn upgrade(view: &ChangesView) -> Option<String> {
     (rules < known_rules).then(|| {
         format!(
             "the network has rules {rules}, and rules {known_rules} are available; once all nodes \
-             are updated, each validator runs: bitcraps network upgrade"
+             are updated, each validator runs `network upgrade`"
         )
     })
 }

@@ -20,7 +20,7 @@ pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
 }
 
 /// The suggested fix for a validator that [`silent`] lists.
-pub(crate) const SILENT_ADVICE: &str = "run `bitcraps doctor` on its machine: it may be catching \
+pub(crate) const SILENT_ADVICE: &str = "run `doctor` on its machine: it may be catching \
     up, abstaining, or on a network that drops large packets";
 
 /// Formats one line per validator that is connected but does not vote.
