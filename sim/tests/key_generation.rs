@@ -1,6 +1,5 @@
 //! Validators make their dice key on the chain in spite of crashes, partitions and bad dealers, and
-//! consensus does not wait for it. The two large networks run only with `cargo test --release -p
-//! bitcraps-sim --test key_generation -- --include-ignored`.
+//! consensus does not wait for it. The two large networks run in `.ci/long keys`.
 
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::config::{Config, DiceKeySource, Faults, LinkConfig};
