@@ -92,7 +92,7 @@ const GUEST_CONNECTIONS: usize = 8;
 /// The interval at which the lifecycle state is polled for `GET /v1/life`.
 const LIFE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Fails if the API cannot be served on `tcp` because of the address or the stored token. It
+/// Fails if the API cannot be served on `tcp` because of the address or the token files. It
 /// changes nothing.
 pub(crate) fn check_tcp(
     data_dir: &std::path::Path,
@@ -106,6 +106,12 @@ pub(crate) fn check_tcp(
     if path.symlink_metadata().is_ok() {
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
         guard::token(&path).map_err(at)?;
+    }
+    // Every start replaces this file, whatever it contains.
+    let path = data_dir.join(EVENTS_TOKEN_NAME);
+    if path.symlink_metadata().is_ok_and(|found| found.is_dir()) {
+        let source = io::ErrorKind::IsADirectory.into();
+        return Err(ApiError::Io { at: path.display().to_string(), source });
     }
     Ok(())
 }
@@ -181,5 +187,22 @@ impl Api {
         self.service.end();
         self.stop.send_replace(true);
         self.listeners.finish().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn directory_in_place_of_a_token_file_fails_the_check() {
+        let address = Some(SocketAddr::from(([127, 0, 0, 1], 0)));
+        for name in [TOKEN_NAME, EVENTS_TOKEN_NAME] {
+            let data_dir = tempfile::tempdir().unwrap();
+            check_tcp(data_dir.path(), address).unwrap();
+            std::fs::create_dir(data_dir.path().join(name)).unwrap();
+            let error = check_tcp(data_dir.path(), address).unwrap_err();
+            assert!(error.to_string().contains(name), "{error}");
+        }
     }
 }
