@@ -203,10 +203,11 @@ impl<'a> Indexing<'a> {
     fn check_branch(&self, replay: &Replay, facts: Coverage) -> Result<(), HistoryError> {
         let (slot, hash) = replay.tip();
         let height = slot.height.0;
-        let is_same = match self.history.store.block(height.min(facts.height))? {
-            // The journal has a gap here, but block times never decrease along a chain.
-            Some((_, time)) if height > facts.height => time <= slot.time.as_millis(),
-            Some((indexed, _)) => indexed == fingerprint(hash),
+        let is_same = match self.history.store.block_from(height.min(facts.height))? {
+            // The journal or the index has a gap here, but block times never decrease along a chain.
+            Some((at, _, time)) if at < height => time <= slot.time.as_millis(),
+            Some((at, _, time)) if at > height => time >= slot.time.as_millis(),
+            Some((_, indexed, _)) => indexed == fingerprint(hash),
             // An index without fingerprints can only be compared by its result.
             None if height == facts.height => self.history.has_balances_of(replay.state())?,
             None => true,

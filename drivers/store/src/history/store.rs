@@ -189,11 +189,14 @@ impl Store {
         })
     }
 
-    /// Returns the fingerprint and time of the indexed block at `height`, if known.
-    pub(super) fn block(&self, height: u64) -> Result<Option<(u64, u64)>, HistoryError> {
+    /// Returns the height, fingerprint and time of the first known block from `height` on.
+    pub(super) fn block_from(&self, height: u64) -> Result<Option<(u64, u64, u64)>, HistoryError> {
         self.read(|reading| match reading.open_table(BLOCKS) {
             Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
-            table => Ok(table?.get(height)?.map(|row| row.value())),
+            table => Ok(table?.range(height..)?.next().transpose()?.map(|(height, row)| {
+                let (fingerprint, time) = row.value();
+                (height.value(), fingerprint, time)
+            })),
         })
     }
 

@@ -150,15 +150,8 @@ proptest! {
 }
 
 #[test]
-fn history_notices_a_fork_inside_a_gap() {
-    let options = Options {
-        share_key: false,
-        prune_journal: false,
-        index_history: true,
-        game_schedule: false,
-    };
-    let play = |payments| Step::Play { payments, accept_loss: true };
-    let steps = [
+fn history_notices_a_fork_inside_a_gap_of_the_journal() {
+    run_with_history(&[
         play(5),
         Step::DamageJournal(Damage { file: 5, offset: 0, kind: DamageKind::Flip }),
         Step::Create { full: true },
@@ -166,8 +159,38 @@ fn history_notices_a_fork_inside_a_gap() {
         play(1),
         Step::Restore { backup: None, replace: true },
         play(1),
-    ];
-    run(options, &steps.map(|step| (0, step)));
+    ]);
+}
+
+#[test]
+fn history_notices_a_fork_inside_a_gap_of_the_index() {
+    run_with_history(&[
+        play(2),
+        play(6),
+        Step::DamageJournal(Damage { file: 7, offset: 8236, kind: DamageKind::Flip }),
+        Step::RestoreGame,
+        play(1),
+        Step::DeleteJournal,
+        Step::RestoreGame,
+        play(1),
+        Step::DeleteJournal,
+        play(1),
+    ]);
+}
+
+fn play(payments: u8) -> Step {
+    Step::Play { payments, accept_loss: true }
+}
+
+/// Runs `steps` on the first node, and checks its history after each [`Step::Play`].
+fn run_with_history(steps: &[Step]) {
+    let options = Options {
+        share_key: false,
+        prune_journal: false,
+        index_history: true,
+        game_schedule: false,
+    };
+    run(options, &steps.iter().map(|step| (0, *step)).collect::<Vec<_>>());
 }
 
 fn run(options: Options, steps: &[(usize, Step)]) {
