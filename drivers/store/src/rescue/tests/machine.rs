@@ -149,7 +149,8 @@ impl Machine {
         setup.config.snapshots.interval = INTERVAL;
         setup.begins = recovery.begins();
         setup.past = match (recovery.opened().journal_lost, accept_loss) {
-            (false, _) => Past::Known,
+            (false, false) => Past::Known,
+            (false, true) => Past::Accepted,
             (true, false) => Past::Lost,
             (true, true) => {
                 self.signed.clear();

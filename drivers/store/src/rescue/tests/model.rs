@@ -178,6 +178,28 @@ fn history_notices_a_fork_inside_a_gap_of_the_index() {
     ]);
 }
 
+#[test]
+fn accepting_the_loss_revives_a_journal_without_its_end_and_watermark() {
+    let options = Options {
+        share_key: false,
+        prune_journal: true,
+        index_history: false,
+        game_schedule: false,
+    };
+    let damage = |file, offset, kind| Step::DamageJournal(Damage { file, offset, kind });
+    let steps = [
+        play(5),
+        damage(1, 1332, DamageKind::Flip),
+        play(4),
+        play(2),
+        Step::Repair { from: None },
+        damage(4, 2560, DamageKind::ZeroSector),
+        damage(0, 0, DamageKind::Flip),
+        play(1),
+    ];
+    run(options, &steps.map(|step| (0, step)));
+}
+
 fn play(payments: u8) -> Step {
     Step::Play { payments, accept_loss: true }
 }
