@@ -66,7 +66,7 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal
           cargo "+$version" check --locked --workspace --exclude bitcraps-iroh --exclude bitcraps-gateway \
-            --features bitcraps-tokio/bluetooth-vendored,bitcraps-tokio/s3
+            --features bluetooth-vendored,s3
 
   advisories:
     runs-on: ubuntu-24.04
