@@ -14,7 +14,7 @@ use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{BadText, Malformed, is_cut_short, limits};
 
-use crate::files;
+use crate::{access, files};
 
 /// The audit log's directory in the data directory.
 pub const AUDIT_DIRECTORY: &str = "audit";
@@ -426,6 +426,16 @@ impl DataDir {
     #[doc(hidden)]
     pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
         write_whole(&self.path.join(name), bytes)
+    }
+
+    /// Predicts whether [`write`](Self::write) can replace the file `name`. It changes nothing.
+    #[doc(hidden)]
+    pub fn check_write(&self, name: &str) -> Result<(), DataDirError> {
+        let path = self.path.join(name);
+        let unfinished = files::unfinished(&path);
+        [path, unfinished].into_iter().try_for_each(|path| {
+            access::replaceable(&path).map_err(|source| DataDirError::Io { path, source })
+        })
     }
 }
 

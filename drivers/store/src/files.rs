@@ -312,7 +312,8 @@ pub(crate) fn is_unfinished(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == UNFINISHED)
 }
 
-fn unfinished(path: &Path) -> PathBuf {
+/// Returns the temporary file through which [`create_whole`] writes `path`.
+pub(crate) fn unfinished(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".");
     name.push(UNFINISHED);

@@ -7,12 +7,12 @@
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Status;
+use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
 use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
 use bitcraps_store::lock::Lock;
 pub use bitcraps_store::role::Role;
-use bitcraps_store::{Identity, access};
 
 use super::{LaunchError, audit_error, options, security_error};
 use crate::config::Config;
@@ -288,9 +288,8 @@ impl Key {
 /// Checks the files that come from tickets: peers, network keys and the milestone.
 fn invitation(config: &Config, data_dir: &DataDir, role: Role) -> Result<String, DataDirError> {
     if role == Role::Relay {
-        // A relay stores its ticket's peers at every start, and uses nothing else of it.
-        let path = data_dir.directory().join("peers");
-        access::replaceable(&path).map_err(|source| DataDirError::Io { path, source })?;
+        // A relay stores its ticket's peers at every start, and has no keys or milestone.
+        data_dir.check_write("peers")?;
     } else {
         data_dir.keys()?;
         data_dir.milestone()?;

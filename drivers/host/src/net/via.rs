@@ -73,17 +73,15 @@ impl Via {
 
     /// Stores the settings that came from a flag or variable, which the next start may omit.
     pub fn remember(config: &Config, data_dir: &DataDir) -> Result<(), DataDirError> {
-        let is_given = |source: &Source| matches!(source, Source::Flag | Source::Environment);
-        if is_given(&config.via.source) {
-            let text = config.via.value.as_deref().map_or(OFF.into(), lines);
-            data_dir.write(GIVEN, text.as_bytes())?;
-        }
-        if is_given(&config.via_roots.source) {
-            // The next start may have another working directory.
-            let path = config.via_roots.value.as_ref().and_then(|it| it.canonicalize().ok());
-            data_dir.write(ROOTS, path.unwrap_or_default().to_string_lossy().as_bytes())?;
-        }
-        Ok(())
+        to_remember(config)
+            .iter()
+            .try_for_each(|(name, text)| data_dir.write(name, text.as_bytes()))
+    }
+
+    /// Predicts whether [`remember`](Self::remember) will succeed. It changes nothing.
+    #[doc(hidden)]
+    pub fn check_remember(config: &Config, data_dir: &DataDir) -> Result<(), DataDirError> {
+        to_remember(config).iter().try_for_each(|(name, _)| data_dir.check_write(name))
     }
 
     /// Stores the gateways of an accepted ticket. They replace those of an earlier ticket, and a
@@ -97,6 +95,21 @@ impl Via {
         }
         data_dir.write(INVITED, lines(gateways).as_bytes())
     }
+}
+
+/// Returns the file name and content for each setting that came from a flag or variable.
+fn to_remember(config: &Config) -> Vec<(&'static str, String)> {
+    let is_given = |source: &Source| matches!(source, Source::Flag | Source::Environment);
+    let mut files = Vec::new();
+    if is_given(&config.via.source) {
+        files.push((GIVEN, config.via.value.as_deref().map_or(OFF.into(), lines)));
+    }
+    if is_given(&config.via_roots.source) {
+        // The next start may have another working directory.
+        let path = config.via_roots.value.as_ref().and_then(|it| it.canonicalize().ok());
+        files.push((ROOTS, path.unwrap_or_default().to_string_lossy().into_owned()));
+    }
+    files
 }
 
 /// Returns whether a node without the setting `via` would use a gateway.

@@ -34,7 +34,7 @@ pub use bitcraps_host::api::{
 };
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
-use bitcraps_host::data_dir::write_whole;
+use bitcraps_host::data_dir::{DataDir, write_whole};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -108,12 +108,9 @@ pub(crate) fn check_tcp(
         guard::token(&path).map_err(at)?;
     }
     // Every start replaces this file, whatever it contains.
-    let path = data_dir.join(EVENTS_TOKEN_NAME);
-    if path.symlink_metadata().is_ok_and(|found| found.is_dir()) {
-        let source = io::ErrorKind::IsADirectory.into();
-        return Err(ApiError::Io { at: path.display().to_string(), source });
-    }
-    Ok(())
+    DataDir::new(data_dir)
+        .check_write(EVENTS_TOKEN_NAME)
+        .map_err(|error| ApiError::Io { at: address.to_string(), source: io::Error::other(error) })
 }
 
 impl Api {
@@ -187,22 +184,5 @@ impl Api {
         self.service.end();
         self.stop.send_replace(true);
         self.listeners.finish().await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn directory_in_place_of_a_token_file_fails_the_check() {
-        let address = Some(SocketAddr::from(([127, 0, 0, 1], 0)));
-        for name in [TOKEN_NAME, EVENTS_TOKEN_NAME] {
-            let data_dir = tempfile::tempdir().unwrap();
-            check_tcp(data_dir.path(), address).unwrap();
-            std::fs::create_dir(data_dir.path().join(name)).unwrap();
-            let error = check_tcp(data_dir.path(), address).unwrap_err();
-            assert!(error.to_string().contains(name), "{error}");
-        }
     }
 }

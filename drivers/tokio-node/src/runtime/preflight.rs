@@ -11,6 +11,7 @@ use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report, Role};
 use bitcraps_host::net::tcp::listen;
+use bitcraps_host::net::via::Via;
 
 use super::RunError;
 use crate::api::{self, ApiError};
@@ -38,7 +39,10 @@ pub fn preflight(
         let supported = radio::check().map(|()| "supported by this build".into());
         report.require("bluetooth", supported, "install a build with Bluetooth, or turn it off");
     }
-    if let Some(usable) = internet::preflight(config, &DataDir::new(data_dir)).transpose() {
+    let files = DataDir::new(data_dir);
+    if let Err(error) = Via::check_remember(config, &files) {
+        report.require("via", Err::<String, _>(error), FIX_PERMISSIONS);
+    } else if let Some(usable) = internet::preflight(config, &files).transpose() {
         report.require("via", usable, "fix `via` or `via_roots`, or start with --via off");
     }
     if role == Role::Relay {
@@ -105,7 +109,30 @@ fn check_owner(file: &Path) -> Result<(), DataDirError> {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_host::config::{Flags, load};
+
     use super::*;
+
+    #[test]
+    fn directory_in_place_of_a_file_that_a_start_writes_is_refused() {
+        let check = |directory: &str| {
+            let home = tempfile::tempdir().unwrap();
+            std::fs::create_dir(home.path().join(directory)).unwrap();
+            let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+            flags.layer.api = Some("127.0.0.1:0".into());
+            flags.layer.via = Some(vec!["off".into()]);
+            flags.layer.via_roots = Some("roots.pem".into());
+            let config = load(flags, []).unwrap().config;
+            preflight(&config, Role::Relay, None, Purpose::Start).into_result()
+        };
+        check("unrelated").unwrap();
+        let replaced = ["events.token", "via", "via-roots", "peers"];
+        let names = replaced.iter().flat_map(|it| [it.to_string(), format!("{it}.unfinished")]);
+        for name in names.chain(["api.token".into()]) {
+            let error = check(&name).expect_err(&name).to_string();
+            assert!(error.contains(&format!("{name}: ")), "{error}");
+        }
+    }
 
     #[test]
     fn configuration_of_another_user_is_not_trusted_by_root() {
