@@ -67,6 +67,11 @@ jobs:
           rustup toolchain install "$version" --profile minimal
           cargo "+$version" check --locked --workspace --exclude bitcraps-iroh --exclude bitcraps-gateway \
             --features bluetooth-vendored,s3
+      # iroh needs a newer compiler.
+      - run: |
+          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' drivers/iroh/Cargo.toml)
+          rustup toolchain install "$version" --profile minimal
+          cargo "+$version" check --locked --workspace --features internet
 
   advisories:
     runs-on: ubuntu-24.04
