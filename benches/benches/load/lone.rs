@@ -2,10 +2,14 @@
 //!
 //! With a baseline, both networks run at once and take turns, so that they see the same machine.
 //!
-//! Each bet goes to a random validator after 40 ms of idleness. On two cores it takes 87 to 93 % of
+//! Each bet goes to a random validator after 40 ms of idleness. On two cores it takes 81 to 93 % of
 //! the baseline's time, against a target of 70 %: the baseline's second block comes after finality,
 //! so saving it saves CPU time but no message delay. The CPU time is spread over the async runtime
 //! (24 %), the journal (21 %), signatures (16 %), the inbox (6 %) and the rest.
+//!
+//! The three journal syncs, which safety needs, take over a quarter of the time. Fewer thread
+//! switches do not close the gap: an experiment with one tokio worker and socket writes on the
+//! node's thread reached 75 % of the baseline's time.
 
 use std::iter;
 use std::path::Path;
