@@ -34,5 +34,12 @@ pub struct IntactStruct { pub a: u8, #[cfg(new)] pub b: u8 }
 pub struct IntactOpaque { pub a: u8, b: u8, #[cfg(new)] pub c: u8 }
 pub struct IntactOpaqueTuple(pub u8, u8, #[cfg(new)] u8);
 
+/// The self-test declares this module unstable, so its changes are not breaks.
+pub mod unstable {
+    pub struct Extended { pub a: u8, #[cfg(new)] pub b: u8 }
+    #[cfg(not(new))]
+    pub fn removed() {}
+}
+
 /// Its use is ambiguous, which must not hide any of the errors above.
 pub fn intact_generic<T>() {}
