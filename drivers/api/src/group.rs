@@ -21,7 +21,8 @@ pub const MAX_REFUSALS: u32 = 20;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct GroupInvitationRequest {
-    /// The chips that each new member receives. Defaults to the game's buy-in.
+    /// The chips that each new member receives; `None` selects the game's buy-in. If omitted, a
+    /// renewal keeps the current value, and a first invitation has the game's buy-in.
     #[serde(deserialize_with = "optional_amount")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<crate::schema::Amount>"))]
     pub buy_in: Option<u64>,

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
@@ -301,6 +301,7 @@ impl Description {
             schemas.insert(name, schema);
         }
         house::add_rules(&mut schemas);
+        describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
         let license = env!("CARGO_PKG_LICENSE");
         json!({
@@ -445,6 +446,20 @@ fn allow_new_fields(schema: &mut Schema) {
         schema.remove("additionalProperties");
     }
     schema.remove("default");
+}
+
+/// Replaces the defaults of a group invitation's terms, which apply only to the first invitation.
+fn describe_kept_terms(schemas: &mut Map<String, Value>) {
+    for term in ["places", "expires_in_seconds", "needs_approval"] {
+        let schema = schemas["GroupInvitationRequest"]["properties"][term].as_object_mut().unwrap();
+        let default = schema.remove("default").unwrap();
+        let description = format!(
+            "{} If omitted, a renewal keeps the current value, and a first invitation has \
+             `{default}`.",
+            schema["description"].as_str().unwrap()
+        );
+        schema["description"] = description.into();
+    }
 }
 
 /// Adds the cursor that the event stream appends to a serialized snapshot.

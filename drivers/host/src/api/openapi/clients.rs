@@ -82,7 +82,7 @@ fn list_constants(schema: &mut Map<String, Value>) {
 }
 
 /// Moves a default into the description. Generators make such a field required, or send the default
-/// when the field is omitted, which would reset the terms that `inviteGroup` keeps.
+/// when the field is omitted.
 fn describe_default(schema: &mut Map<String, Value>) {
     if let Some(default) = schema.remove("default").filter(|default| !default.is_null()) {
         add_paragraph(schema, &format!("Default: `{default}`."));
