@@ -175,8 +175,8 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
 
 /// Parses a positive amount whose digits may be grouped. In `10,50`, the comma is a decimal point.
 fn chips(text: &str) -> Option<u64> {
-    let groups = text.split(['_', ',', ' ', '$']).filter(|group| !group.is_empty());
-    let groups: Vec<&str> = groups.collect();
+    let text = text.replace(['_', ' ', '$'], "");
+    let groups: Vec<&str> = text.split(',').filter(|group| !group.is_empty()).collect();
     let is_whole = !matches!(groups[..], [_, .., last] if last.len() < 3);
     groups.concat().parse().ok().filter(|chips| is_whole && *chips > 0)
 }
@@ -236,6 +236,11 @@ mod tests {
     fn a_decimal_comma_does_not_multiply_a_budget() {
         let budgets = ["$ 1,050", "1,00,000", "10,50", "1,5", "0"].map(chips);
         assert_eq!(budgets, [Some(1050), Some(100_000), None, None, None]);
+    }
+
+    #[test]
+    fn other_separators_group_a_budget_freely() {
+        assert_eq!(["10_00", "1 00 00", "5_0$"].map(chips), [Some(1000), Some(10_000), Some(50)]);
     }
 
     fn read_all(text: &str) -> (Vec<Plugin>, Vec<String>) {
