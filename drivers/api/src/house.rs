@@ -95,6 +95,12 @@ impl House {
         }
     }
 
+    /// Returns a warning if a number of chips may have been rounded by JavaScript. `at` is the path
+    /// of the rules in the file, for the message.
+    pub fn warning(&self, at: &str) -> Option<String> {
+        crate::rounding::warning(&self.field(at, ""), &self.overrides)
+    }
+
     /// Sets the length of the betting window.
     pub fn set_window(&mut self, milliseconds: u64) {
         self.overrides.insert("window_ms".into(), milliseconds.into());

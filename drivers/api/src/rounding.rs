@@ -9,7 +9,7 @@ use alloc::string::{String, ToString as _};
 
 use serde::ser::Error as _;
 use serde::{Serialize, Serializer};
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 
 /// The smallest integer that is the rounded form of another.
 const INEXACT: u64 = 1 << 53;
@@ -57,8 +57,30 @@ fn quote(name: &str, value: &mut Value) -> bool {
     }
 }
 
+/// Returns a warning about the first number of chips in the house rules `rules` that looks rounded.
+/// Such a number is used as written. `at` is the path of the rules, for the message.
+pub fn warning(at: &str, rules: &Map<String, Value>) -> Option<String> {
+    rules.iter().find_map(|(name, value)| {
+        let path = || if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
+        match value {
+            Value::Object(fields) => warning(&path(), fields),
+            Value::Number(number) if is_chips(name) => {
+                let whole = number.as_u64()?;
+                (may_be_rounded(number) && !is_round(whole)).then(|| {
+                    format!(
+                        "{}: {whole} is used as written, but may have been rounded by JavaScript \
+                         or jq: write the exact number as a string",
+                        path()
+                    )
+                })
+            }
+            _ => None,
+        }
+    })
+}
+
 /// Restores the rounded "unlimited" in the house rule `name`. Fails, with the path of the rule, if
-/// another number of chips looks rounded.
+/// another number of chips is a floating-point number too large to be exact.
 pub(crate) fn restore(name: &str, value: &mut Value) -> Result<(), String> {
     match value {
         Value::Object(fields) => fields.iter_mut().try_for_each(|(inner, field)| {
@@ -68,7 +90,7 @@ pub(crate) fn restore(name: &str, value: &mut Value) -> Result<(), String> {
             let is_unlimited = number.is_f64() && number.as_f64() == Some(u64::MAX as f64);
             if is_unlimited && MAXIMA.contains(&name) {
                 *value = u64::MAX.into();
-            } else if may_be_rounded(number) && !number.as_u64().is_some_and(is_round) {
+            } else if number.is_f64() && may_be_rounded(number) {
                 return Err(format!(
                     "{name}: {number} looks rounded by JavaScript or jq: write the exact number as \
                      a string"
@@ -107,28 +129,44 @@ mod tests {
         (u64::MAX, "18446744073709552000"),
     ];
 
-    fn read_limit(json: &str) -> Result<u64, String> {
+    /// Returns the limit that a rules file with `json` sets, and whether it causes a warning.
+    fn read_limit(json: &str) -> Result<(u64, bool), String> {
         let file = format!(r#"{{"limits":{{"line":{{"max_win":{json}}}}}}}"#);
-        let rules = House::read(file.as_bytes()).map_err(|error| error.to_string())?;
-        Ok(rules.limits.line.max_win.0)
+        let house = House::parse(file.as_bytes()).map_err(|error| error.to_string())?;
+        let rules = house.rules("").map_err(|error| error.to_string())?;
+        Ok((rules.limits.line.max_win.0, house.warning("").is_some()))
     }
 
     #[test]
-    fn limit_survives_javascript_or_is_refused_with_the_cause() {
-        let read = THROUGH_JAVASCRIPT.map(|(exact, rounded)| {
-            assert_eq!(read_limit(&exact.to_string()), Ok(exact));
-            match read_limit(rounded) {
-                Ok(limit) => assert_eq!(limit, exact),
-                Err(error) => {
-                    let cause = format!("limits.line.max_win: {rounded} looks rounded");
-                    assert!(error.starts_with(&cause), "{error}");
-                }
-            }
-            read_limit(rounded).is_ok()
-        });
-        assert_eq!(read, [true, false, true, false, false, true]);
-        assert_eq!(read_limit("1.8446744073709552e+19"), Ok(u64::MAX));
-        assert!(read_limit("1e20").is_err());
+    fn limit_survives_javascript_or_causes_a_warning() {
+        for (exact, rounded) in THROUGH_JAVASCRIPT {
+            assert_eq!(read_limit(&exact.to_string()), Ok((exact, false)));
+            let (limit, warns) = read_limit(rounded).unwrap();
+            assert_eq!(warns, limit != exact, "{rounded}");
+        }
+        assert_eq!(read_limit("1.8446744073709552e+19"), Ok((u64::MAX, false)));
+        let error = read_limit("1e20").unwrap_err();
+        assert!(error.starts_with("limits.line.max_win: 1e"), "{error}");
+        assert!(error.contains("looks rounded"), "{error}");
+    }
+
+    #[test]
+    fn every_integer_limit_is_used_as_written() {
+        for (limit, warns) in [
+            (INEXACT - 1, false),
+            (INEXACT, true),
+            (INEXACT + 1, false),
+            (INEXACT + 2, true),
+            (9_999_999_999_999_998, true),
+            (10_u64.pow(16), false),
+            (1 << 54, true),
+            (1 << 63, false),
+            (9_223_372_036_854_776_000, true),
+            (u64::MAX - 1, false),
+        ] {
+            assert_eq!(read_limit(&limit.to_string()), Ok((limit, warns)));
+            assert_eq!(read_limit(&format!("\"{limit}\"")), Ok((limit, false)));
+        }
     }
 
     #[test]

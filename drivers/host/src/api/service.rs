@@ -23,6 +23,7 @@ use bitcraps_protocol::node::{LightNode, Node, Status};
 use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
+use self::spending::parse_transaction;
 use super::answer::{Answer, Body, FailureBody, Lines, json};
 use super::application::Application;
 use super::elsewhere::elsewhere;
@@ -334,7 +335,7 @@ impl Service {
                 let frame = ask::query(handle, super::blocks_frame).await?;
                 Answer::of(&elsewhere(move || super::blocks(frame, records)).await?)
             }
-            Route::Submit => self.submit(None, parse(body)?, key, timeout).await?,
+            Route::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
             Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
             Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {
@@ -408,7 +409,7 @@ impl Service {
             Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
             Route::Supply => return Err(light::refuses("add up all chips")),
             Route::Tables => Answer::of(&light::tables(handle).await?),
-            Route::Submit => self.submit(None, parse(body)?, key, timeout).await?,
+            Route::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
             Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
             Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {

@@ -149,7 +149,8 @@ pub fn play(
     play_with_warning(&mut input, &mut output, rules, keep_going, &mut drop)
 }
 
-/// Like [`play`], and calls `warn` for the first line that is valid but probably not meant so.
+/// Like [`play`], and calls `warn` for lines that are valid but may be mistakes: once for names that
+/// differ only in case, and once for a limit that looks rounded.
 // Not generic, so that it is optimised even if the caller's crate is not.
 pub fn play_with_warning(
     input: &mut dyn BufRead,
@@ -158,8 +159,8 @@ pub fn play_with_warning(
     keep_going: bool,
     warn: &mut dyn FnMut(String),
 ) -> Result<Played, PlayError> {
-    let mut has_warned = false;
-    let mut player = Script { rules, hand: None, names: Names::default() };
+    let mut has_warned = [false; 2];
+    let mut player = Script { rules, hand: None, names: Names::default(), rules_warning: None };
     let mut played = Played::default();
     let mut values = Values::new(input, LINE_BYTES as usize)?;
     let mut stray_lines = 0;
@@ -175,9 +176,12 @@ pub fn play_with_warning(
                 Err(bad("", other.err().unwrap_or_else(|| NOT_AN_OBJECT.into())).into())
             }
         };
-        if let Some(warning) = player.names.warning.take().filter(|_| !has_warned) {
-            has_warned = true;
-            warn(format!("line {first}: {warning}"));
+        let warnings = [player.rules_warning.take(), player.names.warning.take()];
+        for (warning, has_warned) in warnings.into_iter().zip(&mut has_warned) {
+            if let Some(warning) = warning.filter(|_| !*has_warned) {
+                *has_warned = true;
+                warn(format!("line {first}: {warning}"));
+            }
         }
         match outcome {
             Ok(()) => {}
@@ -221,6 +225,8 @@ struct Script<'r> {
     rules: &'r Rules,
     hand: Option<Hand>,
     names: Names,
+    /// A warning about the rules of the latest hand.
+    rules_warning: Option<String>,
 }
 
 impl Script<'_> {
@@ -250,7 +256,9 @@ impl Script<'_> {
             (true, false) => {
                 self.hand = None;
                 self.names = Names::default();
+                let warning = rules.as_ref().and_then(|house| house.warning("rules"));
                 self.hand = Some(self.begin(rules, bankroll, bank)?);
+                self.rules_warning = warning;
                 script.unwrap_or_default()
             }
             (false, true) => vec![TypedStep { actions: actions.unwrap_or_default(), dice }],
@@ -330,6 +338,25 @@ mod tests {
         let text = String::from_utf8(text).unwrap();
         assert!(text.starts_with(r#"{"bank":"9007199254740993","bankroll":100,"#), "{text}");
         assert_eq!(played(&text, false).0, Ok(Played::default()));
+    }
+
+    #[test]
+    fn limit_that_looks_rounded_warns_once_and_hides_no_other_warning() {
+        let hand = r#"{"bankroll":100,"rules":{"limits":{"line":{"max":9007199254740992}}}}"#;
+        let step = r#"{"do":[{"op":"stand","player":"Mira"},{"op":"stand","player":"mira"}]}"#;
+        let text = [hand, hand, step].join("\n");
+        let mut warnings = Vec::new();
+        let played = play_with_warning(
+            &mut text.as_bytes(),
+            &mut io::sink(),
+            &Rules::default(),
+            false,
+            &mut |warning| warnings.push(warning),
+        );
+        assert_eq!(played.unwrap(), Played { steps: 1, bad_lines: 0 });
+        let [limit, names] = &warnings[..] else { panic!("{warnings:?}") };
+        assert!(limit.starts_with("line 1: rules.limits.line.max: 9007199254740992 "), "{limit}");
+        assert!(names.starts_with(r#"line 3: "Mira" and "mira""#), "{names}");
     }
 
     #[test]

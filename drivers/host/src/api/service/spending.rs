@@ -1,10 +1,27 @@
 //! The routes that spend chips: transactions and invitations.
 
+use bitcraps_api::rounding;
 use bitcraps_protocol::chain::Operation;
+use serde_json::Value;
 
-use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Service, Timeout};
+use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Service, Timeout, parse};
 use crate::api::submitter::{Accepted, Prepared};
-use crate::api::{InvitationRequest, TransactionRequest};
+use crate::api::{InvitationRequest, OperationRequest, TransactionRequest};
+
+/// Parses the body of a request, and logs a warning if its house rules have a limit that looks
+/// rounded.
+pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, Failure> {
+    let request: TransactionRequest = parse(body)?;
+    if matches!(request.operation, OperationRequest::OpenTable { .. }) {
+        // The parsed rules no longer show whether a limit was a number or a string.
+        let json: Value = parse(body)?;
+        let rules = json["operation"]["rules"].as_object();
+        if let Some(warning) = rules.and_then(|rules| rounding::warning("rules", rules)) {
+            tracing::warn!("{warning}");
+        }
+    }
+    Ok(request)
+}
 
 impl Service {
     /// Submits an operation of the owner, or of a plugin within its budget.

@@ -92,7 +92,11 @@ pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
         let presets = Rules::PRESETS.join(" or ");
         Usage(format!("{error}; give a file, or {presets}"))
     })?;
-    Ok(House::parse(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?)
+    let house = House::parse(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?;
+    if let Some(warning) = house.warning("") {
+        aside(&format!("warning: {}: {warning}", path.display()));
+    }
+    Ok(house)
 }
 
 /// Creates a usage error for invalid house rules, naming their file.
