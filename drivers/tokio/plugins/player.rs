@@ -49,9 +49,15 @@ async fn main() -> anyhow::Result<()> {
 }
 
 fn warn(strategy: &Strategy, rules: &Rules) {
+    for warning in strategy.warnings() {
+        log(&format!("warning: {warning}"));
+    }
     let plan = Plan { hands: TRIAL_HANDS, session: 50, bankroll: Chips::ZERO, seed: 1, threads: 1 };
     let warnings = match simulation::run(strategy, rules, &plan, |_| {}) {
-        Ok(report) => report.warnings.iter().map(ToString::to_string).collect(),
+        Ok(report) => {
+            let new = report.warnings.iter().filter(|it| !strategy.warnings().contains(it));
+            new.map(ToString::to_string).collect()
+        }
         Err(bad) => vec![bad.to_string()],
     };
     for warning in warnings {

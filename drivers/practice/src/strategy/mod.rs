@@ -44,6 +44,8 @@ pub struct Strategy {
     win_goal: Option<Chips>,
     /// The lines that have a phase but no bets.
     headings: Vec<u64>,
+    /// The lines that could be read in two ways.
+    warnings: Vec<Warning>,
 }
 
 /// A change to the player's bets.
@@ -161,6 +163,11 @@ impl Strategy {
     /// Returns the text of its first comment, or an empty string.
     pub fn about(&self) -> &str {
         &self.about
+    }
+
+    /// Returns the warnings from parsing. The report of a [`simulation`] includes them.
+    pub fn warnings(&self) -> &[Warning] {
+        &self.warnings
     }
 
     /// Returns the missing bets in the order to place them, given the `point` and the bets that

@@ -12,7 +12,7 @@ use bitcraps_protocol::craps::{Chips, Number};
 
 use super::calls::{self, amount};
 use super::part::{Condition, Flat, Group, Part, Phase, Size, Skip, Test, Wager};
-use super::{Stop, Strategy};
+use super::{Stop, Strategy, Warning, WarningKind};
 use crate::hands::BadLine;
 
 /// The maximum number of bets in a strategy.
@@ -42,6 +42,7 @@ pub(super) fn strategy(file: &[u8]) -> Result<Strategy, BadLine> {
         stop_loss: None,
         win_goal: None,
         headings: Vec::new(),
+        warnings: Vec::new(),
     };
     let mut wait = None;
     for (number, line) in (1..).zip(text.lines()) {
@@ -98,6 +99,7 @@ fn read_line(
     let part = |when, what| Part { line: number, when, only: only.clone(), what };
     // The parts of the latest call, to which options apply.
     let mut call = 0..0;
+    let mut warnings = Vec::new();
     for piece in pieces(bets) {
         let (text, odds) = split_odds(piece);
         let lower = text.to_lowercase();
@@ -108,7 +110,7 @@ fn read_line(
         if let Some(option) = options::parse(&lower, latest) {
             let option = option?;
             for flat in flats(&mut strategy.parts, &call, text)? {
-                option.apply(flat)?;
+                option.apply(flat, &mut warnings)?;
             }
         } else if !text.is_empty() {
             let explain = |reason| match (call.is_empty(), bets.len() < line.len()) {
@@ -137,6 +139,9 @@ fn read_line(
         if strategy.parts.len() > MAX_PARTS {
             return Err(format!("a strategy can list at most {MAX_PARTS} bets"));
         }
+    }
+    if let Some(message) = warnings.into_iter().next() {
+        strategy.warnings.push(Warning { line: number, kind: WarningKind::Ambiguous, message });
     }
     Ok(())
 }
@@ -355,8 +360,13 @@ mod tests {
         parts.into_iter().map(|part| Part { line: 0, ..part }).collect()
     }
 
+    fn warnings(text: &str) -> Vec<String> {
+        let strategy = Strategy::parse(text.as_bytes()).unwrap();
+        strategy.warnings().iter().map(Warning::to_string).collect()
+    }
+
     #[test]
-    fn a_comma_in_a_progression_is_read_only_if_its_meaning_is_clear() {
+    fn a_comma_with_a_clear_meaning_causes_no_warning() {
         for (typed, meant) in [
             ("pass 5, on a win 10,20,2x", "pass 5, on a win 10 20 2x"),
             ("pass 5, on a win 1,000 20,000", "pass 5, on a win 1000 20000"),
@@ -364,7 +374,33 @@ mod tests {
             ("pass 1,000, on a win $1,500", "pass 1000, on a win 1500"),
         ] {
             assert_eq!(rules(typed), rules(meant), "{typed}");
+            assert_eq!(warnings(typed), [""; 0], "{typed}");
         }
+    }
+
+    #[test]
+    fn an_ambiguous_comma_separates_thousands_with_a_warning() {
+        for (typed, meant) in [
+            ("pass 25, on a win 1,250", "pass 25, on a win 1250"),
+            ("pass 1, $1,250 on a loss", "pass 1, on a loss 1250"),
+            ("pass 25, on a win 50, 2,500, 5,000", "pass 25, on a win 50 2500 5000"),
+            ("pass 25, on a win 12,500", "pass 25, on a win 12500"),
+            ("pass 5,000, on a win 112,500", "pass 5000, on a win 112500"),
+            ("pass 5, on a win 1,250,500", "pass 5, on a win 1250500"),
+            ("pass 5, on a win 1,250x", "pass 5, on a win 1250x"),
+            ("$44 inside, on a win 1,200", "$44 inside, on a win 1200"),
+        ] {
+            assert_eq!(rules(typed), rules(meant), "{typed}");
+            assert_eq!(warnings(typed).len(), 1, "{typed}");
+        }
+        assert_eq!(
+            warnings("field 5\npass 25, on a win 1,250"),
+            ["line 2: \"1,250\" is read as one stake, but could be several: write 1250 or 1 250"]
+        );
+    }
+
+    #[test]
+    fn an_ordinary_progression_is_never_played_as_one_stake() {
         assert_eq!(
             wrong("pass 50, on a win 75,100"),
             "line 1: \"75,100\" could be one stake or several: write 75100 or 75 100"

@@ -1,4 +1,4 @@
-//! Warnings about lines of a strategy that were not played as written.
+//! Warnings about lines of a strategy that are ambiguous, or were not played as written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::Strategy;
 use super::part::{Part, Wager};
 
-/// A line that was not played as written.
+/// A line that is ambiguous, or was not played as written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Warning {
@@ -35,6 +35,8 @@ pub enum WarningKind {
     TooSmall,
     /// The line added to a bet that another line had just made.
     Added,
+    /// A stake such as `1,250` was read as one amount, but could be a list.
+    Ambiguous,
 }
 
 /// A departure from a part, seen during play.
@@ -74,6 +76,9 @@ impl Notes {
     /// Returns at most one warning of each kind per line, in the order of the lines.
     pub(super) fn warnings(&self, strategy: &Strategy, rules: &Rules) -> Vec<Warning> {
         let mut found = BTreeMap::new();
+        for Warning { line, kind, message } in &strategy.warnings {
+            found.insert((*line, *kind), message.clone());
+        }
         for line in &strategy.headings {
             let message = "this condition does not apply to the lines below it: write the bets \
                            after the colon, as in \"point: field 5\"";

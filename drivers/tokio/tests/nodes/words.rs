@@ -1,11 +1,15 @@
 //! Commands, tickets and files as people type, paste and save them.
 
 use std::path::Path;
+use std::process::Stdio;
 
-use serde_json::Value;
+use rustix::process::Signal;
+use serde_json::{Value, json};
 
-use crate::cli::blocking::{answer, json, run};
+use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::text;
+use crate::http::{request, unix};
+use crate::process::Process;
 use crate::support::one_validator;
 use crate::walkthrough::start_node;
 
@@ -97,4 +101,75 @@ fn odds_show_only_stakes_that_a_table_takes() {
     assert!(shown.contains("\na stake of 30 costs 30\n"), "{shown}");
     let shown = answer(directory.path(), &["odds", "Hop", "6-4", "--rules", "crapless"]);
     assert!(shown.starts_with("hop:4-6: "), "{shown}");
+}
+
+#[tokio::test]
+async fn a_limit_that_looks_rounded_is_used_with_a_warning() {
+    let directory = tempfile::tempdir().unwrap();
+    let (host, _) = one_validator(directory.path());
+    let arguments = ["node", "--listen", "off", "--lan", "off", "--log", "warn"];
+    let mut node = Process::spawn_ready(command(&host, &arguments).stderr(Stdio::piped()));
+    let limit = 1_u64 << 53;
+    let warning = format!("limits.line.max_win: {limit} is used as written");
+    let rules = json!({ "limits": { "line": { "max_win": limit } } });
+    let save = |name: &str, content: Value| {
+        let path = directory.path().join(name);
+        std::fs::write(&path, content.to_string()).unwrap();
+        path.display().to_string()
+    };
+    let house = save("house.json", rules.clone());
+    let hand = json!({ "bankroll": 9, "steps": [{ "dice": [3, 4] }] });
+    let mut hand_with_rules = hand.clone();
+    hand_with_rules["rules"] = rules.clone();
+
+    for arguments in [
+        &["odds", "pass", "--rules", &house][..],
+        &["hand", "simulate", "iron cross", "--hands", "50", "--rules", &house],
+        &["hand", "play", &save("plain.jsonl", hand), "--rules", &house],
+        &["hand", "play", &save("rules.jsonl", hand_with_rules)],
+        &["table", "open", "first", "1000", "--rules", &house],
+    ] {
+        let output = run(&host, &[arguments, &["--json"]].concat());
+        let stderr = text(&output.stderr);
+        assert!(output.status.success(), "{arguments:?}: {stderr}");
+        assert_eq!(stderr.matches(&warning).count(), 1, "{arguments:?}: {stderr}");
+        serde_json::from_slice::<Value>(&output.stdout).unwrap();
+    }
+
+    let open = json!({ "type": "open_table", "name": "second", "bank": 1000, "rules": rules });
+    let body = json!({ "operation": open, "wait": true }).to_string();
+    let request = request("POST /v1/transactions", "Content-Type: application/json\r\n", &body);
+    let (status, response) = unix(&host.join("api.sock"), &request).await;
+    assert_eq!(status, 200, "{response}");
+    for table in ["first", "second"] {
+        let table = json(&host, &["table", "show", table]);
+        assert_eq!(table["rules"]["limits"]["line"]["max_win"], limit);
+    }
+    // The command sent its limit as a string, so only the request is logged.
+    node.signal(Signal::TERM);
+    let log = node.read_stderr();
+    assert_eq!(log.matches(&warning).count(), 1, "{log}");
+}
+
+#[test]
+fn an_ambiguous_stake_is_played_with_a_warning() {
+    let directory = tempfile::tempdir().unwrap();
+    let simulate = |strategy: &str, flags: &[&str]| {
+        let path = directory.path().join("strategy");
+        std::fs::write(&path, strategy).unwrap();
+        let arguments =
+            ["hand", "simulate", path.to_str().unwrap(), "--hands", "50", "--seed", "1"];
+        let output = run(directory.path(), &[&arguments, flags].concat());
+        assert!(output.status.success(), "{}", text(&output.stderr));
+        output
+    };
+    let report = |strategy| -> Value {
+        serde_json::from_slice(&simulate(strategy, &["--json"]).stdout).unwrap()
+    };
+    let ambiguous = "pass 25, on a win 1,250";
+    let message = r#""1,250" is read as one stake, but could be several: write 1250 or 1 250"#;
+    let mut expected = report("pass 25, on a win 1250");
+    expected["warnings"] = json!([{ "line": 1, "kind": "ambiguous", "message": message }]);
+    assert_eq!(report(ambiguous), expected);
+    assert!(text(&simulate(ambiguous, &[]).stderr).contains(message));
 }

@@ -9,6 +9,8 @@ use super::super::part::{Flat, Progression, Skip, Step, Steps, Wager, number_of}
 const MAX_PRESSES: u32 = 60;
 /// `1,600` after a stake of 800 is one amount, because no progression falls by this factor.
 const UNLIKELY_FALL: u64 = 50;
+/// The largest factor between consecutive stakes of an ordinary progression.
+const ORDINARY_FACTOR: u64 = 10;
 const EXAMPLES: &str = "press, press one unit, on a win 20 30, double on a loss or at most 2";
 
 /// An option of the preceding bets.
@@ -97,7 +99,8 @@ pub(super) fn explain(text: &str, reason: String) -> String {
 }
 
 impl BetOption {
-    pub(super) fn apply(&self, flat: &mut Flat) -> Result<(), String> {
+    /// Applies the option to `flat`, and appends a message to `warnings` for each ambiguous stake.
+    pub(super) fn apply(&self, flat: &mut Flat, warnings: &mut Vec<String>) -> Result<(), String> {
         match self {
             Self::Limit(most, counting) => {
                 let has_several = matches!(flat.bet, Bet::Come | Bet::DontCome | Bet::Place(_));
@@ -119,13 +122,13 @@ impl BetOption {
                 return Err("a bet can have one progression: remove the other".into());
             }
             Self::Progression(on, change) => {
-                let steps = change.steps(flat)?;
+                let steps = change.steps(flat, warnings)?;
                 flat.progression = Some(Progression { on: *on, steps, repeats: false });
             }
             Self::Step(word) => {
                 if let Some(Progression { steps: Steps::Listed(steps), .. }) = &mut flat.progression
                 {
-                    push_steps(steps, flat.amount, word)?;
+                    push_steps(steps, flat.amount, word, warnings)?;
                 }
             }
             Self::Repeat => match &mut flat.progression {
@@ -143,12 +146,14 @@ impl BetOption {
 }
 
 impl Change {
-    fn steps(&self, flat: &Flat) -> Result<Steps, String> {
+    fn steps(&self, flat: &Flat, warnings: &mut Vec<String>) -> Result<Steps, String> {
         match (self, flat.bet) {
             (Self::Steps(steps), _) => Ok(steps.clone()),
             (Self::Listed(words), _) => {
                 let mut steps = Vec::new();
-                words.iter().try_for_each(|word| push_steps(&mut steps, flat.amount, word))?;
+                for word in words {
+                    push_steps(&mut steps, flat.amount, word, warnings)?;
+                }
                 Ok(Steps::Listed(steps))
             }
             (Self::Units(count), Bet::Place(on)) if Number::POINTS.contains(&on) => {
@@ -219,20 +224,36 @@ fn steps(words: &[&str]) -> Result<Change, String> {
     }
 }
 
-/// Appends the steps of `word` to those of a bet whose stake starts at `first`. A comma in it
-/// separates either thousands or steps; it is refused if both are plausible.
-fn push_steps(steps: &mut Vec<Step>, first: Chips, word: &str) -> Result<(), String> {
+/// Appends the steps of `word` to those of a bet whose stake starts at `first`.
+///
+/// A comma that could separate either thousands or steps separates thousands, with a warning. It is
+/// refused only if the steps would be an ordinary progression, as `75,100` is after 50. One stake
+/// would then be at least 100 times the previous one.
+fn push_steps(
+    steps: &mut Vec<Step>,
+    first: Chips,
+    word: &str,
+    warnings: &mut Vec<String>,
+) -> Result<(), String> {
     let stake = |step: &Step| match step {
         Step::Chips(chips) => chips.0,
         Step::Times(times) => first.0.saturating_mul(*times),
     };
     let before = steps.last().map_or(first.0, stake);
     match (step(word), list(word)) {
-        (Ok(_), Some(several)) if stake(&several[0]).saturating_mul(UNLIKELY_FALL) > before => {
-            let (one, several) = (word.replace(',', ""), word.replace(',', " "));
-            return Err(format!(
-                "{word:?} could be one stake or several: write {one} or {several}"
+        (Ok(one), Some(several)) if stake(&several[0]).saturating_mul(UNLIKELY_FALL) > before => {
+            let joined = word.replace(',', "");
+            let spaced = word.replace(',', " ");
+            let neighbour = before.max(stake(&several[1]));
+            if stake(&several[0]).saturating_mul(ORDINARY_FACTOR) >= neighbour {
+                return Err(format!(
+                    "{word:?} could be one stake or several: write {joined} or {spaced}"
+                ));
+            }
+            warnings.push(format!(
+                "{word:?} is read as one stake, but could be several: write {joined} or {spaced}"
             ));
+            steps.push(one);
         }
         (Err(_), Some(several)) => steps.extend(several),
         (one, _) => steps.push(one?),
