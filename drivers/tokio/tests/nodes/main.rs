@@ -50,6 +50,7 @@ mod plugins;
 mod private;
 mod process;
 mod receipts;
+mod released;
 mod requests;
 mod rescue;
 mod restored;

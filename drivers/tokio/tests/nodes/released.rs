@@ -1,0 +1,140 @@
+//! The data directories and backups of every release still open, and their games continue. See
+//! `tests/released/README.md` for the data.
+
+use std::fs::File;
+use std::path::Path;
+use std::process::Stdio;
+
+use flate2::read::GzDecoder;
+
+use crate::cli::blocking::{answer, command, json, json_of};
+use crate::cluster::{block_until, free_place};
+use crate::process::Process;
+
+/// The variable that unlocks the sealed identity of 0.4.0.
+const PASSPHRASE: [(&str, &str); 1] = [("BITCRAPS_PASSPHRASE", "four walls of the old cellar")];
+const BANK: i64 = 1_000;
+
+/// Accounts, by name or public key, and their chips.
+type Balances = &'static [(&'static str, u64)];
+
+/// The state in which a release left its data.
+struct Release {
+    version: &'static str,
+    /// The validators' data directories, which are a quorum. The first one plays.
+    nodes: &'static [&'static str],
+    /// Only accounts that a start does not change: a sole validator settles old bets at once.
+    balances: Balances,
+    /// The state root of the highest backup.
+    backup_root: &'static str,
+    backup_balances: Balances,
+}
+
+const CELLAR_FOUNDER: &str = "b72384d22cbc6e5594cd8e5977e3569ae8bb858b8f823a6de21f19b03f4f18f4";
+const CELLAR_GUEST: &str = "9d19f29c3fd0af05a168ad0252cfe08c6354a3cee4b42086f77eb6d8ac48bdc8";
+
+const RELEASES: [Release; 4] = [
+    Release {
+        version: "0.1.0",
+        nodes: &["anna", "bert", "cora"],
+        balances: &[(CELLAR_FOUNDER, 990_740), (CELLAR_GUEST, 100)],
+        backup_root: "8913a1d38338079dcbc94cf19329afe1af2c7ab279b0cfa3eb43e16972afcfb4",
+        backup_balances: &[
+            ("b66ac0636f95619fd8f01e9ec88a70d8a25e6423fea5546b218e33b354706901", 744_501),
+            ("ea80834258499efdef165a8f52971b3d8bca1c985ae5b46397a227bb88a2ce9d", 4_856),
+        ],
+    },
+    Release {
+        version: "0.2.0",
+        nodes: &["anna", "bert", "cora"],
+        balances: &[(CELLAR_FOUNDER, 990_710), (CELLAR_GUEST, 100)],
+        backup_root: "3953e89a53ed3c2c3cb7e3e31fa01253a2ebb5c317fa1a23e79c3b5d3d159918",
+        backup_balances: &[("anna", 646_930), ("Pia Müller", 8_985)],
+    },
+    Release {
+        version: "0.3.0",
+        nodes: &["anna"],
+        balances: &[("Lou", 501), ("dirk", 500)],
+        backup_root: "e40451acc9cc448b224951efeabdb1b1040817dcab544fdcb28f893143209236",
+        backup_balances: &[("anna", 99_937_599), ("Cora Müller", 476)],
+    },
+    Release {
+        version: "0.4.0",
+        nodes: &["hana"],
+        balances: &[("pia", 805), ("maya", 800)],
+        backup_root: "105930928a98314716b37b5add01e660cb24c5df7d797a9411193496be6d4f02",
+        backup_balances: &[("pia", 805), ("bot-1", 765)],
+    },
+];
+
+#[test]
+fn data_of_every_release_keeps_its_balances_and_plays_on() {
+    for Release { version, nodes, balances, backup_root, backup_balances } in RELEASES {
+        println!("release {version}");
+        let directory = tempfile::tempdir().unwrap();
+        let directory = directory.path();
+        let archive = format!("{}/tests/released/{version}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+        tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(directory).unwrap();
+
+        let addresses: Vec<String> = nodes.iter().map(|_| free_place()).collect();
+        let mut running = Vec::new();
+        for (index, name) in nodes.iter().enumerate() {
+            let mut flags = vec!["--listen", &addresses[index]];
+            flags.extend(addresses[..index].iter().flat_map(|peer| ["--peers", peer]));
+            running.push(start(&directory.join(name), &flags));
+        }
+        let player = directory.join(nodes[0]);
+        assert_balances(&player, balances);
+        settle_a_roll(&player);
+        drop(running);
+
+        let restored = directory.join("restored");
+        let target = directory.join("backups");
+        let mut restore = command(&restored, &["backup", "restore", "--target"]);
+        assert_eq!(json_of(restore.arg(target).envs(PASSPHRASE))["state_root"], backup_root);
+        // A restored validator does not vote, so its state stays that of the backup.
+        let node = start(&restored, &["--listen", "off"]);
+        assert_balances(&restored, backup_balances);
+        drop(node);
+        if nodes.len() == 1 {
+            let _node = start(&restored, &["--listen", "off", "--accept-lost-journal"]);
+            settle_a_roll(&restored);
+        }
+    }
+}
+
+fn start(data_dir: &Path, flags: &[&str]) -> Process {
+    let mut node = command(data_dir, &["node", "--lan", "off", "--log", "warn"]);
+    Process::spawn_ready(node.args(flags).envs(PASSPHRASE).stderr(Stdio::piped()))
+}
+
+fn assert_balances(data_dir: &Path, balances: Balances) {
+    for (account, chips) in balances {
+        assert_eq!(json(data_dir, &["balance", account])["balance"], *chips, "{account}");
+    }
+}
+
+/// Plays a come-out roll at a new table, and checks the payouts of a pass and a field bet.
+fn settle_a_roll(data_dir: &Path) {
+    answer(data_dir, &["table", "open", "later", &BANK.to_string(), "--betting-time", "0"]);
+    answer(data_dir, &["sit", "later"]);
+    answer(data_dir, &["bet", "later", "pass", "1"]);
+    answer(data_dir, &["bet", "later", "field", "10"]);
+    answer(data_dir, &["roll", "later"]);
+    let table = block_until("the roll is settled", || {
+        Some(json(data_dir, &["table", "show", "later"])).filter(|table| table["round"] == 2)
+    });
+    let [first, second] = [0, 1].map(|die| table["history"][0][die].as_u64().unwrap());
+    let pass = match first + second {
+        7 | 11 => 1,
+        2 | 3 | 12 => -1,
+        _ => 0,
+    };
+    let field = match first + second {
+        5..=8 => -10,
+        2 => 20,
+        12 => 30,
+        _ => 10,
+    };
+    assert_eq!(table["bank"], BANK - pass - field, "{table}");
+}
