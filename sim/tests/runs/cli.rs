@@ -2,93 +2,14 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
 use bitcraps_sim::config::Config;
 use serde_json::{Value, json};
-use tempfile::TempDir;
+
+use crate::shell::{Ran, Shell, wait_until};
 
 /// Options that make a run short.
 const SHORT: &str = "--until 200ms --blocks 1";
-
-/// A temporary directory in which the program runs.
-struct Shell(TempDir);
-
-struct Ran {
-    code: i32,
-    stdout: String,
-    stderr: String,
-}
-
-impl Shell {
-    fn new() -> Self {
-        Self(tempfile::tempdir().expect("there is a temporary directory"))
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
-        command.current_dir(&self.0).args(shlex::split(line).expect("the quotes match"));
-        command
-    }
-
-    fn run(&self, line: &str) -> Ran {
-        let output = self.command(line).output().expect("it runs");
-        let text = |bytes| String::from_utf8(bytes).expect("the output is UTF-8");
-        let code = output.status.code().expect("it exits");
-        Ran { code, stdout: text(output.stdout), stderr: text(output.stderr) }
-    }
-
-    #[track_caller]
-    fn expect(&self, code: i32, line: &str) -> Ran {
-        let ran = self.run(line);
-        assert_eq!(ran.code, code, "{line}\n{}{}", ran.stdout, ran.stderr);
-        ran
-    }
-
-    fn spawn(&self, line: &str) -> Background {
-        Background(self.command(line).stdout(Stdio::null()).spawn().expect("it starts"))
-    }
-
-    fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
-        fs::write(self.0.path().join(name), contents).expect("the file can be written");
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.0.path().join(name)).unwrap_or_default()
-    }
-}
-
-impl Ran {
-    fn json(&self) -> Value {
-        serde_json::from_str(&self.stdout).expect("the output is JSON")
-    }
-
-    #[track_caller]
-    fn says(&self, text: &str) -> &Self {
-        let Self { stdout, stderr, .. } = self;
-        assert!(stdout.contains(text) || stderr.contains(text), "no {text:?} in\n{stdout}{stderr}");
-        self
-    }
-}
-
-/// A process that is killed when the test ends.
-struct Background(Child);
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-fn wait_until(mut condition: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !condition() {
-        assert!(started.elapsed() < Duration::from_secs(60), "timeout");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
 
 #[test]
 fn a_swarm_with_a_budget_starts_at_once_whatever_its_range() {
@@ -249,7 +170,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     ] {
         assert_eq!(shell.expect(2, line).says(error).stdout, "", "{line}");
     }
-    assert_eq!(fs::read_dir(&shell.0).unwrap().count(), 3, "no file is left behind");
+    assert_eq!(fs::read_dir(shell.path(".")).unwrap().count(), 3, "no file is left behind");
 }
 
 #[test]

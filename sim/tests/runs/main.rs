@@ -6,3 +6,4 @@ mod deploy;
 mod isolated;
 mod networks;
 mod regressions;
+mod shell;
