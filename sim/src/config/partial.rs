@@ -1,9 +1,13 @@
 //! Partial JSON configurations, which list only the differences from the defaults.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_api::parse_error::describe;
-use serde::Deserialize as _;
-use serde_json::Value;
+use bitcraps_api::user_file::TEXT_BYTES;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
 
 use super::Config;
 
@@ -24,7 +28,7 @@ impl Partial {
     /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let mut given: Value = serde_json::from_str(text).context("this is not JSON")?;
+        let mut given = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
         if let Some(config) = given.get_mut("config") {
             given = config.take();
@@ -63,6 +67,37 @@ impl Partial {
     }
 }
 
+/// The parts of a report or saved run that matter here.
+#[derive(Deserialize)]
+struct Envelope<C> {
+    config: C,
+    #[serde(default)]
+    digest: Value,
+}
+
+/// Parses JSON. A [`Value`] takes dozens of times the size of its text, so of a large file only the
+/// configuration is kept, and only after its field names are checked.
+fn parse(text: &str) -> anyhow::Result<Value> {
+    type Fields = BTreeMap<String, IgnoredAny>;
+    if text.len() > TEXT_BYTES {
+        let wrong = "this is not a configuration, report or saved run: check the file name";
+        let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
+        let is_nested = fields.contains_key("config");
+        if is_nested {
+            fields = serde_json::from_str::<Envelope<Fields>>(text).context(wrong)?.config;
+        }
+        let known = serde_json::to_value(Config::default())?;
+        if let Some(name) = fields.keys().find(|name| known.get(name).is_none()) {
+            return Err(anyhow!("unknown field `{name}`").context(wrong));
+        }
+        if is_nested {
+            let Envelope::<Value> { config, digest } = serde_json::from_str(text).context(wrong)?;
+            return Ok(json!({"config": config, "digest": digest}));
+        }
+    }
+    serde_json::from_str(text).context("this is not JSON")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -75,6 +110,19 @@ mod tests {
         let mut expected = Config { faulty_ms: 900, stabilises_ms: 900, ..Config::default() };
         (expected.link.latency, expected.workload.tables) = (Latency::Constant { micros: 7 }, 9);
         assert_eq!(Config::from_json(text).unwrap(), expected);
+    }
+
+    #[test]
+    fn a_large_file_is_parsed_only_if_it_has_a_configuration() {
+        let items = format!("[{}0]", r#"{"a":1},"#.repeat(TEXT_BYTES / 8));
+        let saved = format!(r#"{{"config": {{"nodes": 7}}, "digest": "d", "decisions": {items}}}"#);
+        assert_eq!(parse(&saved).unwrap(), json!({"config": {"nodes": 7}, "digest": "d"}));
+        let padded = format!(r#"{{"nodes": 7{}}}"#, " ".repeat(TEXT_BYTES));
+        assert_eq!(parse(&padded).unwrap(), json!({"nodes": 7}));
+        let other = format!(r#"{{"items": {items}}}"#);
+        for wrong in [format!(r#"{{"config": {other}}}"#), other, items] {
+            assert!(parse(&wrong).unwrap_err().to_string().ends_with("check the file name"));
+        }
     }
 
     #[test]

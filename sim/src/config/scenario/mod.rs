@@ -40,6 +40,7 @@ impl Scenario {
     /// Parses a scenario. Errors name the line.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         let text = plain(text);
+        check_size(&text)?;
         let table = DeTable::parse(&text).map_err(|error| syntax_error(&text, &error))?;
         let mut pairs: Vec<_> = table.get_ref().iter().collect();
         pairs.sort_by_key(|(key, _)| key.span().start);
@@ -95,6 +96,22 @@ impl Scenario {
 pub fn read_text(path: &Path) -> anyhow::Result<String> {
     const FILE_BYTES: usize = 64 << 20;
     Ok(bitcraps_api::user_file::read_text(path, FILE_BYTES)?)
+}
+
+/// Refuses a large file that is not a scenario: the TOML parser needs about a hundred times its
+/// size in memory. Only a timeline or comments can make a scenario large.
+fn check_size(text: &str) -> anyhow::Result<()> {
+    let is_timeline = |line: &str| {
+        let key = line.split_once('=').map(|(key, _)| key.trim_matches([' ', '\t', '"', '\'']));
+        key.is_some_and(|key| key.eq_ignore_ascii_case("timeline"))
+    };
+    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+    let bytes: usize = lines.take_while(|line| !is_timeline(line)).map(str::len).sum();
+    ensure!(
+        bytes <= bitcraps_api::user_file::TEXT_BYTES,
+        "it is too large for a scenario: check the file name"
+    );
+    Ok(())
 }
 
 /// Undoes what word processors and web pages do to quotes, dashes and spaces.
@@ -220,6 +237,15 @@ mod tests {
         assert_eq!(lasts("timeline = 'at 1s crash 0'"), Ok((5_000, 5_000)));
         assert_eq!(lasts("timeline = 'at 5s crash 0'"), Ok((6_000, 6_000)));
         assert_eq!(lasts("until = '1s'\ntimeline = 'at 1m crash 0 for 2s'"), Ok((63_000, 63_000)));
+    }
+
+    #[test]
+    fn only_a_timeline_or_comments_may_be_large() {
+        let large = |line: &str| line.repeat(1 << 18);
+        let error = "it is too large for a scenario: check the file name";
+        assert_eq!(config(&large("pass 10\n")), Err(error.to_owned()));
+        assert!(check_size(&large("# pass 10\n")).is_ok());
+        assert!(check_size(&format!("Timeline = '''\n{}'''", large("at 1s heal\n"))).is_ok());
     }
 
     #[test]
