@@ -1,67 +1,89 @@
 //! A strategy and a check from outside the simulator: `cargo run -p bitcraps-sim --example custom`.
+//! A swarm finds a violation of the check, which is then shrunk. See `docs/extending.md`.
 
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::simulation::Packet;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::{Config, DiceKeySource};
 use bitcraps_sim::extension::{Attacker, CustomCheck, CustomStrategy, Extensions, Original};
-use bitcraps_sim::run::{Report, Watch, run_with};
+use bitcraps_sim::failure::Failure;
+use bitcraps_sim::shrink::shrink_with;
+use bitcraps_sim::swarm::Swarm;
 use bitcraps_sim::world::World;
 
-/// Sends a vote to skip the view in place of each proposal and each vote for a block.
-struct Naysayer;
+/// Now and then replaces its own proposal by a vote to skip the view.
+struct SkipOwnView;
 
-impl CustomStrategy for Naysayer {
+impl CustomStrategy for SkipOwnView {
     fn on_send(&mut self, attacker: &mut Attacker<'_>, packet: &Packet) -> Original {
-        let vote = match packet {
-            Packet::Consensus(Message::Vote(vote)) => vote,
-            Packet::Consensus(Message::Proposal(proposal)) => &proposal.vote,
-            _ => return Original::Send,
-        };
-        let Statement::Notarize { view, .. } = vote.statement else { return Original::Send };
-        let nullify = attacker.sign(Statement::Nullify { view, highest: View(0) });
+        let Packet::Consensus(Message::Proposal(proposal)) = packet else { return Original::Send };
+        if !attacker.chance(300) {
+            return Original::Send;
+        }
+        let nullify =
+            attacker.sign(Statement::Nullify { view: proposal.vote.view(), highest: View(0) });
         attacker.broadcast(Packet::Consensus(Message::Vote(nullify)), Duration::ZERO);
         Original::Drop
     }
 }
 
-/// Requires that at most so many views fail.
-struct FailedViews(u64);
+/// Claims that at most one view ends without a block. The protocol does not promise it.
+struct FewFailedViews;
 
-impl CustomCheck for FailedViews {
+impl CustomCheck for FewFailedViews {
     fn on_notice(&mut self, _: &World, _: usize, notice: &Notice) -> Result<(), String> {
         match notice {
-            Notice::Finalized { height, view, .. } if view.0 - height.0 > self.0 => {
-                Err(format!("block {height} is of view {view}"))
+            Notice::Finalized { height, view, .. } if view.0 > height.0 + 1 => {
+                Err(format!("block {height} is from view {view}"))
             }
             _ => Ok(()),
         }
     }
 }
 
-fn simulate(failed_views: u64) -> Report {
-    let config = Config { byzantine: 1, faulty_ms: 1_000, ..Config::default() };
-    let extensions = Extensions::default().strategy(Naysayer).check(FailedViews(failed_views));
-    run_with(&config, None, Watch::default(), &extensions).report
+fn extensions() -> Extensions {
+    Extensions::default().strategy(SkipOwnView).check(FewFailedViews)
+}
+
+fn config(seed: u64) -> Config {
+    let mut config = Config { seed, nodes: 5, byzantine: 1, faulty_ms: 1_000, ..Config::default() };
+    config.rules = Some(rules::NEWEST);
+    config.dice_key = DiceKeySource::Chain;
+    config.faults.loss_ppm = 10_000;
+    config
+}
+
+/// Returns the failure with the lowest seed, before and after shrinking.
+fn find_and_shrink() -> Option<(Failure, Failure)> {
+    let swarm = Swarm { first: 1, last: 6, shard: (0, 1), jobs: 2, budget: None };
+    let mut failures = Vec::new();
+    swarm.run_with(config, extensions, |_, failure| failures.extend(failure.cloned()));
+    let found = failures.into_iter().min_by_key(|failure| failure.config.seed)?;
+    Some((found.clone(), shrink_with(found, 60, extensions, |_| {})))
 }
 
 #[expect(clippy::print_stdout, reason = "an example")]
 fn main() {
-    for failed_views in [100, 0] {
-        let report = simulate(failed_views);
-        let result = report.violation.map_or("passed".to_owned(), |it| it.to_string());
-        println!("at most {failed_views} failed views, {:?}: {result}", report.followed);
+    let Some((found, shrunk)) = find_and_shrink() else { return println!("no run failed") };
+    for (label, Failure { config, check, message, decisions, .. }) in
+        [("found", found), ("shrunk", shrunk)]
+    {
+        let Config { seed, nodes, .. } = config;
+        let count = decisions.len();
+        println!("{label}: seed {seed}, {nodes} validators, {count} decisions: {check}: {message}");
     }
 }
 
 #[test]
-fn the_strategy_is_followed_and_the_check_can_fail() {
-    let report = simulate(100);
-    assert_eq!(report.violation, None);
-    assert!(report.followed["custom"] > 0 && report.counters["evidence found"] > 0);
-    let violation = simulate(0).violation.map(|it| it.check);
-    assert_eq!(violation, Some(bitcraps_sim::checks::Check::Custom));
+fn a_swarm_finds_a_violation_that_shrinks_and_replays() {
+    use bitcraps_sim::{checks::Check, failure::Replayed};
+
+    let (found, shrunk) = find_and_shrink().unwrap();
+    assert_eq!(shrunk.check, Check::Custom);
+    assert!(shrunk.decisions.len() < found.decisions.len());
+    assert_eq!(shrunk.replay_with(Default::default(), &extensions()).0, Replayed::Same);
 }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::{Check, Tally, Violation};
 use crate::config::Config;
 use crate::decision::Decision;
-use crate::extension::Extensions;
+use crate::extension::{self, Extensions};
 use crate::isolated;
 use crate::network::Traffic;
 use crate::owners::Changed;
@@ -170,9 +170,10 @@ pub(crate) fn replay(
     listed: &[Decision],
     watch: Watch<'_>,
     failed: Option<Check>,
+    extensions: &Extensions,
 ) -> Outcome {
     let with_isolated = matches!(failed, Some(Check::Differential | Check::Panic));
-    execute(config, Some(listed), watch, &Extensions::default(), with_isolated)
+    execute(config, Some(listed), watch, extensions, with_isolated)
 }
 
 fn execute(
@@ -202,7 +203,9 @@ fn execute(
         (liveness, result.and_then(|()| test_isolated(world)))
     }));
     let Some(mut world) = slot else {
-        return not_started(config, started, result.err());
+        let mut outcome = not_started(config, started, result.err());
+        extensions.annotate(&mut outcome.report);
+        return outcome;
     };
     let (violation, liveness) = match result {
         Ok((liveness, Ok(()))) => (None, liveness),
@@ -216,7 +219,7 @@ fn execute(
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
     let followed = world.followed.iter().map(|(name, count)| (name.to_string(), *count));
-    let report = Report {
+    let mut report = Report {
         digest: format!("{:016x}", world.digest.value()),
         violation,
         events: world.events,
@@ -233,6 +236,7 @@ fn execute(
         timing: world.stopwatch.timing(),
         config: config.clone(),
     };
+    world.extensions.annotate(&mut report);
     world.recorder.ended(&world.stopwatch, listed.is_some());
     let timeline = world.recorder.take_timeline();
     Outcome { report, decisions: world.decisions.made().to_vec(), timeline }
@@ -293,7 +297,7 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
         return (None, Err(violation));
     }
     let (liveness, result) = world::recover(world);
-    (Some(liveness), result.and_then(|()| account(world)))
+    (Some(liveness), result.and_then(|()| account(world)).and_then(|()| extension::ended(world)))
 }
 
 /// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.

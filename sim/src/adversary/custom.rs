@@ -1,8 +1,10 @@
 //! The API through which a [custom strategy](crate::extension::CustomStrategy) controls a hostile node.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::consensus::{Statement, Vote};
+use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::Node;
@@ -11,7 +13,8 @@ use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
 use super::Hostile;
-use crate::extension::{Extensions, Original, lock};
+use crate::decision::Decisions;
+use crate::extension::{CustomStrategy, Extensions, Original, lock};
 
 /// The name under which reports count the actions of a custom strategy.
 const NAME: &str = "custom";
@@ -20,7 +23,16 @@ const NAME: &str = "custom";
 #[derive(Debug)]
 pub struct Attacker<'a> {
     hostile: &'a mut Hostile,
+    decisions: &'a mut Decisions,
     now: Time,
+}
+
+/// The timers of a custom strategy in one process.
+#[derive(Debug, Default)]
+pub(super) struct Timers {
+    has_started: bool,
+    /// Deadlines and tokens.
+    pending: BTreeSet<(Time, u64)>,
 }
 
 impl Attacker<'_> {
@@ -42,6 +54,26 @@ impl Attacker<'_> {
     /// Returns a random stream derived from the seed.
     pub const fn rng(&mut self) -> &mut Rng {
         &mut self.hostile.custom_rng
+    }
+
+    /// Returns true with a probability of `permille` thousandths. Unlike numbers from
+    /// [`rng`](Self::rng), each true result is a [decision](crate::decision) that shrinking can
+    /// remove.
+    pub fn chance(&mut self, permille: u32) -> bool {
+        let draw = |rng: &mut Rng| u32::from(rng.below(1_000) < u64::from(permille));
+        self.decisions.choose(self.hostile.place, &mut self.hostile.rng, draw) != 0
+    }
+
+    /// Returns the time on the node's monotonic clock.
+    pub const fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Schedules a call of [`CustomStrategy::on_timer`] with `token`, after at least a microsecond.
+    /// A crash of the node cancels it.
+    pub fn set_timer(&mut self, delay: Duration, token: u64) {
+        let deadline = self.now + delay.max(Duration::from_micros(1));
+        self.hostile.custom_timers.pending.insert((deadline, token));
     }
 
     /// Signs a vote with the node's key, for its current epoch.
@@ -81,14 +113,72 @@ impl Hostile {
         self.extensions = extensions.clone();
     }
 
-    /// Passes a packet to the custom strategy, if there is one.
-    pub(super) fn ask_custom(&mut self, now: Time, packet: &Packet) -> Original {
-        let Some(strategy) = self.extensions.strategy.clone() else { return Original::Send };
-        let original = lock(&strategy).on_send(&mut Attacker { hostile: self, now }, packet);
-        if original == Original::Drop {
-            self.following = NAME;
-            self.followed("kept silent");
+    /// Passes an outgoing packet to the custom strategy.
+    pub(super) fn custom_send(
+        &mut self,
+        now: Time,
+        packet: &Packet,
+        decisions: &mut Decisions,
+    ) -> Original {
+        let original =
+            self.call_custom(now, decisions, |it, attacker| it.on_send(attacker, packet));
+        self.count_drop(original, "kept silent")
+    }
+
+    /// Passes a received packet to the custom strategy.
+    pub(super) fn custom_receive(
+        &mut self,
+        now: Time,
+        link: LinkId,
+        packet: &Packet,
+        decisions: &mut Decisions,
+    ) -> Original {
+        let original = self.call_custom(now, decisions, |strategy, attacker| {
+            let from = attacker.hostile.links.get(&link).copied();
+            strategy.on_receive(attacker, from, packet)
+        });
+        self.count_drop(original, "heard nothing")
+    }
+
+    /// Tells the custom strategy about the start of the process and about expired timers.
+    pub(super) fn run_custom_timers(&mut self, now: Time, decisions: &mut Decisions) {
+        if !std::mem::replace(&mut self.custom_timers.has_started, true) {
+            self.call_custom(now, decisions, |strategy, attacker| strategy.on_start(attacker));
         }
-        original
+        while let Some(token) = self.custom_timers.pop_expired(now) {
+            self.call_custom(now, decisions, |it, attacker| it.on_timer(attacker, token));
+        }
+    }
+
+    /// Calls a hook of the custom strategy. Returns `None` if there is no strategy.
+    fn call_custom<R>(
+        &mut self,
+        now: Time,
+        decisions: &mut Decisions,
+        hook: impl FnOnce(&mut dyn CustomStrategy, &mut Attacker<'_>) -> R,
+    ) -> Option<R> {
+        let strategy = self.extensions.strategy.clone()?;
+        self.follow_epoch();
+        Some(hook(&mut *lock(&strategy), &mut Attacker { hostile: self, decisions, now }))
+    }
+
+    fn count_drop(&mut self, original: Option<Original>, counter: &'static str) -> Original {
+        if original == Some(Original::Drop) {
+            self.following = NAME;
+            self.followed(counter);
+        }
+        original.unwrap_or(Original::Send)
+    }
+}
+
+impl Timers {
+    /// Returns the earliest deadline.
+    pub(super) fn next(&self) -> Option<Time> {
+        self.pending.first().map(|(deadline, _)| *deadline)
+    }
+
+    fn pop_expired(&mut self, now: Time) -> Option<u64> {
+        self.next().filter(|deadline| *deadline <= now)?;
+        self.pending.pop_first().map(|(_, token)| token)
     }
 }

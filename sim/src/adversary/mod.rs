@@ -199,6 +199,7 @@ pub struct Hostile {
     extensions: Extensions,
     /// The random stream of a custom strategy. Replays do not draw from `rng`.
     custom_rng: Rng,
+    custom_timers: custom::Timers,
     /// The strategy behind the current action.
     following: &'static str,
     /// Number of hostile actions, by strategy and kind.
@@ -265,6 +266,7 @@ impl Hostile {
             rounds: BTreeMap::new(),
             extensions: Extensions::default(),
             custom_rng: rng.fork("custom"),
+            custom_timers: custom::Timers::default(),
             game_flood: Flood::draw(simulation.account_limits, &mut rng.fork("game flood"))
                 .filter(|_| is_player && !is_private)
                 .map(|flood| (flood, 0)),
@@ -316,6 +318,7 @@ impl Hostile {
             let outgoing = entry.remove();
             self.inner[0].release(now, outgoing);
         }
+        self.run_custom_timers(now, decisions);
         if self.works_at <= now {
             self.works_at = now + WORK_PAUSE;
             if self.makes_keys.is_some() {
@@ -369,7 +372,7 @@ impl Hostile {
 
     /// Returns the process's next deadline.
     pub fn deadline(&self) -> Option<Time> {
-        let inner = self.inner.iter().filter_map(Node::deadline);
+        let inner = self.inner.iter().filter_map(Node::deadline).chain(self.custom_timers.next());
         let works = self.makes_keys.is_some().then_some(self.works_at);
         inner.chain(self.waiting.keys().next().map(|(at, _)| *at)).chain(works).min()
     }
@@ -432,6 +435,9 @@ impl Hostile {
             }
         }
         if let Some((link, packet)) = heard {
+            if self.custom_receive(now, link, &packet, decisions) == Original::Drop {
+                return;
+            }
             if let Some(part) = self.forged_part(&packet) {
                 return self.send_to(now, link, attacks::encode_in(&part, Epoch(0)), false);
             }
@@ -460,7 +466,7 @@ impl Hostile {
             return self.say_push(now, outgoing, &message, decisions);
         }
         let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
-        if self.ask_custom(now, &packet) == Original::Drop {
+        if self.custom_send(now, &packet, decisions) == Original::Drop {
             return;
         }
         let own = matches!(outgoing.to, To::Everybody { .. } | To::Reminder { .. });

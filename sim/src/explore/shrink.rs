@@ -2,14 +2,27 @@
 //! long as the same check fails.
 
 use crate::decision::{Decision, FrameFault};
+use crate::extension::{self, Extensions};
 use crate::failure::Failure;
 use crate::latency::Latency;
 use crate::run::{self, Watch};
 
 /// Shrinks `failure` with at most `attempts` runs. Calls `seen` with the best result after each
 /// pass.
-pub fn shrink(failure: Failure, attempts: u32, mut seen: impl FnMut(&Failure)) -> Failure {
-    let mut shrinker = Shrinker { best: failure, attempts };
+pub fn shrink(failure: Failure, attempts: u32, seen: impl FnMut(&Failure)) -> Failure {
+    shrink_with(failure, attempts, Extensions::default, seen)
+}
+
+/// Like [`shrink`], with a custom strategy and custom checks, which `extensions` creates anew for
+/// each run. If one of several custom checks failed, the same one fails in the result.
+pub fn shrink_with(
+    failure: Failure,
+    attempts: u32,
+    extensions: impl Fn() -> Extensions,
+    mut seen: impl FnMut(&Failure),
+) -> Failure {
+    let mut shrinker =
+        Shrinker { best: failure, attempts, extensions: &extensions, custom_check: None };
     // A replay of all recorded decisions must fail as well.
     if !shrinker.attempt(|_| {}) {
         return shrinker.best;
@@ -27,12 +40,15 @@ pub fn shrink(failure: Failure, attempts: u32, mut seen: impl FnMut(&Failure)) -
     }
 }
 
-struct Shrinker {
+struct Shrinker<'a> {
     best: Failure,
     attempts: u32,
+    extensions: &'a dyn Fn() -> Extensions,
+    /// The custom check that failed in the first replay.
+    custom_check: Option<String>,
 }
 
-impl Shrinker {
+impl Shrinker<'_> {
     /// Tries a change. If the same check still fails, keeps it and returns true.
     fn attempt(&mut self, change: impl FnOnce(&mut Failure)) -> bool {
         if self.attempts == 0 {
@@ -46,9 +62,13 @@ impl Shrinker {
             &candidate.decisions,
             Watch::default(),
             Some(candidate.check),
+            &(self.extensions)(),
         );
+        let custom_check = extension::failed_check(&outcome.report);
+        let is_same_custom = self.custom_check.is_none() || self.custom_check == custom_check;
         match outcome.report.violation {
-            Some(violation) if violation.check == candidate.check => {
+            Some(violation) if violation.check == candidate.check && is_same_custom => {
+                self.custom_check = custom_check;
                 candidate.message = violation.message;
                 candidate.digest = outcome.report.digest;
                 self.best = candidate;
@@ -60,7 +80,7 @@ impl Shrinker {
 }
 
 /// Shortens the fault phase.
-fn cut_time(shrinker: &mut Shrinker) {
+fn cut_time(shrinker: &mut Shrinker<'_>) {
     let halve = |failure: &mut Failure| {
         failure.config.faulty_ms /= 2;
         failure.config.stabilises_ms = failure.config.stabilises_ms.min(failure.config.faulty_ms);
@@ -75,7 +95,7 @@ fn cut_time(shrinker: &mut Shrinker) {
 
 /// Removes decisions that the failure does not need, in smaller and smaller pieces (delta
 /// debugging, Zeller and Hildebrandt, 2002).
-fn fewer_decisions(shrinker: &mut Shrinker) {
+fn fewer_decisions(shrinker: &mut Shrinker<'_>) {
     let mut piece = shrinker.best.decisions.len();
     while piece > 0 {
         let mut start = 0;
@@ -95,7 +115,7 @@ fn fewer_decisions(shrinker: &mut Shrinker) {
 }
 
 /// Reduces the number of operations of players.
-fn less_work(shrinker: &mut Shrinker) {
+fn less_work(shrinker: &mut Shrinker<'_>) {
     let now = shrinker.best.config.workload.operations;
     let mut operations = if now == 0 { 1_024 } else { now / 2 };
     while operations > 0 && shrinker.attempt(|it| it.config.workload.operations = operations) {
@@ -104,7 +124,7 @@ fn less_work(shrinker: &mut Shrinker) {
 }
 
 /// Makes latencies constant and bandwidth unlimited.
-fn plainer(shrinker: &mut Shrinker) {
+fn plainer(shrinker: &mut Shrinker<'_>) {
     let config = &shrinker.best.config;
     let link = Latency::Constant { micros: config.link.latency.typical() };
     let disk = Latency::Constant { micros: config.disk.typical() };
@@ -120,7 +140,7 @@ fn plainer(shrinker: &mut Shrinker) {
 }
 
 /// Removes exclusions, relays, players, and then validators down to four.
-fn fewer_nodes(shrinker: &mut Shrinker) {
+fn fewer_nodes(shrinker: &mut Shrinker<'_>) {
     while shrinker.best.config.exclusions > 0 && shrinker.attempt(|it| it.config.exclusions -= 1) {}
     let without_relay = |it: &mut Failure| {
         it.config.relays -= 1;
@@ -145,7 +165,7 @@ fn fewer_nodes(shrinker: &mut Shrinker) {
 }
 
 /// Caps the delays of frames.
-fn shorter_delays(shrinker: &mut Shrinker) {
+fn shorter_delays(shrinker: &mut Shrinker<'_>) {
     for longest in [100_000, 300_000, 1_000_000] {
         let shorten = |it: &mut Failure| {
             for decision in &mut it.decisions {

@@ -10,19 +10,20 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, add_faces, is_fair};
-use crate::config::{Config, Faults};
+use crate::config::Config;
 use crate::digest::Digest;
 use crate::explore::baseline;
+use crate::extension::Extensions;
 use crate::failure::Failure;
 use crate::network::Traffic;
 use crate::run::{self, Report, Watch};
 use crate::sometimes;
-use crate::verdict::{self, Requested};
+use crate::verdict::{self, Requested, Verdict, is_drawn};
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
 /// The size limit of a file of reports, which are merged in memory.
-const REPORTS_BYTES: usize = 3 << 30;
+pub const REPORTS_BYTES: usize = 3 << 30;
 
 /// Seeds to run, and how to run them.
 #[derive(Clone, Debug)]
@@ -95,13 +96,24 @@ impl Swarm {
     pub fn run(
         &self,
         config: impl Fn(u64) -> Config + Sync,
+        seen: impl FnMut(&Report, Option<&Failure>),
+    ) -> Vec<Report> {
+        self.run_with(config, Extensions::default, seen)
+    }
+
+    /// Like [`Self::run`], with a custom strategy and custom checks, which `extensions` creates
+    /// anew for each run.
+    pub fn run_with(
+        &self,
+        config: impl Fn(u64) -> Config + Sync,
+        extensions: impl Fn() -> Extensions + Sync,
         mut seen: impl FnMut(&Report, Option<&Failure>),
     ) -> Vec<Report> {
         let seen = |report: &Report, failure: Option<&Failure>| {
             seen(report, failure);
             Ok(())
         };
-        self.try_run(|seed| Ok(config(seed)), seen).0
+        self.try_run_with(|seed| Ok(config(seed)), extensions, seen).0
     }
 
     /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it with
@@ -109,12 +121,22 @@ impl Swarm {
     pub fn try_run(
         &self,
         config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
+        seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
+    ) -> (Vec<Report>, anyhow::Result<()>) {
+        self.try_run_with(config, Extensions::default, seen)
+    }
+
+    /// Like [`Self::try_run`], with `extensions` as for [`Self::run_with`].
+    pub fn try_run_with(
+        &self,
+        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
+        extensions: impl Fn() -> Extensions + Sync,
         mut seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
     ) -> (Vec<Report>, anyhow::Result<()>) {
         let (started, mut reports) = (Instant::now(), Vec::new());
         let has_time = |_: &u64| self.budget.is_none_or(|budget| started.elapsed() < budget);
         let run = |seed| {
-            let outcome = run::run(&config(seed)?, None, Watch::default());
+            let outcome = run::run_with(&config(seed)?, None, Watch::default(), &extensions());
             Ok((Failure::of(&outcome), outcome.report))
         };
         let seeds = self.seeds().take_while(has_time);
@@ -154,19 +176,7 @@ pub fn in_parallel<T, R: Send>(
 impl Summary {
     /// Summarises reports, which must be in the order of their seeds.
     pub fn of(reports: &[Report]) -> Self {
-        let among_drawn = reports.iter().all(is_drawn).then(Faults::default);
-        let mut requested = Requested { among_drawn, ..Requested::default() };
-        // What all runs have in common was not drawn.
-        if let Some((first, rest)) = reports.split_first().filter(|_| among_drawn.is_none()) {
-            let common = |of: fn(&Config) -> u32| {
-                let is_common = rest.iter().all(|it| of(&it.config) == of(&first.config));
-                if is_common { of(&first.config) } else { 0 }
-            };
-            requested.rolls = common(|config| config.workload.rolls);
-            requested.changes = common(|config| config.changes.into()) as u16;
-            requested.exclusions = common(|config| config.exclusions.into()) as u16;
-        }
-        Self::with(reports, &requested)
+        Self::with(reports, &Requested::implied_by(reports))
     }
 
     /// Like [`Self::of`], but also checks that the `requested` events happened.
@@ -223,18 +233,27 @@ impl Summary {
         }
     }
 
-    /// Returns the exit code: that of the first failure, 14 if something was never tested, or 0.
+    /// Returns the verdict. It is also incomplete, but with exit code 0, if no run has played the
+    /// game.
+    pub fn verdict(&self) -> Verdict {
+        if !self.failed.is_empty() {
+            Verdict::Violated
+        } else if self.exit_code() != 0 || self.without_workload == self.runs {
+            Verdict::Incomplete
+        } else {
+            Verdict::Passed
+        }
+    }
+
+    /// Returns the exit code: that of the first failure, 14 if something was never tested or there
+    /// is no run, or 0.
     pub fn exit_code(&self) -> u8 {
         match self.failed.values().next() {
             Some(check) => check.exit_code(),
-            None if self.vacuous.is_empty() => 0,
+            None if self.vacuous.is_empty() && self.runs > 0 => 0,
             None => Check::Vacuous.exit_code(),
         }
     }
-}
-
-fn is_drawn(report: &Report) -> bool {
-    report.config == Config::drawn(report.config.seed)
 }
 
 /// Counts how often each of the 36 outcomes was thrown: in total, under honest and hostile leaders,
@@ -292,16 +311,30 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Report>> {
     Ok(bitcraps_api::user_file::read_values(path, REPORTS_BYTES)?)
 }
 
-/// Merges the reports of several shards, in the order of their seeds and without duplicates.
+/// Merges the reports of several shards, in the order of their seeds and without duplicates. Runs
+/// of one seed are all kept if their configurations, digests or violations differ.
 pub fn merge(mut reports: Vec<Report>) -> Vec<Report> {
-    reports.sort_by_key(|report| report.config.seed);
-    reports.dedup_by_key(|report| report.config.seed);
-    reports
+    reports.sort_by_cached_key(|report| (report.config.seed, report.digest.clone()));
+    let mut merged: Vec<Report> = Vec::with_capacity(reports.len());
+    for report in reports {
+        let mut same_seed =
+            merged.iter().rev().take_while(|it| it.config.seed == report.config.seed);
+        let is_duplicate = same_seed.any(|it| {
+            it.digest == report.digest
+                && it.violation == report.violation
+                && it.config == report.config
+        });
+        if !is_duplicate {
+            merged.push(report);
+        }
+    }
+    merged
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checks::Violation;
 
     #[test]
     fn every_seed_is_in_exactly_one_shard() {
@@ -328,6 +361,24 @@ mod tests {
         (report.tally.faces_of_hostile[3], report.tally.faces_of_hostile[9]) = (90, 0);
         assert!(is_fair(&report.tally.faces));
         assert!(!fair(&report));
+    }
+
+    #[test]
+    fn merging_drops_only_identical_runs() {
+        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
+        let passed = run::run(&config, None, Watch::default()).report;
+        let violation =
+            Violation { at: 0, check: Check::Dice, place: None, message: String::new() };
+        let failed = Report { violation: Some(violation), ..passed.clone() };
+        let larger = Report { config: Config { nodes: 5, ..config }, ..passed.clone() };
+        let summary = Summary::of(&merge(vec![passed.clone(), failed, larger, passed]));
+        assert_eq!((summary.runs, summary.verdict()), (3, Verdict::Violated));
+    }
+
+    #[test]
+    fn no_run_is_not_a_pass() {
+        let summary = Summary::of(&[]);
+        assert_eq!((summary.verdict(), summary.exit_code()), (Verdict::Incomplete, 14));
     }
 
     #[test]

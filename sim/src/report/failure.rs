@@ -12,10 +12,16 @@ use serde::{Deserialize, Serialize};
 use crate::checks::Check;
 use crate::config::{Config, rounding};
 use crate::decision::Decision;
+use crate::extension::{self, Extensions};
 use crate::run::{self, Outcome, Watch};
+use crate::verdict::Requested;
 
 /// Version of the file format.
 const FORMAT: u32 = 1;
+
+/// The version of a run that needs extensions. It has the same fields; the number keeps earlier
+/// releases from replaying it without them.
+const FORMAT_WITH_EXTENSIONS: u32 = 2;
 
 /// A failed run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,7 +47,7 @@ pub struct Failure {
 
 /// A run that passed or failed. If it failed, its file is also a valid [`Failure`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "File")]
 pub struct SavedRun {
     /// Version of the file format.
     pub format: u32,
@@ -59,6 +65,28 @@ pub struct SavedRun {
     pub digest: String,
     /// All decisions made against the network.
     pub decisions: Vec<Decision>,
+}
+
+/// The content of a file: a [`SavedRun`], and optionally the events that were requested of it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a saved run")]
+struct File {
+    format: u32,
+    commit: String,
+    protocol: u16,
+    config: Config,
+    check: Option<Check>,
+    message: String,
+    digest: String,
+    decisions: Vec<Decision>,
+    requested: Option<Requested>,
+}
+
+impl From<File> for SavedRun {
+    fn from(file: File) -> Self {
+        let File { format, commit, protocol, config, check, message, digest, decisions, .. } = file;
+        Self { format, commit, protocol, config, check, message, digest, decisions }
+    }
 }
 
 /// The unparsed configuration of a saved run, for explaining an error.
@@ -97,7 +125,13 @@ impl Failure {
 
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> (Replayed, Outcome) {
-        let outcome = run::replay(&self.config, &self.decisions, watch, Some(self.check));
+        self.replay_with(watch, &Extensions::default())
+    }
+
+    /// Like [`Self::replay`], with new instances of the run's custom strategy and checks.
+    pub fn replay_with(&self, watch: Watch<'_>, extensions: &Extensions) -> (Replayed, Outcome) {
+        let outcome =
+            run::replay(&self.config, &self.decisions, watch, Some(self.check), extensions);
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
         let replayed = match (check == Some(self.check), outcome.report.digest == self.digest) {
             (true, true) => Replayed::Same,
@@ -112,8 +146,9 @@ impl SavedRun {
     /// Returns the data needed to replay a run.
     pub fn of(outcome: &Outcome) -> Self {
         let violation = outcome.report.violation.as_ref();
+        let needs_extensions = extension::are_required(&outcome.report);
         Self {
-            format: FORMAT,
+            format: if needs_extensions { FORMAT_WITH_EXTENSIONS } else { FORMAT },
             commit: option_env!("BITCRAPS_COMMIT").unwrap_or("unknown").to_owned(),
             protocol: bitcraps_protocol::wire::VERSION,
             config: outcome.report.config.clone(),
@@ -126,9 +161,14 @@ impl SavedRun {
 
     /// Reads a run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
+        Self::read_with_requested(path).map(|(saved, _)| saved)
+    }
+
+    /// Like [`Self::read`], but also returns the requested events, if the file records them.
+    pub fn read_with_requested(path: &Path) -> anyhow::Result<(Self, Option<Requested>)> {
         const MAX_BYTES: usize = 1 << 30;
         let wrong = || format!("{} is not a saved run", path.display());
-        let values = match read_values::<Self>(path, MAX_BYTES) {
+        let values = match read_values::<File>(path, MAX_BYTES) {
             Err(error) if error.cause.kind() == ErrorKind::InvalidData => {
                 // A pipe cannot be read twice.
                 if path.is_file()
@@ -140,15 +180,21 @@ impl SavedRun {
             }
             values => values?,
         };
-        let [saved] = <[Self; 1]>::try_from(values).ok().with_context(wrong)?;
-        ensure!(saved.format == FORMAT, "unknown file format {}", saved.format);
+        let [mut file] = <[File; 1]>::try_from(values).ok().with_context(wrong)?;
+        let requested = file.requested.take();
+        let saved = Self::from(file);
+        ensure!(
+            matches!(saved.format, FORMAT | FORMAT_WITH_EXTENSIONS),
+            "unknown file format {}: use the release that wrote the file",
+            saved.format
+        );
         saved.config.check_basics()?;
         for decision in &saved.decisions {
             if let Decision::Timed { at, fault } = decision {
                 saved.config.check_timed(*at, fault)?;
             }
         }
-        Ok(saved)
+        Ok((saved, requested))
     }
 
     /// Writes the run to a file, and creates its directory if needed.
@@ -156,9 +202,36 @@ impl SavedRun {
         write(self, path)
     }
 
+    /// Like [`Self::write`], but also records the requested events, so that a replay can tell
+    /// whether the run is complete. A failed run is written without them: it only has to stop
+    /// failing.
+    pub fn write_with_requested(&self, path: &Path, requested: &Requested) -> anyhow::Result<()> {
+        #[derive(Serialize)]
+        struct WithRequested<'a> {
+            #[serde(flatten)]
+            run: &'a SavedRun,
+            requested: &'a Requested,
+        }
+        match self.check {
+            Some(_) => self.write(path),
+            None => write(&WithRequested { run: self, requested }, path),
+        }
+    }
+
+    /// Whether the result depends on a custom strategy or check. Only [`Self::replay_with`]
+    /// reproduces such a run.
+    pub fn needs_extensions(&self) -> bool {
+        self.format == FORMAT_WITH_EXTENSIONS || self.check == Some(Check::Custom)
+    }
+
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> Outcome {
-        run::replay(&self.config, &self.decisions, watch, self.check)
+        self.replay_with(watch, &Extensions::default())
+    }
+
+    /// Like [`Self::replay`], with new instances of the run's custom strategy and checks.
+    pub fn replay_with(&self, watch: Watch<'_>, extensions: &Extensions) -> Outcome {
+        run::replay(&self.config, &self.decisions, watch, self.check, extensions)
     }
 
     /// Returns the failure, or `None` if the run passed.

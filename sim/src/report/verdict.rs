@@ -1,6 +1,10 @@
 //! Validity of a run beyond its checks: whether the requested events happened, and whether a
 //! violation is to be expected.
 
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
 use crate::config::{Config, Faults};
 use crate::run::Report;
 
@@ -11,8 +15,33 @@ const DRAWN_RUNS: usize = 50;
 /// Expected number of frame faults at or above which it is an error if none happened.
 const EXPECTED: u64 = 50;
 
+/// The result of one or more runs, from best to worst; see
+/// [`Summary::verdict`](crate::swarm::Summary::verdict).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Verdict {
+    /// No check failed, the game was played, and everything that was requested happened.
+    Passed,
+    /// No check failed, but something was not tested.
+    Incomplete,
+    /// A check failed.
+    Violated,
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::Passed => "PASSED",
+            Self::Incomplete => "INCOMPLETE",
+            Self::Violated => "VIOLATED",
+        })
+    }
+}
+
 /// The events that the user requested. If they do not happen, the test proves nothing.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Requested {
     /// If the configurations are drawn from seeds: the faults that were requested in addition.
     /// Otherwise all faults of the configurations count as requested.
@@ -31,6 +60,30 @@ pub struct Requested {
 type Measure = fn(&Report) -> u64;
 
 impl Requested {
+    /// Returns a request for nothing, not even for the faults that a configuration enables.
+    pub fn nothing() -> Self {
+        Self { among_drawn: Some(Faults::default()), ..Self::default() }
+    }
+
+    /// Returns what the configurations of `reports` request, as far as it cannot have been drawn.
+    pub fn implied_by(reports: &[Report]) -> Self {
+        let Some((first, rest)) = reports.split_first().filter(|_| !reports.iter().all(is_drawn))
+        else {
+            return Self::nothing();
+        };
+        // What all runs have in common was not drawn.
+        let common = |of: fn(&Config) -> u32| {
+            let is_common = rest.iter().all(|it| of(&it.config) == of(&first.config));
+            if is_common { of(&first.config) } else { 0 }
+        };
+        Self {
+            rolls: common(|config| config.workload.rolls),
+            changes: common(|config| config.changes.into()) as u16,
+            exclusions: common(|config| config.exclusions.into()) as u16,
+            ..Self::default()
+        }
+    }
+
     /// Returns the requested events that happened in no run. Each item names a fault, a strategy,
     /// or the first change, exclusion or roll that is missing.
     pub fn missing(&self, reports: &[Report]) -> Vec<String> {
@@ -116,6 +169,11 @@ fn missing_frame_faults(reports: &[Report]) -> Vec<String> {
         expected >= EXPECTED && reports.iter().all(|report| happened(report) == 0)
     });
     missing.map(|(name, ..)| name.to_owned()).collect()
+}
+
+/// Whether the configuration of a run is the one that its seed draws.
+pub(crate) fn is_drawn(report: &Report) -> bool {
+    report.config == Config::drawn(report.config.seed)
 }
 
 /// Returns the number of rolls in final blocks.

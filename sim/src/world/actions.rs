@@ -28,9 +28,11 @@ impl World {
         }
         let mut actions = 0;
         let before = self.places[place].height;
+        self.release_packets(place);
         while let Some(action) = self.places[place].process.as_mut().and_then(Process::poll) {
             actions += 1;
             self.execute(place, action);
+            self.release_packets(place);
         }
         self.observe(place);
         self.check_relaying(place);
