@@ -8,6 +8,7 @@ use bitcraps_sim::checks::Check;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::{self, Watch};
 
+use super::junit::{Case, Junit};
 use super::print_line;
 
 /// Runs every twins scenario, or a sample. Returns the exit code of the first that fails.
@@ -17,13 +18,21 @@ pub(super) fn twins(
     most: usize,
     seed: u64,
     keep: Option<PathBuf>,
+    junit: &Junit,
 ) -> anyhow::Result<u8> {
     let scenarios = scenarios(nodes, rounds, most)?;
+    junit.begin("twins")?;
+    let mut cases = Vec::new();
     let (total, mut failed, mut code) = (scenarios.len(), 0, 0);
     for (nth, rounds) in scenarios.into_iter().enumerate() {
         let config = adversary::twins(nodes, seed, rounds);
         let outcome = run::run(&config, None, Watch::default());
-        let Some(violation) = &outcome.report.violation else { continue };
+        let name = format!("scenario {nth}");
+        let Some(violation) = &outcome.report.violation else {
+            cases.push(Case::passed(name));
+            continue;
+        };
+        cases.push(Case::failed(name, violation.check, violation));
         failed += 1;
         print_line(&format!("scenario {nth}: {violation}"))?;
         if code == 0 {
@@ -36,24 +45,47 @@ pub(super) fn twins(
     print_line(&format!(
         "{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
     ))?;
-    Ok(code)
+    conclude(code, cases, junit)
 }
 
 /// Runs the same scenarios with consensus machines alone. Returns the exit code.
-pub(super) fn bare_twins(nodes: u16, rounds: u32, most: usize, seed: u64) -> anyhow::Result<u8> {
+pub(super) fn bare_twins(
+    nodes: u16,
+    rounds: u32,
+    most: usize,
+    seed: u64,
+    junit: &Junit,
+) -> anyhow::Result<u8> {
     let scenarios = scenarios(nodes, rounds, most)?;
+    junit.begin("twins")?;
+    let mut cases = Vec::new();
     let (total, mut failed) = (scenarios.len(), 0);
     for (nth, scenario) in scenarios.iter().enumerate() {
         // The panic prints the violation to standard error.
         if std::panic::catch_unwind(|| adversary::bare_twins(nodes, seed, scenario)).is_err() {
             failed += 1;
-            print_line(&format!("scenario {nth} fails: {scenario:?}"))?;
+            let text = format!("scenario {nth} fails: {scenario:?}");
+            print_line(&text)?;
+            cases.push(Case::failed(format!("scenario {nth}"), Check::Agreement, text));
+        } else {
+            cases.push(Case::passed(format!("scenario {nth}")));
         }
     }
     print_line(&format!(
         "{total} scenarios of {rounds} views among {nodes} consensus machines: {failed} failed"
     ))?;
-    Ok(if failed == 0 { 0 } else { Check::Agreement.exit_code() })
+    conclude(if failed == 0 { 0 } else { Check::Agreement.exit_code() }, cases, junit)
+}
+
+/// Writes the results. Returns `code`, unless no scenario has run.
+fn conclude(code: u8, cases: Vec<Case>, junit: &Junit) -> anyhow::Result<u8> {
+    if !cases.is_empty() {
+        return junit.write_cases("twins", cases).map(|()| code);
+    }
+    let text = "INCOMPLETE: nothing was tested; raise --max";
+    print_line(text)?;
+    junit.write_cases("twins", vec![Case::failed("completion", "incomplete", text)])?;
+    Ok(Check::Vacuous.exit_code())
 }
 
 fn scenarios(nodes: u16, rounds: u32, most: usize) -> anyhow::Result<Vec<Vec<Round>>> {

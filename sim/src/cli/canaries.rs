@@ -1,5 +1,6 @@
 //! The command `canary`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,6 +9,7 @@ use anyhow::ensure;
 use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Fate};
 use bitcraps_sim::checks::Check;
 
+use super::junit::{Case, Junit};
 use super::print_line;
 
 /// Tries all canaries, or the one with this name. Returns the exit code.
@@ -17,21 +19,28 @@ pub(super) fn hunt(
     keep: Option<&Path>,
     jobs: usize,
     json: bool,
+    junit: &Junit,
 ) -> anyhow::Result<u8> {
     let chosen: Vec<&Canary> =
         CANARIES.iter().filter(|it| name.is_none_or(|name| it.name == name)).collect();
     ensure!(!chosen.is_empty(), "there is no canary {:?}", name.unwrap_or_default());
+    junit.begin("canary")?;
     if !json {
         print_line(&header(shrink))?;
     }
     let (next, problem) = (AtomicUsize::new(0), Mutex::new(Ok(())));
     let failed = AtomicUsize::new(0);
+    let cases = Mutex::new(BTreeMap::new());
     std::thread::scope(|scope| {
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {
                 while let Some(canary) = chosen.get(next.fetch_add(1, Ordering::Relaxed)) {
                     let fate = canary.hunt(shrink);
                     failed.fetch_add(usize::from(!fate.is_well(shrink)), Ordering::Relaxed);
+                    cases
+                        .lock()
+                        .expect("nobody panics with it")
+                        .insert(fate.name, case(&fate, shrink));
                     if let Err(error) = print_fate(&fate, shrink, keep, json) {
                         *problem.lock().expect("nobody panics with it") = Err(error);
                         return;
@@ -41,6 +50,8 @@ pub(super) fn hunt(
         }
     });
     problem.into_inner().expect("nobody panics with it")?;
+    let cases = cases.into_inner().expect("nobody panics with it");
+    junit.write_cases("canary", cases.into_values().collect())?;
     let failed = failed.into_inner();
     if !json {
         let well = chosen.len() - failed;
@@ -53,6 +64,13 @@ pub(super) fn hunt(
         })?;
     }
     Ok(if failed == 0 { 0 } else { Check::Vacuous.exit_code() })
+}
+
+fn case(fate: &Fate, shrink: bool) -> Case {
+    match fate.is_well(shrink) {
+        true => Case::passed(fate.name),
+        false => Case::failed(fate.name, Check::Vacuous, line(fate, shrink)),
+    }
 }
 
 fn print_fate(fate: &Fate, shrink: bool, keep: Option<&Path>, json: bool) -> anyhow::Result<()> {

@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use bitcraps_sim::checks::Check;
 use bitcraps_sim::{compare, determinism};
 
+use super::junit::{Case, Junit};
 use super::print_line;
 
 /// Prints the first event in which two traces differ. Returns the exit code.
@@ -22,19 +23,27 @@ pub(super) fn check(
     (first, last): (u64, u64),
     other: Option<&Path>,
     flags: &[String],
+    junit: &Junit,
 ) -> anyhow::Result<u8> {
     let own = std::env::current_exe().context("finding this program")?;
     // Each build twice, each time in a separate process.
     let mut programs = vec![own.clone(), own];
     programs.extend(other.into_iter().chain(other).map(Path::to_owned));
+    junit.begin("check-determinism")?;
     let mut code = 0;
+    let mut cases = Vec::new();
     for seed in first..=last {
+        let name = format!("seed {seed}");
         if let Some(difference) = determinism::check(&programs, seed, flags)? {
             print_line(&format!("seed {seed}: {}", difference.digests.join(", ")))?;
             print_line(&difference.where_they_part)?;
             code = Check::Determinism.exit_code();
+            cases.push(Case::failed(name, Check::Determinism, difference.where_they_part));
+        } else {
+            cases.push(Case::passed(name));
         }
     }
+    junit.write_cases("check-determinism", cases)?;
     let verdict = if code == 0 { "no difference" } else { "not deterministic" };
     let builds = if other.is_some() { "two builds" } else { "one build" };
     print_line(&format!("seeds {first}..{last}, two processes of {builds} each: {verdict}"))?;

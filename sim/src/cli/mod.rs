@@ -5,12 +5,18 @@ mod canaries;
 mod determinism;
 mod files;
 mod flags;
+mod junit;
+mod merge;
 mod print;
 mod progress;
+mod record;
 mod resources;
+mod results;
 mod rounding;
 mod run;
 mod saved;
+mod shards;
+mod signals;
 mod summary;
 mod swarm;
 mod sweep;
@@ -21,20 +27,21 @@ use std::error::Error as _;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-use anyhow::anyhow;
+use anyhow::{Context as _, anyhow};
 use bitcraps_api::parse_error::describe;
 use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 
 use flags::seeds;
+use junit::Junit;
 
 /// Simulates networks of real BitCraps nodes with faulty links, disks and clocks and with hostile
 /// validators. One seed always gives the same run.
 ///
 /// Exit codes: 0 all checks passed, 2 usage error, 10 a safety check failed, 11 no progress by the
 /// deadline, 12 a panic, 13 runs of one seed differ, 14 the test proved nothing: a fault,
-/// strategy, change or roll that was requested never happened, a rare state was not reached, or a
-/// canary survived.
+/// strategy, change or roll that was requested never happened, a rare state was not reached, a
+/// canary survived, or runs are missing. After SIGINT or SIGTERM, shells report 130 or 143.
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps-sim", version)]
 pub(crate) struct Cli {
@@ -71,6 +78,8 @@ enum Command {
         /// Another build of this program, such as a debug build, that also runs each seed twice
         #[arg(long, value_name = "PROGRAM")]
         other: Option<PathBuf>,
+        #[command(flatten)]
+        junit: Junit,
         /// Additional options for `run`; --draw and --seed are already set
         #[arg(last = true)]
         flags: Vec<String>,
@@ -91,6 +100,8 @@ enum Command {
         /// Print JSON, one line per canary
         #[arg(long)]
         json: bool,
+        #[command(flatten)]
+        junit: Junit,
     },
     /// Run two nodes with one validator's key, for every pattern of which peers each reaches
     Twins {
@@ -112,17 +123,24 @@ enum Command {
         /// File to save the first failure to
         #[arg(long, value_name = "FILE")]
         keep: Option<PathBuf>,
+        #[command(flatten)]
+        junit: Junit,
     },
     /// List the strategies of hostile validators
     Strategies,
-    /// Combine the reports of several shards of a swarm
-    Merge(swarm::Merge),
+    /// Combine the reports of shards and swarms, and check that none is missing
+    Merge(merge::Merge),
 }
 
 /// Prints why a command could not be run.
 pub(crate) fn print_error(error: &anyhow::Error) {
     // Write errors are ignored: standard error may be closed.
     let _ = writeln!(io::stderr(), "bitcraps-sim: {error:#}");
+}
+
+fn print_warning(text: &str) {
+    // Write errors are ignored: standard error may be closed.
+    let _ = writeln!(io::stderr(), "bitcraps-sim: warning: {text}");
 }
 
 impl Cli {
@@ -146,6 +164,7 @@ impl Cli {
     /// Runs the command and returns its exit code.
     pub(crate) fn run(self) -> anyhow::Result<u8> {
         bitcraps_sim::run::quiet_panics();
+        signals::handle_as_first_process().context("cannot handle signals")?;
         match self.command {
             Command::Run(command) => command.run(),
             Command::Swarm(command) => command.run(),
@@ -154,19 +173,22 @@ impl Cli {
             Command::Shrink(command) => command.run(),
             Command::Show(command) => command.run(),
             Command::Diff { one, other } => determinism::diff(&one, &other),
-            Command::CheckDeterminism { seeds, other, flags } => {
-                determinism::check(seeds, other.as_deref(), &flags)
+            Command::CheckDeterminism { seeds, other, junit, flags } => {
+                files::check(other.as_deref(), &[junit.path()])?;
+                determinism::check(seeds, other.as_deref(), &flags, &junit)
             }
-            Command::Canary { name, shrink, keep, jobs, json } => {
+            Command::Canary { name, shrink, keep, jobs, json, junit } => {
+                files::check(None, &[junit.path()])?;
                 files::check_directory(keep.as_deref())?;
-                canaries::hunt(name.as_deref(), shrink, keep.as_deref(), jobs, json)
+                canaries::hunt(name.as_deref(), shrink, keep.as_deref(), jobs, json, &junit)
             }
-            Command::Twins { nodes, rounds, max, seed, consensus: true, .. } => {
-                attack::bare_twins(nodes, rounds, max, seed)
+            Command::Twins { nodes, rounds, max, seed, consensus: true, junit, .. } => {
+                files::check(None, &[junit.path()])?;
+                attack::bare_twins(nodes, rounds, max, seed, &junit)
             }
-            Command::Twins { nodes, rounds, max, seed, keep, .. } => {
-                files::check(None, &[keep.as_deref()])?;
-                attack::twins(nodes, rounds, max, seed, keep)
+            Command::Twins { nodes, rounds, max, seed, keep, junit, .. } => {
+                files::check(None, &[keep.as_deref(), junit.path()])?;
+                attack::twins(nodes, rounds, max, seed, keep, &junit)
             }
             Command::Strategies => attack::strategies(),
             Command::Merge(command) => command.run(),

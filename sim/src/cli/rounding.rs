@@ -1,6 +1,5 @@
 //! Reports files whose numbers were rounded by JavaScript or jq, and so describe another run.
 
-use std::io::{self, Write as _};
 use std::path::Path;
 
 use anyhow::ensure;
@@ -25,11 +24,9 @@ pub(super) fn check(
 /// Warns if a number in `file` looks rounded, where no digest can confirm it.
 pub(super) fn warn(file: &Path, config: &Config) {
     if let Some(cause) = config.rounded_number() {
-        // Write errors are ignored: standard error may be closed.
-        let _ = writeln!(
-            io::stderr(),
-            "bitcraps-sim: warning: {}: {cause}; if it was, this run differs from the original",
+        super::print_warning(&format!(
+            "{}: {cause}; if it was, this run differs from the original",
             file.display()
-        );
+        ));
     }
 }

@@ -7,13 +7,16 @@ use bitcraps_sim::determinism::NETWORK_ONLY;
 use bitcraps_sim::failure::SavedRun;
 use bitcraps_sim::run::{self, Report, Watch};
 use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::verdict::{Requested, Verdict};
 use bitcraps_sim::{show, verdict};
 use clap::Args;
 use serde::Serialize;
 
 use super::flags::RunFlags;
+use super::junit::{Junit, Suite};
 use super::print::Printed;
 use super::resources::Resources;
+use super::shards::Origin;
 use super::{files, print, print_line, progress, rounding};
 
 #[derive(Debug, Args)]
@@ -43,6 +46,8 @@ pub(super) struct Run {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
+    junit: Junit,
+    #[command(flatten)]
     flags: RunFlags,
 }
 
@@ -54,6 +59,10 @@ pub(super) struct Json<'a> {
     settled_rolls: u64,
     workload_happened: bool,
     warnings: Vec<String>,
+    verdict: Verdict,
+    requested: &'a Requested,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    swarm: Option<&'a Origin>,
     #[serde(skip_serializing_if = "Option::is_none")]
     vacuous: Option<&'a [String]>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -63,16 +72,23 @@ pub(super) struct Json<'a> {
 }
 
 impl<'a> Json<'a> {
-    pub(super) fn of(report: &'a Report) -> Self {
+    pub(super) fn of(report: &'a Report, requested: &'a Requested) -> Self {
         Self {
             report,
             settled_rolls: verdict::settled_rolls(report),
             workload_happened: verdict::workload_happened(report),
             warnings: verdict::warnings(report),
+            verdict: Summary::with(std::slice::from_ref(report), requested).verdict(),
+            requested,
+            swarm: None,
             vacuous: None,
             caught: None,
             resources: None,
         }
+    }
+
+    pub(super) fn in_swarm(self, origin: &'a Origin) -> Self {
+        Self { swarm: Some(origin), ..self }
     }
 }
 
@@ -87,7 +103,8 @@ impl Run {
         let config = options.config(options.seed())?;
         let [trace, out, save, html] =
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
-        files::check(self.flags.file(), &[trace, out, save, html])?;
+        files::check(self.flags.file(), &[trace, out, save, html, self.junit.path()])?;
+        self.junit.begin("run")?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
         let execute = if is_network_only { run::run_network } else { run::run };
@@ -104,12 +121,19 @@ impl Run {
             }
         }
         let (report, resources) = (&outcome.report, Resources::used());
-        let summary = Summary::with(std::slice::from_ref(report), &options.requested());
+        let reports = std::slice::from_ref(report);
+        let requested = options.requested();
+        let summary = Summary::with(reports, &requested);
         let out = out.or(save).unwrap_or(Path::new("fail.sim"));
         let text = if self.json {
             let (vacuous, resources) = (Some(&summary.vacuous[..]), Some(resources));
             let caught = Some(caught);
-            serde_json::to_string(&Json { vacuous, caught, resources, ..Json::of(report) })?
+            serde_json::to_string(&Json {
+                vacuous,
+                caught,
+                resources,
+                ..Json::of(report, &requested)
+            })?
         } else {
             let (summary, has_details) = (&summary, self.details);
             print::report(&Printed { report, summary, caught, resources, kept: out, has_details })
@@ -117,8 +141,12 @@ impl Run {
         print_line(&text)?;
 
         let failed = report.violation.as_ref().map(|_| out).filter(|out| Some(*out) != save);
-        failed.into_iter().chain(save).try_for_each(|path| SavedRun::of(&outcome).write(path))?;
+        for path in failed.into_iter().chain(save) {
+            SavedRun::of(&outcome).write_with_requested(path, &requested)?;
+        }
         html.map(|path| files::write(path, show::html(&outcome))).transpose()?;
+        let kept = |_| out.to_owned();
+        self.junit.write(|| vec![Suite::of_runs("run", reports, &requested, &summary, kept)])?;
         Ok(summary.exit_code())
     }
 }

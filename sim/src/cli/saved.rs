@@ -1,16 +1,18 @@
 //! The commands for saved runs: `replay`, `shrink` and `show`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::failure::{Failure, SavedRun};
-use bitcraps_sim::run::Watch;
+use bitcraps_sim::failure::SavedRun;
+use bitcraps_sim::run::{Report, Watch};
 use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::verdict::{Requested, Verdict};
 use bitcraps_sim::{show, shrink};
 use clap::Args;
 
 use super::flags::seeds;
+use super::junit::{Junit, Suite};
 use super::print::Printed;
 use super::progress::{self, Progress};
 use super::resources::Resources;
@@ -30,6 +32,8 @@ pub(super) struct Replay {
     /// Also print the traffic, and how often each fault and attack happened
     #[arg(long)]
     details: bool,
+    #[command(flatten)]
+    junit: Junit,
 }
 
 #[derive(Debug, Args)]
@@ -61,42 +65,95 @@ pub(super) struct Show {
 
 impl Replay {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let saved = SavedRun::read(&self.file)?;
+        let (saved, recorded) = read(&self.file)?;
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
-        files::check(Some(&self.file), &[trace, html])?;
+        files::check(Some(&self.file), &[trace, html, self.junit.path()])?;
+        self.junit.begin("replay")?;
         let outcome = saved.replay(watch(trace, html));
+        let reports = std::slice::from_ref(&outcome.report);
+        // A failed run only has to stop failing: shrinking removes what was requested of it.
+        let is_guessed = recorded.is_none() && saved.check.is_none();
+        let binding = recorded.unwrap_or_else(Requested::nothing);
+        let judged = Summary::with(reports, &binding);
+        let requested = if is_guessed { enabled(&outcome.report) } else { binding };
+        let summary = Summary::with(reports, &requested);
         print_line(&print::report(&Printed {
             report: &outcome.report,
-            summary: &Summary::default(),
+            summary: &summary,
             caught: &progress::finish(),
             resources: Resources::used(),
             kept: &self.file,
             has_details: self.details,
         }))?;
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
-        let (code, is_same) =
-            (check.map_or(0, Check::exit_code), outcome.report.digest == saved.digest);
+        let is_same = outcome.report.digest == saved.digest;
         rounding::check(&self.file, &saved.config, || is_same)?;
-        let (sentence, code) = match (saved.check, check) {
-            (None, None) if is_same => ("The run passes as recorded.", code),
-            (None, None) => ("The run passes, but differs from the recorded one.", code),
-            (None, Some(_)) => ("The run fails, but passed when it was recorded.", code),
-            (Some(_), _) if saved.check != check => ("The recorded failure does not occur.", code),
-            (Some(_), _) if is_same => ("The run fails as recorded.", code),
-            (Some(_), _) => (
-                "The same check fails, but the run differs from the recorded one.",
-                Check::Determinism.exit_code(),
-            ),
-        };
-        print_line(sentence)?;
+        print_line(&comparison(saved.check, check, is_same, summary.verdict()))?;
+        if summary.exit_code() != judged.exit_code() {
+            print_line(
+                "The file does not record which of these events were requested, so they do not \
+                 change the exit code.",
+            )?;
+        }
         html.map(|path| files::write(path, show::html(&outcome))).transpose()?;
-        Ok(code)
+        let kept = |_| self.file.clone();
+        self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &judged, kept)])?;
+        let differs = check.is_some() && check == saved.check && !is_same;
+        Ok(if differs { Check::Determinism.exit_code() } else { judged.exit_code() })
+    }
+}
+
+/// Reads a saved run that this program can reproduce, and the events that were requested of it.
+fn read(path: &Path) -> anyhow::Result<(SavedRun, Option<Requested>)> {
+    let (saved, requested) = SavedRun::read_with_requested(path)?;
+    ensure!(
+        !saved.needs_extensions(),
+        "{} was recorded with a custom strategy or check, which this program does not have: call \
+         `SavedRun::replay_with` or `shrink_with` in the program that defines it",
+        path.display()
+    );
+    Ok((saved, requested))
+}
+
+/// Returns everything that may have been requested of a run.
+fn enabled(report: &Report) -> Requested {
+    let mut requested = Requested::implied_by(std::slice::from_ref(report));
+    if requested.among_drawn.is_none() {
+        requested.strategies.clone_from(&report.config.strategies);
+    }
+    requested
+}
+
+/// Says how a replay relates to the recorded run.
+fn comparison(
+    recorded: Option<Check>,
+    check: Option<Check>,
+    is_same: bool,
+    verdict: Verdict,
+) -> String {
+    let result = if verdict == Verdict::Passed {
+        "passes"
+    } else if verdict == Verdict::Incomplete {
+        "is incomplete"
+    } else {
+        "fails"
+    };
+    match (recorded, check) {
+        (None, Some(_)) => "The run fails, but no check failed when it was recorded.".to_owned(),
+        _ if recorded != check => "The recorded failure does not occur.".to_owned(),
+        _ if is_same => format!("The run {result} as recorded."),
+        (None, None) => format!("The run {result}, but differs from the recorded one."),
+        (Some(_), _) => {
+            "The same check fails, but the run differs from the recorded one.".to_owned()
+        }
     }
 }
 
 impl Shrink {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let failure = Failure::read(&self.file)?;
+        let failure = read(&self.file)?.0.into_failure().with_context(|| {
+            format!("the run in {} passed: it has no failure", self.file.display())
+        })?;
         let out = self.out.as_deref().unwrap_or(&self.file);
         files::check(None, &[Some(out)])?;
         rounding::check(&self.file, &failure.config, || {
@@ -119,7 +176,7 @@ impl Shrink {
 
 impl Show {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let saved = SavedRun::read(&self.file)?;
+        let (saved, _) = read(&self.file)?;
         files::check(Some(&self.file), &[Some(&self.html)])?;
         rounding::warn(&self.file, &saved.config);
         let page = match (self.view, self.messages) {

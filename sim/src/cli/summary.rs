@@ -11,7 +11,7 @@ use bitcraps_sim::verdict;
 
 use super::files::replay_command;
 
-/// The most strategies or nodes that a line names.
+/// The most items that a line names.
 const NAMED: usize = 5;
 
 /// Formats the verdict on a run, which is saved at `kept` if it failed. `summary` has the findings
@@ -28,8 +28,7 @@ pub(super) fn verdict(report: &Report, summary: &Summary, kept: &Path) -> String
         0 => ("no roll was settled".to_owned(), ""),
         rolls => (format!("{} settled", counted(rolls, "roll")), " dice, payouts,"),
     };
-    let is_complete = summary.vacuous.is_empty() && verdict::workload_happened(report);
-    let word = if is_complete { "PASSED" } else { "INCOMPLETE" };
+    let word = summary.verdict();
     format!(
         "{word}: no check failed; {blocks} final, {rolls}\n\
          checked: one chain, votes, chips,{game} journals, blame, recovery in time\n"
@@ -50,13 +49,15 @@ pub(super) fn attacks(report: &Report, caught: &Caught) -> String {
             "{} of {}: {}",
             counted(times, "attack"),
             counted(strategies.len() as u64, "kind"),
-            listed(strategies.iter().map(|(name, _)| name))
+            listed(strategies.iter().map(|(name, _)| name), strategies.len() as u64)
         ),
     };
     let distinct = caught.accused.union(&caught.penalised).count();
     let mut text =
         format!("tried: {tried}\ncaught: {distinct} of {}\n", counted(hostile, "hostile node"));
-    let line = |nodes: &BTreeSet<usize>, how| format!("  {how}: {}\n", listed(nodes.iter()));
+    let line = |nodes: &BTreeSet<usize>, how| {
+        format!("  {how}: {}\n", listed(nodes.iter(), nodes.len() as u64))
+    };
     for (nodes, how) in [
         (&caught.accused, "accused, with evidence"),
         (&caught.penalised, "penalised by a neighbour"),
@@ -66,12 +67,13 @@ pub(super) fn attacks(report: &Report, caught: &Caught) -> String {
     text
 }
 
-fn counted(count: u64, noun: &str) -> String {
+pub(super) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-fn listed(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
-    let more = items.len().saturating_sub(NAMED);
+/// Names the first of `count` items.
+pub(super) fn listed(items: impl Iterator<Item = impl ToString>, count: u64) -> String {
+    let more = count.saturating_sub(NAMED as u64);
     let named = items.take(NAMED).map(|item| item.to_string()).collect::<Vec<_>>().join(", ");
     if more == 0 { named } else { format!("{named} and {more} more") }
 }

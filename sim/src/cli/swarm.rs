@@ -1,22 +1,32 @@
-//! The commands `swarm` and `merge`.
+//! The command `swarm`.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bitcraps_sim::run::Report;
-use bitcraps_sim::scenario::units;
-use bitcraps_sim::swarm::{self, Summary};
+use bitcraps_sim::digest::Digest;
+use bitcraps_sim::failure::Failure;
+use bitcraps_sim::run::{self, Outcome, Report, Watch};
+use bitcraps_sim::scenario::{Options, units};
+use bitcraps_sim::swarm;
+use bitcraps_sim::verdict::Requested;
 use clap::Args;
 
 use super::flags::{RunFlags, seeds, shard};
+use super::junit::Junit;
 use super::progress::Progress;
+use super::results::{Results, failure_name};
 use super::run::Json;
-use super::{files, print, print_line};
+use super::shards::{Origin, Shard};
+use super::summary::counted;
+use super::{files, print_error, print_line, signals};
 
-/// Number of seeds whose configurations are checked before the first run.
+/// Number of seeds whose configurations are checked before the first run, and number of those that
+/// identify a scenario.
 const CHECKED_SEEDS: usize = 100;
 
 #[derive(Debug, Args)]
@@ -40,109 +50,234 @@ pub(super) struct Swarm {
     #[arg(long, value_name = "DIRECTORY")]
     keep: Option<PathBuf>,
     #[command(flatten)]
+    junit: Junit,
+    #[command(flatten)]
     flags: RunFlags,
 }
 
-#[derive(Debug, Args)]
-pub(super) struct Merge {
-    /// Files written by `swarm --json`
-    #[arg(required = true)]
-    files: Vec<PathBuf>,
-    /// Print the summary as JSON
-    #[arg(long)]
-    json: bool,
+/// The state of a running swarm, which the workers and the signal handler share.
+struct Session {
+    shard: Shard,
+    scenario: String,
+    requested: Requested,
+    keep: PathBuf,
+    log: Option<Log>,
+    junit: Junit,
+    progress: Progress,
+    started: Instant,
+    budget: Option<Duration>,
+    is_budget_spent: bool,
+    last_started: Option<u64>,
+    running: BTreeSet<u64>,
+    reports: Vec<Report>,
+    is_concluded: bool,
 }
 
 impl Swarm {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let Self { seeds: (first, last), shard, jobs, budget, .. } = self;
-        let swarm = swarm::Swarm { first, last, shard, jobs, budget };
+        let shard = Shard { range: self.seeds, index: self.shard.0, count: self.shard.1 };
+        let swarm = shard.up_to(self.seeds.1);
         let mut options = self.flags.resolve()?;
         options.draw |= options.profile.is_none() && self.flags.file().is_none();
         let config = |seed| options.config(seed).with_context(|| format!("seed {seed}"));
         swarm.seeds().take(CHECKED_SEEDS).try_for_each(|seed| config(seed).map(drop))?;
-        files::check(self.flags.file(), &[self.json.as_deref()])?;
+        files::check(self.flags.file(), &[self.json.as_deref(), self.junit.path()])?;
         files::check_directory(self.keep.as_deref())?;
-        let mut log = self.json.as_deref().map(Log::create).transpose()?;
-        let kept = |seed| self.keep.clone().unwrap_or_default().join(failure_name(seed));
+        self.junit.begin("swarm")?;
+        let session = Arc::new(Mutex::new(Session {
+            shard,
+            scenario: identify(&options)?,
+            requested: options.requested(),
+            keep: self.keep.unwrap_or_default(),
+            log: self.json.as_deref().map(Log::create).transpose()?,
+            junit: self.junit,
+            progress: Progress::new(swarm.seed_count()).within(self.budget),
+            started: Instant::now(),
+            budget: self.budget,
+            is_budget_spent: self.budget.is_some_and(|budget| budget.is_zero()),
+            last_started: None,
+            running: BTreeSet::new(),
+            reports: Vec::new(),
+            is_concluded: false,
+        }));
+        let stopped = Arc::clone(&session);
+        signals::on_stop(move |signal| {
+            let mut session = lock(&stopped);
+            session.stop(signal).unwrap_or_else(|error| print_error(&error));
+            // The other threads must write nothing more until the process has ended.
+            std::mem::forget(session);
+        })
+        .context("cannot handle signals")?;
 
-        let mut progress = Progress::new(swarm.seed_count()).within(budget);
-        let (reports, result) = swarm.try_run(config, |report, failure| {
-            progress.ran(report);
-            log.as_mut().map(|log| log.append(report)).transpose()?;
-            failure.map_or(Ok(()), |failure| failure.write(&kept(report.config.seed)))
-        });
-        progress.end();
-        let summary = Summary::with(&reports, &options.requested());
-        print_line(&print::summary(&summary, kept))?;
-        result?;
-        log.map(|log| log.sort(&reports)).transpose()?;
-        Ok(summary.exit_code())
-    }
-}
-
-impl Merge {
-    pub(super) fn run(self) -> anyhow::Result<u8> {
-        let reports = self.files.iter().map(|path| {
-            let reports = swarm::read(path)?;
-            reports.iter().for_each(|report| super::rounding::warn(path, &report.config));
-            Ok(reports)
-        });
-        let reports = reports.collect::<anyhow::Result<Vec<_>>>()?.concat();
-        let summary = Summary::of(&swarm::merge(reports));
-        // Shards usually keep their failures beside their reports.
-        let kept = |seed| {
-            let name = failure_name(seed);
-            let mut beside = self.files.iter().map(|file| file.with_file_name(&name));
-            beside.find(|path| path.exists()).unwrap_or_else(|| name.clone().into())
+        let seeds = swarm.seeds().take_while(|seed| lock(&session).start(*seed));
+        let run = |seed| {
+            let outcome = run::run(&config(seed)?, None, Watch::default());
+            lock(&session).finish(outcome)
         };
-        print_line(&match self.json {
-            true => serde_json::to_string(&summary)?,
-            false => print::summary(&summary, kept),
-        })?;
-        Ok(summary.exit_code())
+        let result = swarm::in_parallel(self.jobs, seeds, run, Ok);
+        let code = lock(&session).conclude();
+        result.and(code)
     }
 }
 
-fn failure_name(seed: u64) -> String {
-    format!("fail-{seed}.sim")
+fn lock(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
+    session.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns a digest of the networks that `options` describe, whichever seeds are run.
+fn identify(options: &Options) -> anyhow::Result<String> {
+    let mut digest = Digest::default();
+    for seed in 0..CHECKED_SEEDS as u64 {
+        digest.bytes(&serde_json::to_vec(&options.config(seed).ok())?);
+    }
+    Ok(format!("{:016x}", digest.value()))
+}
+
+impl Session {
+    /// Returns whether a seed may start.
+    fn start(&mut self, seed: u64) -> bool {
+        if !self.is_budget_spent {
+            self.last_started = Some(seed);
+            self.running.insert(seed);
+        }
+        !self.is_budget_spent
+    }
+
+    /// Saves and reports a run.
+    fn finish(&mut self, outcome: Outcome) -> anyhow::Result<()> {
+        // Decided only here, so that a line records it and `merge` can tell it from an
+        // interruption.
+        self.is_budget_spent = self.budget.is_some_and(|budget| self.started.elapsed() >= budget);
+        let failure = Failure::of(&outcome);
+        let report = outcome.report;
+        let seed = report.config.seed;
+        let origin = self.origin();
+        self.running.remove(&seed);
+        self.reports.push(report.clone());
+        self.log.as_mut().map(|log| log.append(&report, &self.requested, &origin)).transpose()?;
+        if let Some((failure, violation)) = failure.zip(report.violation.as_ref()) {
+            let path = self.kept(seed);
+            failure.write(&path)?;
+            self.progress.end();
+            let replay = files::replay_command(&path);
+            print_line(&format!("FAILED seed {seed}: {violation}\n  {replay}"))?;
+        }
+        self.progress.ran(&report);
+        Ok(())
+    }
+
+    /// Reports what is known when a signal arrives.
+    fn stop(&mut self, signal: &str) -> anyhow::Result<()> {
+        if self.is_concluded {
+            return Ok(());
+        }
+        self.progress.end();
+        let failed = self.reports.iter().filter(|report| report.violation.is_some());
+        let failed = failed.map(|report| report.config.seed).collect();
+        // First, because the summary of a large swarm takes a while.
+        let printed = print_line(&format!(
+            "STOPPED by {signal}\n  running seeds: {}\n  failed seeds: {}",
+            list(&self.running),
+            list(&failed)
+        ));
+        self.conclude().and(printed)
+    }
+
+    /// Writes the results. Returns the exit code.
+    fn conclude(&mut self) -> anyhow::Result<u8> {
+        self.is_concluded = true;
+        self.progress.end();
+        let missing = self.missing();
+        let results =
+            Results::new(std::mem::take(&mut self.reports), self.requested.clone(), missing);
+        let kept = |seed| self.kept(seed);
+        let written = self.junit.write(|| vec![results.suite("swarm", kept)]);
+        let seeds = self.shard.up_to(self.shard.range.1).seed_count();
+        if let Some(last) = self.budget_ended_after().filter(|_| results.summary.runs < seeds) {
+            print_line(&format!(
+                "the budget ended after seed {last}; {} has {}",
+                self.shard,
+                counted(seeds, "seed")
+            ))?;
+        }
+        print_line(&results.text(kept))?;
+        written?;
+        let origin = self.origin();
+        self.log.take().map(|log| log.sort(&results, &origin)).transpose()?;
+        Ok(results.judged().exit_code())
+    }
+
+    /// Describes the seeds that should have a report and have none.
+    fn missing(&self) -> Vec<String> {
+        let shard = self.shard;
+        if shard.up_to(shard.range.1).seed_count() == 0 {
+            return vec![format!("{shard} has no seed: use more seeds or fewer shards")];
+        }
+        let present = self.reports.iter().map(|report| report.config.seed).collect();
+        let missing = shard.missing(self.budget_ended_after().unwrap_or(shard.range.1), &present);
+        let running = (!self.running.is_empty())
+            .then(|| format!("seeds that started and did not finish: {}", list(&self.running)));
+        missing.into_iter().chain(running).collect()
+    }
+
+    fn budget_ended_after(&self) -> Option<u64> {
+        self.last_started.filter(|_| self.is_budget_spent)
+    }
+
+    fn origin(&self) -> Origin {
+        Origin::new(&self.scenario, self.shard, self.budget_ended_after())
+    }
+
+    fn kept(&self, seed: u64) -> PathBuf {
+        self.keep.join(failure_name(seed))
+    }
+}
+
+fn list(seeds: &BTreeSet<u64>) -> String {
+    let seeds: Vec<String> = seeds.iter().map(u64::to_string).collect();
+    if seeds.is_empty() { "none".to_owned() } else { seeds.join(", ") }
 }
 
 /// The file of reports. Each is written at once, so that an interrupted swarm keeps them.
-struct Log<'a> {
-    path: &'a Path,
+struct Log {
+    path: PathBuf,
     file: File,
     last_seed: u64,
     is_sorted: bool,
 }
 
-impl<'a> Log<'a> {
-    fn create(path: &'a Path) -> anyhow::Result<Self> {
+impl Log {
+    fn create(path: &Path) -> anyhow::Result<Self> {
         let file =
             File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
-        Ok(Self { path, file, last_seed: 0, is_sorted: true })
+        Ok(Self { path: path.to_owned(), file, last_seed: 0, is_sorted: true })
     }
 
-    fn append(&mut self, report: &Report) -> anyhow::Result<()> {
+    fn append(
+        &mut self,
+        report: &Report,
+        requested: &Requested,
+        origin: &Origin,
+    ) -> anyhow::Result<()> {
         self.is_sorted &= self.last_seed <= report.config.seed;
         self.last_seed = report.config.seed;
-        let line = serde_json::to_string(&Json::of(report))? + "\n";
+        let line = serde_json::to_string(&Json::of(report, requested).in_swarm(origin))? + "\n";
         let written = self.file.write_all(line.as_bytes());
         written.with_context(|| format!("writing {}", self.path.display()))
     }
 
     /// Replaces the file by one in the order of the seeds, if parallel runs ended out of order.
-    fn sort(self, reports: &[Report]) -> anyhow::Result<()> {
+    fn sort(self, results: &Results, origin: &Origin) -> anyhow::Result<()> {
         if self.is_sorted || !self.path.symlink_metadata().is_ok_and(|it| it.is_file()) {
             return Ok(());
         }
         let mut temporary = self.path.as_os_str().to_owned();
         temporary.push(".sorting");
-        let mut sorted = Log::create(Path::new(&temporary))?;
-        reports.iter().try_for_each(|report| sorted.append(report))?;
+        let mut sorted = Self::create(Path::new(&temporary))?;
+        results.reports.iter().try_for_each(|it| sorted.append(it, &results.requested, origin))?;
         // Windows cannot replace an open file.
         drop((self.file, sorted));
-        fs::rename(&temporary, self.path)
+        fs::rename(&temporary, &self.path)
             .with_context(|| format!("writing {}", self.path.display()))
     }
 }

@@ -13,6 +13,7 @@ use bitcraps_sim::{swarm, verdict};
 use clap::Args;
 
 use super::flags::{RunFlags, seeds};
+use super::junit::{Junit, Suite};
 use super::progress::Progress;
 use super::{files, print, print_line};
 
@@ -42,6 +43,8 @@ pub(super) struct Sweep {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
+    junit: Junit,
+    #[command(flatten)]
     flags: RunFlags,
 }
 
@@ -54,8 +57,9 @@ impl Sweep {
             "the sweep varies {name}: remove the option that sets it"
         );
         let varied = parameter.vary(&self.flags.resolve()?, self.values.as_deref())?;
-        files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg)])?;
+        files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg), self.junit.path()])?;
         files::check_directory(self.keep.as_deref())?;
+        self.junit.begin("sweep")?;
 
         let reports = self.run_all(&varied)?;
         let points = varied.iter().zip(&reports).map(|((value, _), it)| Point::of(*value, it));
@@ -70,6 +74,12 @@ impl Sweep {
         })?;
         files::write(&self.csv, sweep.csv()?)?;
         files::write(&self.svg, sweep.svg())?;
+        let suite = |(index, (value, options)): (usize, &(f64, Options))| {
+            let name = format!("{} {value}", parameter.column());
+            let kept = |seed| self.kept(*value, seed);
+            Suite::of_runs(&name, &reports[index], &options.requested(), &summaries[index], kept)
+        };
+        self.junit.write(|| varied.iter().enumerate().map(suite).collect())?;
         // A violation has a lower exit code than a test that proved nothing.
         Ok(summaries.iter().map(Summary::exit_code).filter(|code| *code > 0).min().unwrap_or(0))
     }

@@ -26,7 +26,7 @@ fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
     let swarm = shell.spawn(&format!("swarm --profile lan {SHORT} --seeds 1..999999 --json runs"));
     wait_until(|| shell.read("runs").matches('\n').count() >= 2);
     drop(swarm);
-    let summary = shell.expect(0, "merge --json runs").json();
+    let summary = shell.expect(14, "merge --json runs").json();
     assert_eq!(summary["runs"], shell.read("runs").lines().count());
 }
 
@@ -97,7 +97,7 @@ fn a_seed_that_javascript_rounded_is_pointed_out() {
     // The same digits are valid if they are the seed of the recorded run.
     shell.write("config.json", format!(r#"{{"seed": {rounded}}}"#));
     shell.expect(0, &format!("run --config config.json {SHORT} --save own.sim")).says(&cause);
-    shell.expect(0, "replay own.sim").says("The run passes as recorded.");
+    shell.expect(0, "replay own.sim").says(" as recorded.");
 }
 
 #[test]
@@ -157,6 +157,8 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("run --html same --save ./same", "same is used twice"),
         ("run file --html file", "file is used twice"),
         ("swarm --json file/runs", "cannot write file/runs"),
+        ("swarm --json same --junit same", "same is used twice"),
+        ("merge file --junit file", "file is used twice"),
         ("swarm --keep file", "cannot write to the directory file"),
         ("sweep nodes --svg file/plot", "cannot write file/plot"),
         ("sweep nodes --nodes 7", "the sweep varies nodes"),
@@ -181,7 +183,7 @@ fn a_passed_run_is_saved_replayed_and_drawn() {
     let report = shell.expect(0, &run).json();
     assert!(!cfg!(target_os = "linux") || report["peak_memory_bytes"].as_u64() > Some(1_000_000));
     assert!(!cfg!(target_os = "linux") || report["cpu_us"].as_u64() > Some(0));
-    shell.expect(0, "replay runs/ok.sim --html replay.html").says("The run passes as recorded.");
+    shell.expect(0, "replay runs/ok.sim --html replay.html").says(" as recorded.");
     shell.expect(0, "show runs/ok.sim --html show.html");
     for page in ["run.html", "replay.html", "show.html"] {
         let html = shell.read(page);

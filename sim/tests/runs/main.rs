@@ -3,7 +3,9 @@
 mod cli;
 mod crash_everywhere;
 mod deploy;
+mod extensions;
 mod isolated;
 mod networks;
 mod regressions;
 mod shell;
+mod verdicts;

@@ -1,0 +1,244 @@
+//! The command `merge`. It sorts reports into their swarms, and judges each swarm as `swarm` would.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use bitcraps_sim::run::Report;
+use bitcraps_sim::swarm::{self, Summary};
+use bitcraps_sim::verdict::{Requested, Verdict};
+use clap::Args;
+use serde::Serialize;
+
+use super::junit::Junit;
+use super::record::{self, Context, Record};
+use super::results::{Results, failure_name};
+use super::shards::{self, Plans, Shard};
+use super::summary::{counted, listed};
+use super::{files, print_line, print_warning, rounding};
+
+#[derive(Debug, Args)]
+pub(super) struct Merge {
+    /// Files written by `swarm --json`
+    #[arg(required = true)]
+    files: Vec<PathBuf>,
+    /// Print the summary as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    junit: Junit,
+}
+
+#[derive(Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    summary: &'a Summary,
+    verdict: Verdict,
+}
+
+/// The records of one swarm.
+#[derive(Default)]
+struct Group<'a> {
+    scenario: Option<String>,
+    requested: Option<Requested>,
+    files: BTreeSet<&'a Path>,
+    plans: Plans,
+    reports: BTreeMap<u64, Vec<Report>>,
+    /// The file of each failed seed.
+    failed_in: BTreeMap<u64, &'a Path>,
+    /// The events that `run` has already found missing.
+    vacuous: BTreeSet<String>,
+}
+
+/// The results of one swarm, and where they come from.
+struct Judged<'a> {
+    name: String,
+    results: Results,
+    files: BTreeSet<&'a Path>,
+    failed_in: BTreeMap<u64, &'a Path>,
+}
+
+impl Merge {
+    pub(super) fn run(self) -> anyhow::Result<u8> {
+        for file in self.files.iter().filter(|_| self.junit.path().is_some()) {
+            files::check(Some(file), &[self.junit.path()])?;
+        }
+        self.junit.begin("merge")?;
+        let mut groups = Vec::new();
+        for path in &self.files {
+            add_file(&mut groups, path)?;
+        }
+        let swarms: Vec<Judged<'_>> = groups.into_iter().map(Group::judge).collect();
+        let summary = total(&swarms);
+        let verdicts = swarms.iter().map(|swarm| swarm.results.judged().verdict());
+        let verdict = verdicts.max().unwrap_or(Verdict::Incomplete);
+        let suite = |swarm: &Judged<'_>| swarm.results.suite(&swarm.name, |seed| swarm.kept(seed));
+        self.junit.write(|| swarms.iter().map(suite).collect())?;
+        print_line(&match self.json {
+            true => serde_json::to_string(&Json { summary: &summary, verdict })?,
+            false => text(&swarms, verdict),
+        })?;
+        Ok(summary.exit_code())
+    }
+}
+
+/// Adds the records of a file to their groups. An empty file is a group of its own.
+fn add_file<'a>(groups: &mut Vec<Group<'a>>, path: &'a Path) -> anyhow::Result<()> {
+    let records = record::read(path)?;
+    if records.is_empty() {
+        groups.push(Group { files: BTreeSet::from([path]), ..Group::default() });
+    }
+    let is_old = |it: &Record| it.context.requested.is_none() && it.context.vacuous.is_none();
+    if records.iter().any(is_old) {
+        print_warning(&format!(
+            "{} does not record its swarm's seeds and options, so missing runs and events may go \
+             unnoticed: repeat the swarm with this release",
+            path.display()
+        ));
+    }
+    let guessed =
+        guess_plan(records.iter().filter(|it| is_old(it)).map(|it| it.report.config.seed));
+    // Only the last lines of a file know that its budget has ended.
+    let mut plans = BTreeMap::<(usize, Shard), u64>::new();
+    for mut record in records {
+        if record.context.vacuous.is_some() {
+            record.context.requested.get_or_insert_with(Requested::nothing);
+        }
+        rounding::warn(path, &record.report.config);
+        let plan = record.context.swarm.as_ref().map(|origin| origin.plan()).transpose();
+        let plan = plan.with_context(|| format!("{}: invalid key `swarm`", path.display()))?;
+        let plan = plan.or(guessed.filter(|_| is_old(&record)));
+        let index = groups.iter().position(|group| group.accepts(&record)).unwrap_or_else(|| {
+            groups.push(Group::default());
+            groups.len() - 1
+        });
+        if let Some((shard, last)) = plan {
+            plans.entry((index, shard)).and_modify(|it| *it = last.min(*it)).or_insert(last);
+        }
+        groups[index].add(record, path);
+    }
+    for ((index, shard), last) in plans {
+        groups[index].plans.entry(shard).and_modify(|it| *it = last.max(*it)).or_insert(last);
+    }
+    Ok(())
+}
+
+/// Recognises a shard that does not record its range by its evenly spaced seeds. Only the seeds
+/// between its first two are required, because a budget may have ended the other shards earlier.
+fn guess_plan(seeds: impl Iterator<Item = u64>) -> Option<(Shard, u64)> {
+    let seeds = Vec::from_iter(seeds.collect::<BTreeSet<u64>>());
+    let &[first, second, ..] = &seeds[..] else { return None };
+    let count = second - first;
+    let is_even = seeds.windows(2).all(|pair| pair[1] - pair[0] == count);
+    is_even.then_some((Shard { range: (first, second), count, index: first % count }, second))
+}
+
+impl<'a> Group<'a> {
+    /// Without a recorded scenario, two networks for one seed show that there are two swarms.
+    fn accepts(&self, Record { report, context }: &Record) -> bool {
+        let scenario = context.swarm.as_ref().map(|origin| &origin.scenario);
+        let same_seed = self.reports.get(&report.config.seed).and_then(|reports| reports.first());
+        !self.reports.is_empty()
+            && self.scenario.as_ref() == scenario
+            && self.requested == context.requested
+            && same_seed.is_none_or(|other| other.config == report.config)
+    }
+
+    fn add(&mut self, Record { report, context }: Record, path: &'a Path) {
+        let Context { requested, swarm, vacuous } = context;
+        self.scenario = swarm.map(|origin| origin.scenario);
+        self.requested = requested;
+        self.vacuous.extend(vacuous.into_iter().flatten());
+        self.files.insert(path);
+        if report.violation.is_some() {
+            self.failed_in.insert(report.config.seed, path);
+        }
+        self.reports.entry(report.config.seed).or_default().push(report);
+    }
+
+    fn judge(self) -> Judged<'a> {
+        let Self { requested, files, plans, reports, failed_in, vacuous, .. } = self;
+        let name = listed(files.iter().map(|path| path.display()), files.len() as u64);
+        let missing = match reports.is_empty() {
+            true => vec![format!("{name} has no report")],
+            false => shards::missing(&plans, &reports.keys().copied().collect()),
+        };
+        let reports: Vec<Report> = reports.into_values().flatten().collect();
+        let requested = requested.unwrap_or_else(|| guess_requested(&reports));
+        let mut results = Results::new(reports, requested, missing);
+        extend_distinct(&mut results.summary.vacuous, vacuous);
+        Judged { name, results, files, failed_in }
+    }
+}
+
+/// Returns what was requested of a swarm that does not record it. Its seeds may draw other networks
+/// by now, so a drawn swarm is recognised by having another network for each seed.
+fn guess_requested(reports: &[Report]) -> Requested {
+    let implied = Requested::implied_by(reports);
+    let by_seed: BTreeMap<_, _> = reports.iter().map(|it| (it.config.seed, &it.config)).collect();
+    let configs: Vec<_> = by_seed.into_values().collect();
+    let [first, _, ..] = configs[..] else { return implied };
+    let is_drawn = configs.windows(2).all(|pair| {
+        (&pair[0].link, pair[0].faults, &pair[0].workload)
+            != (&pair[1].link, pair[1].faults, &pair[1].workload)
+    });
+    // Strategies that are not named are drawn from the seed.
+    let are_named = configs.iter().all(|config| config.strategies == first.strategies);
+    let strategies = if are_named { first.strategies.clone() } else { Vec::new() };
+    Requested { strategies, ..if is_drawn { Requested::nothing() } else { implied } }
+}
+
+impl Judged<'_> {
+    /// Returns the file of a failed seed. Shards usually keep it beside their reports.
+    fn kept(&self, seed: u64) -> PathBuf {
+        let name = failure_name(seed);
+        let files = self.failed_in.get(&seed).into_iter().chain(&self.files);
+        let mut beside = files.map(|file| file.with_file_name(&name));
+        beside.find(|path| path.exists()).unwrap_or_else(|| name.clone().into())
+    }
+}
+
+/// Returns the counts of all swarms, with the findings of each. Their statistics are not pooled:
+/// equal seeds throw equal dice.
+fn total(swarms: &[Judged<'_>]) -> Summary {
+    if let [swarm] = swarms {
+        return swarm.results.judged();
+    }
+    let reports = swarms.iter().flat_map(|swarm| swarm.results.reports.iter().cloned());
+    let mut total = Summary {
+        failures: BTreeMap::new(),
+        failed: BTreeMap::new(),
+        vacuous: Vec::new(),
+        ..Summary::with(&swarm::merge(reports.collect()), &Requested::nothing())
+    };
+    for summary in swarms.iter().map(|swarm| swarm.results.judged()) {
+        for (message, seeds) in summary.failures {
+            total.failures.entry(message).or_default().extend(seeds);
+        }
+        for (seed, check) in summary.failed {
+            // The more severe failure has the lower exit code.
+            let kept = total.failed.entry(seed).or_insert(check);
+            *kept = std::cmp::min_by_key(*kept, check, |check| check.exit_code());
+        }
+        extend_distinct(&mut total.vacuous, summary.vacuous);
+    }
+    total
+}
+
+fn extend_distinct(list: &mut Vec<String>, items: impl IntoIterator<Item = String>) {
+    for item in items {
+        if !list.contains(&item) {
+            list.push(item);
+        }
+    }
+}
+
+fn text(swarms: &[Judged<'_>], verdict: Verdict) -> String {
+    let text = |swarm: &Judged<'_>| swarm.results.text(|seed| swarm.kept(seed));
+    if let [swarm] = swarms {
+        return text(swarm);
+    }
+    let sections = swarms.iter().map(|swarm| format!("== {} ==\n{}\n", swarm.name, text(swarm)));
+    let count = counted(swarms.len() as u64, "swarm");
+    format!("{}{verdict}: the worst verdict of {count}", sections.collect::<String>())
+}

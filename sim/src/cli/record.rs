@@ -1,0 +1,87 @@
+//! Reads the lines of `swarm --json` and `run --json`.
+
+use std::fmt;
+use std::path::Path;
+
+use bitcraps_sim::run::Report;
+use bitcraps_sim::swarm::REPORTS_BYTES;
+use bitcraps_sim::verdict::Requested;
+use serde::de::value::{MapAccessDeserializer, StringDeserializer};
+use serde::de::{DeserializeSeed, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+
+use super::shards::Origin;
+
+/// A report, with the keys that the command line adds to it.
+pub(super) struct Record {
+    pub(super) report: Report,
+    pub(super) context: Context,
+}
+
+/// What a report alone does not say. Files of 0.4.0 and earlier have at most `vacuous`.
+#[derive(Default)]
+pub(super) struct Context {
+    pub(super) requested: Option<Requested>,
+    /// Only from `swarm`.
+    pub(super) swarm: Option<Origin>,
+    /// Only from `run`.
+    pub(super) vacuous: Option<Vec<String>>,
+}
+
+pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Record>> {
+    Ok(bitcraps_api::user_file::read_values(path, REPORTS_BYTES)?)
+}
+
+// `#[serde(flatten)]` would buffer all unknown keys, which exhausts the memory on a large wrong
+// file.
+impl<'de> Deserialize<'de> for Record {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(RecordVisitor)
+    }
+}
+
+struct RecordVisitor;
+
+impl<'de> Visitor<'de> for RecordVisitor {
+    type Value = Record;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("the report of a run")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Record, A::Error> {
+        let mut context = Context::default();
+        let keys = ReportKeys { map, context: &mut context };
+        let report = Report::deserialize(MapAccessDeserializer::new(keys))?;
+        Ok(Record { report, context })
+    }
+}
+
+/// A map without the keys of [`Context`], whose values it stores as it passes them.
+struct ReportKeys<'a, A> {
+    map: A,
+    context: &'a mut Context,
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for ReportKeys<'_, A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.map.next_key::<String>()? {
+            match key.as_str() {
+                "requested" => self.context.requested = self.map.next_value()?,
+                "swarm" => self.context.swarm = self.map.next_value()?,
+                "vacuous" => self.context.vacuous = self.map.next_value()?,
+                _ => return seed.deserialize(StringDeserializer::new(key)).map(Some),
+            }
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}
