@@ -1,10 +1,10 @@
 # Runs a swarm as 64 pods. Pod i runs shard i, without coordination; `bitcraps-sim merge` combines the
-# results. It needs the image of the Dockerfile beside it, and a ReadWriteMany volume claim
-# `bitcraps-swarm`.
+# results, and fails if a shard is missing or was interrupted. It needs the image of the Dockerfile
+# beside it, and a ReadWriteMany volume claim `bitcraps-swarm`.
 #
 #   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
 #   kubectl apply -f sim/deploy/kubernetes.yaml
-#   bitcraps-sim merge results/*.jsonl
+#   bitcraps-sim merge results/*.jsonl --junit swarm.xml
 apiVersion: batch/v1
 kind: Job
 metadata:

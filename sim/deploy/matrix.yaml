@@ -1,5 +1,5 @@
 # Runs a swarm every night as a matrix of eight jobs (GitHub Actions; copy it to .github/workflows). The
-# seeds depend on the date, so that every night tries new ones.
+# seeds depend on the run number, so that every night tries new ones.
 name: swarm
 on:
   schedule:
@@ -14,8 +14,9 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: cargo build --release --locked -p bitcraps-sim
+      # All shards need the same range, also one that is repeated on a later day.
       - run: |
-          first=$(( $(date +%s) / 86400 * 100000 ))
+          first=$(( GITHUB_RUN_NUMBER * 100000 ))
           target/release/bitcraps-sim swarm --seeds=$first..$(( first + 99999 )) --shard=${{ matrix.shard }}/8 --jobs=2 --budget=1h --json=shard-${{ matrix.shard }}.jsonl --keep=.
       - if: always()
         uses: actions/upload-artifact@v4
@@ -34,4 +35,10 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
-      - run: target/release/bitcraps-sim merge shard-*.jsonl
+      # Fails if a run failed, or if a shard is missing or was interrupted.
+      - run: target/release/bitcraps-sim merge shard-*.jsonl --junit=swarm.xml
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: junit
+          path: swarm.xml

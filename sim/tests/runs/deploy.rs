@@ -6,6 +6,8 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
+use crate::shell::Shell;
+
 fn sim(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_bitcraps-sim")).args(arguments).output().expect("it runs")
 }
@@ -139,7 +141,16 @@ fn the_matrix_runs_every_shard_once() {
     let arguments = line.replace("${{ matrix.shard }}", "1").replace("$(( first + 99999 ))", "9");
     assert!(arguments.contains(&format!("--shard=1/{}", shards.len())), "{arguments}");
     let arguments: Vec<String> = arguments.split_whitespace().skip(1).map(str::to_owned).collect();
-    works(&arguments, "1", tempfile::tempdir().unwrap().path());
+    let shell = Shell::new();
+    works(&arguments, "1", &shell.path("."));
+
+    // The merge notices the shard of seed 2, which has not run, and uploads its result.
+    let steps = workflow["jobs"]["merge"]["steps"].as_array().unwrap();
+    let mut scripts = steps.iter().filter_map(|step| step["run"].as_str());
+    let merge = scripts.find_map(|it| it.strip_prefix("target/release/bitcraps-sim ")).unwrap();
+    shell.expect(14, &merge.replace("shard-*.jsonl", "out.jsonl"));
+    let uploaded = steps.last().unwrap()["with"]["path"].as_str().unwrap();
+    assert!(shell.read(uploaded).contains("shard 2/8 of seeds 1..2 has no report"));
 }
 
 #[test]
