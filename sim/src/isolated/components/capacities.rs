@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::event::{LinkId, Record};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
@@ -11,7 +12,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Flaws, LimitGroup, Packet, Simulation};
 use bitcraps_protocol::time::Time;
 
-use super::members::{keys_of, seal};
+use super::members::{keys_of, open, seal};
 use super::neighbours::{Rig, Wire};
 use super::relays::RELAY;
 use super::same;
@@ -19,10 +20,17 @@ use super::script::{Script, clear_links, ends, start};
 
 const VALIDATORS: usize = 4;
 const MAX_CIRCUITS: usize = 128;
+const REPLACEMENTS: usize = 64;
 const IDLE_MS: u64 = 20_000;
 const REFRESH_MS: u64 = 2_000;
 
-/// A member replaces idle circuits, and accepts no more than the limit.
+/// The outcomes of a request: whether it is served, and whether its circuit is new.
+const NEW: (bool, bool) = (true, true);
+const KEPT: (bool, bool) = (true, false);
+const REFUSED: (bool, bool) = (false, false);
+
+/// A member replaces idle circuits, and keeps no more than the limit. Accepted circuits shut out
+/// neither a further member nor its own circuits.
 pub(super) fn circuits(rng: &mut Rng) -> Result<()> {
     let script = Script::new(VALIDATORS, rng)?;
     let stored = StoredKeys::of(NetworkKey::first(rng));
@@ -30,38 +38,71 @@ pub(super) fn circuits(rng: &mut Rng) -> Result<()> {
     let own = script.members[VALIDATORS].peer();
     let mut rig = start(Setup { keys: stored, ..script.setup(VALIDATORS) }, &[])?;
     let relay = rig.join(rng)?;
-    let is_served = |rig: &mut Rig<Node>, peer| -> Result<bool> {
+    // Returns whether a request is served, and whether its circuit is new: those begin with a greeting.
+    let request = |rig: &mut Rig<Node>, relay, peer| -> Result<(bool, bool)> {
         let message = seal(&keys, &Packet::AskEnds(Epoch(0)), Some((peer, own)))?.encode();
         rig.packets(relay);
         rig.unicast(relay, &Packet::Relayed { peer, message })?;
-        Ok(recipients(rig, relay).contains(&peer))
+        let opened = |packet| {
+            let Packet::Relayed { message, .. } = packet else { return None };
+            open(&keys, &Packet::decode(&message).ok()?, (own, peer))
+        };
+        let responses: Vec<_> = rig.packets(relay).into_iter().filter_map(opened).collect();
+        let is_greeting = |it: &Packet| {
+            matches!(it, Packet::Consensus(Message::Request(Request::Notarization { .. })))
+        };
+        Ok((
+            responses.iter().any(|it| matches!(it, Packet::Ends(_))),
+            responses.iter().any(is_greeting),
+        ))
     };
+    // The circuits of these peers are accepted before it opens any.
+    let early: Vec<_> = (0..3).map(|_| PeerId(rng.bytes32())).collect();
+    for peer in &early {
+        same("the first request of a member", request(&mut rig, relay, *peer)?, NEW)?;
+    }
     let validators = script.members[..VALIDATORS].iter();
-    let listed = validators.filter_map(|it| it.peer().0.first_chunk().copied());
+    let listed = validators.map(|it| it.peer()).chain(early.iter().copied());
+    let listed = listed.filter_map(|it| it.0.first_chunk().copied());
     rig.send(relay, &Wire::Neighbours([RELAY].into_iter().chain(listed).collect()))?;
     rig.wait_ms(250)?;
-    let first = recipients(&mut rig, relay);
+    let early = BTreeSet::from_iter(early);
+    let first = &recipients(&mut rig, relay) - &early;
     same("circuits that it opens", first.len(), 3)?;
 
     rig.wait_ms(REFRESH_MS * (1 + rng.below(9)))?;
     for peer in &first {
-        ensure!(is_served(&mut rig, *peer)?, "an open circuit is not served");
+        same("a request over an open circuit", request(&mut rig, relay, *peer)?, KEPT)?;
     }
     rig.wait_ms(IDLE_MS)?;
-    ensure!(recipients(&mut rig, relay).is_subset(&first), "a circuit is replaced early");
+    let known = &first | &early;
+    ensure!(recipients(&mut rig, relay).is_subset(&known), "a circuit is replaced early");
     rig.wait_ms(REFRESH_MS)?;
-    ensure!(!recipients(&mut rig, relay).is_subset(&first), "no idle circuit is replaced");
+    let second = &recipients(&mut rig, relay) - &known;
+    let opened = *second.first().context("no idle circuit is replaced")?;
 
-    let peers: Vec<_> = (first.len()..=MAX_CIRCUITS).map(|_| PeerId(rng.bytes32())).collect();
-    for (open, peer) in (first.len()..).zip(&peers) {
-        let what = format!("a circuit is accepted beside {open} others");
-        same(&what, is_served(&mut rig, *peer)?, open < MAX_CIRCUITS)?;
+    let crowded = rig.join(rng)?;
+    let guest = PeerId(rng.bytes32());
+    let crowd: Vec<_> = (1..MAX_CIRCUITS + REPLACEMENTS).map(|_| PeerId(rng.bytes32())).collect();
+    let (fitting, further) = crowd.split_at(MAX_CIRCUITS - 1);
+    same("the first request of a guest", request(&mut rig, relay, guest)?, NEW)?;
+    for peer in fitting {
+        same("a first request below the limit", request(&mut rig, crowded, *peer)?, NEW)?;
     }
-    ensure!(is_served(&mut rig, peers[0])?, "an open circuit is not served at the limit");
-    // The relay does not list these peers, so the next refresh closes their circuits.
+    same("the oldest circuit at the limit", request(&mut rig, crowded, crowd[0])?, KEPT)?;
+    for peer in further {
+        same("a first request at the limit", request(&mut rig, crowded, *peer)?, NEW)?;
+    }
+    let replaced = crowd[REPLACEMENTS - 1];
+    same("a replacement above the rate limit", request(&mut rig, crowded, replaced)?, REFUSED)?;
+    same("the oldest remaining circuit", request(&mut rig, crowded, crowd[REPLACEMENTS])?, KEPT)?;
+    same("an older circuit through another relay", request(&mut rig, relay, guest)?, KEPT)?;
+    same("its own circuit at the limit", request(&mut rig, relay, opened)?, KEPT)?;
+    let late = PeerId(rng.bytes32());
+    same("a first request through another relay", request(&mut rig, relay, late)?, NEW)?;
+    // The relays do not list these peers, so the next refresh closes their circuits.
     rig.wait_ms(REFRESH_MS)?;
-    ensure!(is_served(&mut rig, PeerId(rng.bytes32()))?, "closed circuits still count");
-    Ok(())
+    same("a request of a peer that had left", request(&mut rig, relay, guest)?, NEW)
 }
 
 /// A node that starts from `journal` with pages too small for two ends serves one at a time.

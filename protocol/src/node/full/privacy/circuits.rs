@@ -8,6 +8,10 @@
 //! A node opens a few circuits itself, to the relay's peers that are validators or, failing that,
 //! players. It accepts more from others. A relay can drop and replay messages, and members can
 //! impersonate each other, so everything received is verified by hash or signature, or is a hint.
+//!
+//! Status messages keep a circuit open indefinitely. Accepted circuits therefore never take the
+//! place of a node's own, and at their limit a new one replaces an old one. Otherwise the members
+//! that came first could shut all others out.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -22,7 +26,11 @@ use crate::time::Time;
 
 /// The number of circuits that a node opens itself.
 const TARGET_CIRCUITS: usize = 3;
+/// The number of circuits that it accepts besides.
 const MAX_CIRCUITS: Limit<usize> = Limit::capacity(128, 4, "circuit limit reached");
+/// The rate at which the peers of one relay may replace accepted circuits. A hostile relay can name
+/// any number of peers, and each starts with a full work budget.
+const REPLACEMENT_RATE: Rate = Rate { burst: 64, per_second: 16 };
 /// The time after connecting to a relay by which its peers are known.
 const FIRST_REFRESH: Duration = Duration::from_millis(250);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
@@ -48,6 +56,8 @@ pub(crate) struct Circuits {
     last_target: PeerId,
     /// Each peer's work budget, as for a link.
     work: Buckets<PeerId>,
+    /// Each relay's budget for replacing circuits.
+    replacements: Buckets<LinkId>,
     /// The requests for the newest key, without which there are no circuits.
     key_sync: KeySync,
     /// Per relay too, because a hostile relay can name any peer as the sender.
@@ -59,6 +69,17 @@ struct Circuit {
     relay: LinkId,
     peer: PeerId,
     last_received: Time,
+    /// Whether this node has opened it.
+    is_own: bool,
+}
+
+/// The circuit of a received message.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Accepted {
+    pub(super) link: LinkId,
+    pub(super) is_new: bool,
+    /// The circuit that the caller must close to make room.
+    pub(super) replaced: Option<LinkId>,
 }
 
 impl Circuits {
@@ -70,6 +91,7 @@ impl Circuits {
             refresh_at: Time::ZERO,
             last_target: own,
             work: Buckets::new(work, MAX_CIRCUITS.real),
+            replacements: Buckets::new(REPLACEMENT_RATE, MAX_CIRCUITS.real),
             key_sync: KeySync::default(),
             key_sync_limits: Buckets::new(KEY_SYNC_RATE, MAX_CIRCUITS.real),
         }
@@ -97,9 +119,11 @@ impl Circuits {
         self.circuits.keys().copied()
     }
 
-    /// Returns up to [`TARGET_CIRCUITS`] circuits, newest first.
-    pub(crate) fn newest(&self) -> Vec<LinkId> {
-        self.links().take(TARGET_CIRCUITS).collect()
+    /// Returns up to [`TARGET_CIRCUITS`] circuits: its own, and then the newest accepted ones.
+    pub(crate) fn preferred(&self) -> Vec<LinkId> {
+        let mut links = self.select(|circuit| circuit.is_own);
+        links.extend(self.accepted().map(|(link, _)| link).take(TARGET_CIRCUITS - links.len()));
+        links
     }
 
     /// Charges a circuit's peer for work. Returns `false` if `link` is not a circuit.
@@ -133,7 +157,7 @@ impl Circuits {
         self.select(|circuit| circuit.relay == relay)
     }
 
-    /// If there are too few circuits, opens one to the next of `candidates` that is connected to
+    /// If it has too few circuits of its own, opens one to the next of `candidates` that is connected to
     /// one of `relays` but not to this node.
     pub(super) fn open_next(
         &mut self,
@@ -142,7 +166,7 @@ impl Circuits {
         relays: &[LinkId],
         candidates: impl Iterator<Item = PeerId>,
     ) -> Option<(LinkId, PeerId)> {
-        if self.circuits.len() >= TARGET_CIRCUITS {
+        if self.circuits.values().filter(|it| it.is_own).count() >= TARGET_CIRCUITS {
             return None;
         }
         let is_new =
@@ -151,38 +175,56 @@ impl Circuits {
         let routes = candidates.filter(is_new).filter_map(route);
         let (relay, peer) = routes.min_by_key(|(_, peer)| (*peer <= self.last_target, *peer))?;
         self.last_target = peer;
-        Some((self.open(now, relay, peer), peer))
+        Some((self.open(Circuit { relay, peer, last_received: now, is_own: true }), peer))
     }
 
-    /// Accounts for an authentic message from `peer`. Returns its circuit and whether that is new,
-    /// or `None` if the peer's budget or the circuit limit is exhausted.
+    /// Accounts for an authentic message from `peer`. Returns its circuit, or `None` if the peer's
+    /// work budget or the relay's budget for replacements is exhausted.
     pub(super) fn accept(
         &mut self,
         now: Time,
         relay: LinkId,
         peer: PeerId,
         hooks: &Hooks,
-    ) -> Option<(LinkId, bool)> {
+    ) -> Option<Accepted> {
         if !self.work.take(now, &peer, 1) {
             return None;
         }
         if let Some((link, circuit)) = self.circuits.iter_mut().find(|(_, it)| it.peer == peer) {
             circuit.last_received = now;
-            return Some((*link, false));
+            return Some(Accepted { link: *link, is_new: false, replaced: None });
         }
-        let has_room = !hooks.exceeds(self.circuits.len() + 1, MAX_CIRCUITS);
-        has_room.then(|| (self.open(now, relay, peer), true))
+        let is_full = hooks.exceeds(self.accepted().count() + 1, MAX_CIRCUITS);
+        if is_full && !self.replacements.take(now, &relay, 1) {
+            return None;
+        }
+        let replaced = is_full.then(|| self.victim()).flatten();
+        let link = self.open(Circuit { relay, peer, last_received: now, is_own: false });
+        Some(Accepted { link, is_new: true, replaced })
     }
 
     pub(super) fn close(&mut self, link: LinkId) {
         self.circuits.remove(&link);
     }
 
-    fn open(&mut self, now: Time, relay: LinkId, peer: PeerId) -> LinkId {
+    fn open(&mut self, circuit: Circuit) -> LinkId {
         let link = self.next_id;
         self.next_id = LinkId(link.0 - 1);
-        self.circuits.insert(link, Circuit { relay, peer, last_received: now });
+        self.circuits.insert(link, circuit);
         link
+    }
+
+    /// Returns the circuits that peers have opened, newest first, each with its relay.
+    fn accepted(&self) -> impl Iterator<Item = (LinkId, LinkId)> {
+        self.circuits.iter().filter(|(_, it)| !it.is_own).map(|(link, it)| (*link, it.relay))
+    }
+
+    /// Returns the oldest accepted circuit of the relay that has the most, so that a hostile relay
+    /// displaces only its own.
+    fn victim(&self) -> Option<LinkId> {
+        let mut counts = BTreeMap::<LinkId, usize>::new();
+        self.accepted().for_each(|(_, relay)| *counts.entry(relay).or_default() += 1);
+        self.accepted().max_by_key(|(link, relay)| (counts[relay], *link)).map(|(link, _)| link)
     }
 
     fn to(&self, peer: PeerId) -> Option<LinkId> {

@@ -23,6 +23,7 @@ use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
 use crate::wire::{Hash, List, encode};
+use circuits::Accepted;
 pub(super) use circuits::Circuits;
 use key_sync::KeySync;
 pub(crate) use keys::Privacy;
@@ -424,9 +425,9 @@ impl Node {
         // No penalty, because the relay cannot check the message.
         let Unsealed::Open { message, key: key @ Some(_) } = opened else { return };
         // Charged only now, so that a sender without the key cannot use up a member's budget.
-        let Some((link, is_new)) = self.circuits.accept(self.now, relay, peer, &self.hooks) else {
-            return;
-        };
+        let accepted = self.circuits.accept(self.now, relay, peer, &self.hooks);
+        let Some(Accepted { link, is_new, replaced }) = accepted else { return };
+        self.close_circuits(Vec::from_iter(replaced));
         if is_new {
             self.on_member_up(link, peer);
         }
