@@ -14,5 +14,6 @@ pub use crate::consensus::twins;
 pub use crate::hooks::{
     AccountLimits, Coverage, Flaw, Flaws, LimitGroup, Shared, Signatures, Simulation, Verdicts,
 };
+pub use crate::mesh::simulated::LinkBudget;
 pub use crate::node::{Agreement, Heard, Incoming, Outgoing, Packet, To, counted_variants};
 pub use crate::observation::Observation;

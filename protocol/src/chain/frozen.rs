@@ -13,11 +13,19 @@ use super::state::{Meta, PENDING_ROLLS, PendingRoll, State};
 use super::{TableId, rules};
 use crate::beacon::generation::Generation;
 use crate::block::View;
+use crate::hooks::{Hooks, Limit, LimitGroup};
 use crate::identity::PeerId;
 
 /// The age at which a stranded roll is frozen, in views. Each of 128 validators has led twice by
 /// then, and would have recorded the coin if it had it.
 const FREEZE_VIEWS: u64 = 256;
+
+const MAX_PENDING: Limit<usize> = Limit {
+    real: PENDING_ROLLS,
+    scaled: 4,
+    group: LimitGroup::PendingRolls,
+    counter: "pending roll limit reached",
+};
 
 impl Generation {
     /// Whether a roll is pending under a retired key. Such a key is dropped with its last roll.
@@ -128,7 +136,8 @@ impl Execution<'_> {
     /// Whether another roll may be pending (F5).
     pub(super) fn has_room_for_roll(&self) -> bool {
         let has_redraws = self.writes.council().is_some_and(|it| it.rules >= rules::REDRAW);
-        has_room(&self.writes.meta().pending, self.writes.generation().filter(|_| has_redraws))
+        let generation = self.writes.generation().filter(|_| has_redraws);
+        has_room(&self.writes.meta().pending, generation, &self.terms.hooks)
     }
 
     /// F3: names the faulty dealers at the tables whose rolls the `ended` epoch leaves frozen.
@@ -141,11 +150,11 @@ impl Execution<'_> {
 }
 
 /// Rolls under a key that may be retired count twice, so that they leave room if they are stranded.
-fn has_room(pending: &[PendingRoll], generation: Option<&Generation>) -> bool {
+fn has_room(pending: &[PendingRoll], generation: Option<&Generation>, hooks: &Hooks) -> bool {
     let unconfirmed = generation.filter(|it| it.may_be_retired());
     let at_risk =
         unconfirmed.map_or(0, |key| pending.iter().filter(|it| key.is_key_of(it)).count());
-    pending.len() + at_risk < PENDING_ROLLS
+    !hooks.exceeds(pending.len() + at_risk + 1, MAX_PENDING)
 }
 
 #[cfg(test)]
@@ -167,7 +176,7 @@ mod tests {
         let mut fill = |key: &Generation| {
             let Generation { epoch, version: key_version, .. } = *key;
             let table = TableId(1);
-            while has_room(&pending, Some(key)) {
+            while has_room(&pending, Some(key), &Hooks::default()) {
                 pending.push(PendingRoll {
                     epoch,
                     view: View(1),

@@ -1,4 +1,5 @@
-//! Counters for the rejections, faults and exceeded limits that simulated nodes report.
+//! Counters for the rejections, faults, exceeded limits and successful fallbacks that simulated
+//! nodes report.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

@@ -13,6 +13,8 @@ pub enum LimitGroup {
     Timers,
     /// The work of a block's settlements and house rolls.
     BlockWork,
+    /// The number of pending rolls.
+    PendingRolls,
 }
 
 /// A limit, and its value in a simulation that scales down its group.
@@ -36,7 +38,7 @@ impl Hooks {
     pub(crate) fn exceeds<T: Copy + PartialOrd>(&self, value: T, limit: Limit<T>) -> bool {
         let exceeds = value > if self.is_scaled(limit.group) { limit.scaled } else { limit.real };
         if exceeds {
-            self.count_exceeded(limit.counter);
+            self.count(limit.counter);
         }
         exceeds
     }
@@ -48,7 +50,8 @@ impl Hooks {
         self.flaws.is_scaled(group)
     }
 
-    fn count_exceeded(&self, counter: &'static str) {
+    /// Increments one of the simulation's counters.
+    pub(crate) fn count(&self, counter: &'static str) {
         self.coverage.count(counter);
     }
 }
@@ -60,5 +63,5 @@ impl Hooks {
         false
     }
 
-    const fn count_exceeded(&self, _: &'static str) {}
+    pub(crate) const fn count(&self, _: &'static str) {}
 }

@@ -20,9 +20,9 @@ const MARGIN_DIVISOR: u64 = 8;
 /// One link's outbound traffic.
 #[derive(Debug)]
 pub(super) struct Pacer {
-    bytes: Meter,
-    frames: Meter,
-    digests: Meter,
+    pub(super) bytes: Meter,
+    pub(super) frames: Meter,
+    pub(super) digests: Meter,
     paused_until: Option<Time>,
 }
 

@@ -139,16 +139,14 @@ impl Node {
             key,
         });
         if self.privacy.is_excused(link) && self.privacy.is_over_budget(self.now, link) {
-            #[cfg(feature = "simulation")]
-            self.hooks.coverage.count("relay's gossip throttled");
+            self.hooks.count("relay's gossip throttled");
             return self.allow_redelivery();
         }
         if matches!(packet, Packet::AskGenesis) {
             self.charge_strictly(link, traits.work);
         } else if let Some(kind) = work_of(&packet, &traits) {
             if self.mesh.is_throttled(self.now, link, kind) {
-                #[cfg(feature = "simulation")]
-                self.hooks.coverage.count("link throttled");
+                self.hooks.count("link throttled");
                 return self.allow_redelivery();
             }
             if traits.work > 0 {
@@ -180,6 +178,9 @@ impl Node {
             | Packet::InEpoch { .. } => unreachable!("handled above"),
             Packet::Share { view, key, index, share } => {
                 if self.verify_share(key, link, view, index, share) {
+                    if self.gossip.is_none() {
+                        self.hooks.count("requested share received");
+                    }
                     self.relay();
                 }
             }

@@ -12,12 +12,13 @@ use super::{Route, SUPPLEMENT_COST, UNKNOWN_ROTATION_COST};
 use crate::consensus::Decided;
 use crate::event::LinkId;
 use crate::identity::PeerId;
-use crate::keyring::{Endorsed, Envelope};
+use crate::keyring::{Endorsed, Envelope, Heard};
 use crate::mesh::{Lane, PAYLOAD_BYTES, Work};
 use crate::node::common::packet::{Packet, RELAYED_BYTES};
 use crate::node::common::sealing::Scope;
 use crate::node::full::Node;
 use crate::time::Time;
+use crate::wire::Hash;
 
 /// The interval between requests. Any stranger can cause them, so it doubles up to a limit.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
@@ -131,7 +132,7 @@ impl Node {
     fn on_synced_rotation(&mut self, route: Route, endorsed: &Endorsed) {
         self.charge(route.relay, UNKNOWN_ROTATION_COST);
         match self.privacy.on_rotation(self.now, endorsed) {
-            Ok(heard) => self.report_rotation(endorsed.id(), heard),
+            Ok(heard) => self.report_synced(endorsed.id(), heard),
             Err(_) => self.sync_ends(route),
         }
     }
@@ -142,11 +143,21 @@ impl Node {
             return;
         }
         match self.privacy.learn_ends(self.now, ends, &self.hooks) {
-            Ok(Some((id, heard))) => self.report_rotation(id, heard),
+            Ok(Some((id, heard))) => {
+                self.hooks.count("epoch ends fetched through a relay");
+                self.report_synced(id, heard);
+            }
             // There may be another page.
             Ok(None) => self.sync_ends(route),
             Err(_) => _ = self.circuits.key_sync_mut().asked.remove(&route.peer),
         }
+    }
+
+    fn report_synced(&mut self, id: Hash, heard: Heard) {
+        if heard == Heard::Changed {
+            self.hooks.count("key fetched through a relay");
+        }
+        self.report_rotation(id, heard);
     }
 
     fn sync_ends(&mut self, route: Route) {

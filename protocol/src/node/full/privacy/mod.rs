@@ -156,6 +156,9 @@ impl Node {
             return self.remind_of_rotation(key);
         };
         if let Some(heard) = self.privacy.on_late_rotation(self.now, key, &endorsed) {
+            if heard == Heard::Changed {
+                self.hooks.count("key fork repaired");
+            }
             self.report_rotation(endorsed.id(), heard);
         }
         let Some(packet) = self.privacy.take_reminder(self.now) else { return };
@@ -362,7 +365,10 @@ impl Node {
             return;
         }
         match self.privacy.learn_ends(self.now, ends, &self.hooks) {
-            Ok(Some((id, heard))) => self.report_rotation(id, heard),
+            Ok(Some((id, heard))) => {
+                self.hooks.count("key verified with fetched epoch ends");
+                self.report_rotation(id, heard);
+            }
             // There may be another page.
             Ok(None) => self.request_ends(link),
             Err(fault) => self.penalise(link, fault),
