@@ -293,7 +293,11 @@ impl Checks {
         }
         self.closing.check(state.tables().map(|(id, entry)| (id, &entry.table)))?;
         self.forgeries.state(&self.oracle, state)?;
-        self.differential.state(&self.oracle, state)
+        self.differential.state(&self.oracle, state)?;
+        if std::mem::take(&mut self.differential.has_redrawn) {
+            self.reach("frozen roll redrawn in a differential test");
+        }
+        Ok(())
     }
 
     /// Checks a state that no node has had before.

@@ -4,6 +4,7 @@ mod components;
 mod conformance;
 
 use crate::config::root;
+pub(crate) use components::fixture::{Identity, decided};
 
 /// The number of consecutive seeds that together run every component test.
 pub const COMPONENT_GROUPS: u64 = components::GROUPS.len() as u64;

@@ -21,6 +21,7 @@ const BLOCK_TRANSACTIONS_PER_ACCOUNT: usize = 64;
 const TABLES: usize = 4096;
 const TABLES_PER_ACCOUNT: u16 = 16;
 const PENDING_ROLLS: usize = 1024;
+const SCALED_PENDING_ROLLS: usize = 4;
 const NAME_MS: u64 = 86_400_000;
 
 impl Model {
@@ -148,7 +149,9 @@ impl Model {
         let is_carried = |it: &PendingRoll| it.table == table && it.epoch != self.epoch;
         let carried = self.pending.iter().position(is_carried).filter(|_| by.is_none());
         let frozen = carried.map(|index| self.pending.remove(index));
-        let has_room = frozen.is_some() || self.counted_rolls() < PENDING_ROLLS;
+        let is_scaled = self.scaled.contains(&LimitGroup::PendingRolls);
+        let limit = if is_scaled { SCALED_PENDING_ROLLS } else { PENDING_ROLLS };
+        let has_room = frozen.is_some() || self.counted_rolls() < limit;
         require(has_room, "too many rolls are pending")?;
         let (epoch, view, at) = (self.epoch, self.slot.view, self.moment());
         let game = self.table(table)?;

@@ -2,6 +2,7 @@
 //! and bodies, and the model follows the blocks that the core builds.
 
 mod preparation;
+mod stranding;
 #[cfg(test)]
 mod tests;
 
@@ -109,10 +110,29 @@ impl<'a> ChainPair<'a> {
         if self.model.must_close() {
             return Ok(());
         }
-        let (tip, coins) = (self.chain.finalized().0, self.coins(draws));
+        let coins = self.coins(draws);
+        self.block_with(coins, draws)
+    }
+
+    /// Like [`block`](Self::block), with these coins.
+    fn block_with(&mut self, coins: Vec<CoinProof>, draws: &mut Draws<'_>) -> Result<(), String> {
+        if self.model.must_close() {
+            return Ok(());
+        }
+        self.execute_block(self.model.epoch, coins, draws)
+    }
+
+    /// Builds and executes a block of `epoch`, which is the next one for an opening.
+    fn execute_block(
+        &mut self,
+        epoch: Epoch,
+        coins: Vec<CoinProof>,
+        draws: &mut Draws<'_>,
+    ) -> Result<(), String> {
+        let tip = self.chain.finalized().0;
         let (body, commitments) =
             self.chain.build(&tip, self.slot, coins, false).expect("the tip is known");
-        let header = self.header(&body, commitments);
+        let header = Header { epoch, ..self.header(&body, commitments) };
         if draws.rarely(8) {
             let mut wrong = header;
             let Commitments { state, validators, dice_key, transactions, has_rolls } =
@@ -294,8 +314,15 @@ impl<'a> ChainPair<'a> {
     /// The coin of one pending roll, or none.
     fn coins(&self, draws: &mut Draws<'_>) -> Vec<CoinProof> {
         let roll = draws.any(self.model.pending.iter());
-        let roll = roll.filter(|_| !self.secrets.is_empty() && !draws.rarely(3));
+        let roll = roll.filter(|roll| self.can_settle(roll) && !draws.rarely(3));
         roll.map(|roll| self.coin(roll)).into_iter().collect()
+    }
+
+    /// Whether the shares are those of a roll's key, which is the current one.
+    fn can_settle(&self, roll: &PendingRoll) -> bool {
+        let meta = self.chain.state().meta();
+        !self.secrets.is_empty()
+            && (roll.epoch, Some(roll.key_version)) == (meta.epoch, meta.dice_key)
     }
 
     fn coin(&self, roll: &PendingRoll) -> CoinProof {

@@ -45,6 +45,8 @@ pub(super) struct Differential {
     identities: Vec<(Keypair, ProofOfWork)>,
     due: Height,
     epoch: Epoch,
+    /// Whether a test has redrawn a frozen roll since this was last reset.
+    pub(super) has_redrawn: bool,
 }
 
 impl Draws<'_> {
@@ -72,7 +74,13 @@ impl Differential {
     pub(super) fn new(genesis: &Genesis, places: &[Place]) -> Self {
         let identities = places.iter().take(ACTORS).map(|it| (it.keypair.clone(), it.proof));
         let (due, epoch) = (Height(FIRST_HEIGHT), Epoch(0));
-        Self { genesis: genesis.clone(), identities: identities.collect(), due, epoch }
+        Self {
+            genesis: genesis.clone(),
+            identities: identities.collect(),
+            due,
+            epoch,
+            has_redrawn: false,
+        }
     }
 
     /// Plays on from a state that has just matched the oracle, if a test is due.
@@ -88,7 +96,7 @@ impl Differential {
             .map_err(|why| (Check::Differential, format!("playing on from height {height}: {why}")))
     }
 
-    fn play(&self, oracle: &Oracle, state: &State, is_new_epoch: bool) -> Result<(), String> {
+    fn play(&mut self, oracle: &Oracle, state: &State, is_new_epoch: bool) -> Result<(), String> {
         same("the standard preset", &Rules::default(), &standard_rules())?;
         let tip = oracle.hash(oracle.height()).expect("it was executed");
         let mut rng = Rng::new(tip.0);
@@ -106,6 +114,7 @@ impl Differential {
         chains.block(draws)?;
         if is_new_epoch && (1..=PREPARED_EPOCHS).contains(&oracle.model().epoch.0) {
             pair().prepare(draws)?;
+            self.has_redrawn = pair().strand(draws)?;
         }
 
         let mut tables = TablePair::open(draws)?;

@@ -27,9 +27,9 @@ pub(super) const RICH: u64 = 1_000_000;
 pub(super) const STAND_IN: Signatures = Signatures::StandIn([7; 32]);
 
 #[derive(Clone, Debug)]
-pub(super) struct Identity {
-    pub(super) keypair: Keypair,
-    pub(super) address: Address,
+pub(crate) struct Identity {
+    pub(crate) keypair: Keypair,
+    pub(crate) address: Address,
 }
 
 impl Identity {
@@ -96,7 +96,7 @@ pub(super) fn finalization(header: &Header, signers: &[Identity]) -> Finalizatio
 }
 
 /// A block with both certificates of `signers`. The header must commit to an empty justification.
-pub(super) fn decided(header: Header, body: Bytes, signers: &[Identity]) -> Decided {
+pub(crate) fn decided(header: Header, body: Bytes, signers: &[Identity]) -> Decided {
     let (view, block, time) = (header.view, header.hash(), header.time);
     let votes = signatures(Statement::Notarize { view, block, time }, &header, signers);
     let votes: Vec<_> = votes.map(|(voter, signature)| (voter, time, signature)).collect();

@@ -11,7 +11,7 @@ mod capacities;
 mod chat;
 mod coins;
 mod deals;
-mod fixture;
+pub(super) mod fixture;
 mod gossip;
 mod headers;
 mod keyring;

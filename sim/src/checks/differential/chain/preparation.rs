@@ -6,7 +6,7 @@
 use bitcraps_protocol::beacon::SealingSecret;
 use bitcraps_protocol::beacon::generation::{Attest, Deal, Generation, Record, Stage, Statement};
 use bitcraps_protocol::block::{Closing, Height, ValidatorIndex};
-use bitcraps_protocol::chain::{Change, Nonce, Operation, Transaction, ValidatorCard};
+use bitcraps_protocol::chain::{Change, Nonce, Operation, State, Transaction, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 
@@ -18,17 +18,20 @@ const STAYING: usize = 3;
 
 const BLOCKS: usize = 18;
 
-/// How the members of the next epoch behave.
-struct Script {
+/// Selects the key generation of the current or of the next epoch.
+pub(super) type Select = fn(&State) -> Option<&Generation>;
+
+/// How the members of a key generation behave.
+pub(super) struct Script {
     /// The member that is away: it may have dealt, and attests from this block on.
-    away: ValidatorIndex,
-    has_dealt: bool,
-    returns: usize,
+    pub(super) away: ValidatorIndex,
+    pub(super) has_dealt: bool,
+    pub(super) returns: usize,
     /// A dealer, and the member that gets an invalid share from it.
-    cheat: Option<(ValidatorIndex, ValidatorIndex)>,
+    pub(super) cheat: Option<(ValidatorIndex, ValidatorIndex)>,
 }
 
-impl ChainPair<'_> {
+impl<'a> ChainPair<'a> {
     /// Approves a change in which a new validator joins, and follows its preparation to the end.
     pub(crate) fn prepare(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
         let keypair = Keypair::from_seed(self.chain.finalized().0.0);
@@ -52,20 +55,8 @@ impl ChainPair<'_> {
         };
         for block in 0..BLOCKS {
             let Some(run) = self.chain.state().next_generation().cloned() else { break };
-            let indexes = (0..).map(ValidatorIndex).zip(&members);
-            let said = indexes.filter_map(|(index, member)| {
-                let statement = self.statement(&run, index, member, &script, block)?;
-                let record =
-                    Record { epoch: run.epoch, version: run.version, author: index, statement };
-                Some(record.sign(&member.keypair, self.chain.network()))
-            });
-            let records: Vec<_> = said.collect();
-            if records.is_empty() {
+            if !self.submit_records(&run, &members, &script, block)? {
                 self.skip_to_deadline(&run);
-            }
-            for record in records {
-                let submitted = self.chain.submit_record(record);
-                submitted.map_err(|why| format!("the core refuses a valid record: {why:?}"))?;
             }
             if self.is_closing()? {
                 break;
@@ -73,6 +64,32 @@ impl ChainPair<'_> {
             self.plain_block()?;
         }
         Ok(())
+    }
+
+    /// Returns the members of a key generation, if all of them are actors.
+    pub(super) fn members(&self, select: Select) -> Option<Vec<&'a Actor>> {
+        select(self.chain.state())?.members.iter().map(|it| self.actor_of(&it.peer)).collect()
+    }
+
+    /// Submits the records that the members publish before this block. Returns whether there are any.
+    pub(super) fn submit_records(
+        &mut self,
+        run: &Generation,
+        members: &[&Actor],
+        script: &Script,
+        block: usize,
+    ) -> Result<bool, String> {
+        let said = (0..).map(ValidatorIndex).zip(members).filter_map(|(author, member)| {
+            let statement = self.statement(run, author, member, script, block)?;
+            let record = Record { epoch: run.epoch, version: run.version, author, statement };
+            Some(record.sign(&member.keypair, self.chain.network()))
+        });
+        let records: Vec<_> = said.collect();
+        for record in records.iter().cloned() {
+            let submitted = self.chain.submit_record(record);
+            submitted.map_err(|why| format!("the core refuses a valid record: {why:?}"))?;
+        }
+        Ok(!records.is_empty())
     }
 
     /// Proposes and approves the change. Whether that succeeds depends on the state.
@@ -98,7 +115,7 @@ impl ChainPair<'_> {
         self.plain_block()
     }
 
-    fn send(&mut self, sender: &Actor, operation: Operation) {
+    pub(super) fn send(&mut self, sender: &Actor, operation: Operation) {
         let (nonce, expires) = (Nonce(self.used_nonce(sender) + 1), self.slot.height);
         let transaction = Transaction { sender: sender.address, nonce, expires, operation };
         let signed = transaction.clone().sign(&sender.keypair, self.chain.network());
@@ -107,7 +124,7 @@ impl ChainPair<'_> {
         _ = self.chain.submit(signed);
     }
 
-    fn plain_block(&mut self) -> Result<(), String> {
+    pub(super) fn plain_block(&mut self) -> Result<(), String> {
         self.block(&mut Draws(&mut |_| 0))
     }
 
@@ -154,15 +171,15 @@ impl ChainPair<'_> {
     }
 
     /// Makes the next block the last one that changes nothing before the next deadline.
-    fn skip_to_deadline(&mut self, run: &Generation) {
+    pub(super) fn skip_to_deadline(&mut self, run: &Generation) {
         let preparing = self.model.council.as_ref().and_then(|it| it.preparing.as_ref());
-        let expiry = preparing.map_or(0, |it| it.since.0 + 8 * (32 + it.cards.len() as u64) + 1);
+        let expiry = preparing.map(|it| it.since.0 + 8 * (32 + it.cards.len() as u64) + 1);
         let deadline = match run.stage {
             Stage::Dealing { until } | Stage::Attesting { until } if until >= self.slot.height => {
-                until.0.min(expiry)
+                until.0.min(expiry.unwrap_or(u64::MAX))
             }
             Stage::Dealing { .. } | Stage::Attesting { .. } | Stage::Active | Stage::Exhausted => {
-                expiry
+                expiry.unwrap_or(0)
             }
         };
         if deadline > self.slot.height.0 + 1 {
@@ -174,7 +191,7 @@ impl ChainPair<'_> {
     }
 
     /// Compares whether the next block must close the epoch (P3, E1).
-    fn is_closing(&mut self) -> Result<bool, String> {
+    pub(super) fn is_closing(&mut self) -> Result<bool, String> {
         let built = self.chain.build(&self.chain.finalized().0, self.slot, Vec::new(), true);
         let closes = built.is_some_and(|(body, _)| Closing::is_body(&body));
         same("whether the epoch is over", &closes, &self.model.must_close())?;
