@@ -7,7 +7,7 @@ use bitcraps_protocol::beacon::generation::{
 use bitcraps_protocol::beacon::{SealedShare, SealingSecret};
 use bitcraps_protocol::block::ValidatorIndex;
 use bitcraps_protocol::chain::State;
-use bitcraps_protocol::identity::{Domain, Epoch, Keypair, Signature};
+use bitcraps_protocol::identity::{Domain, Epoch, Keypair, PeerId, Signature};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
@@ -71,12 +71,23 @@ impl Hostile {
             let deals = |version, dealer| state.deal_in(epoch, version, dealer);
             match participant.step(generation, &deals, |_| false) {
                 Step::Say(signed) => break signed,
-                Step::Opened | Step::Share(..) => {}
+                Step::Share(key, secret) => {
+                    if let Some(stranding) = &mut self.stranding {
+                        stranding.add_secret(key, secret);
+                    }
+                }
+                Step::Opened => {}
                 Step::Idle => return,
             }
         };
         self.attempt = self.attempt.next();
         let to = To::Everybody { attempt: self.attempt };
+        let victim = self.stranding.as_ref().map(|it| it.victim);
+        if let Some(deal) = victim.and_then(|it| self.forger.cheat(&said, generation, it)) {
+            self.following = "bad-shares";
+            self.followed("forged");
+            return self.inner[0].release(now, Outgoing::new(to, &deal));
+        }
         let outgoing = Outgoing::new(to, &Packet::KeyGeneration(said));
         self.say(now, 0, outgoing, decisions);
     }
@@ -179,6 +190,16 @@ impl Forger {
             }
             _ => None,
         }
+    }
+
+    /// Returns this validator's deal with an invalid share for `victim`, if `signed` is a deal and
+    /// the victim a member.
+    fn cheat(&self, signed: &SignedRecord, run: &Generation, victim: PeerId) -> Option<Packet> {
+        let record = read(signed)?;
+        let Statement::Deal(deal) = &record.statement else { return None };
+        let index = run.members.iter().position(|member| member.peer == victim)?;
+        let deal = spoil_share_of(deal, ValidatorIndex(index as u16))?;
+        Some(self.say(&record, Statement::Deal(Box::new(deal))))
     }
 
     /// Returns properly signed records for the current run of `generation` that only its state or

@@ -5,50 +5,63 @@ use bitcraps_protocol::rng::Rng;
 
 use super::pick;
 use super::strategies::{Strategy, named, playable};
+use crate::config::draw::Aim;
 use crate::config::{Config, DiceKeySource, Faults, root};
 use crate::decision::TimedFault;
-use crate::plan::Roles;
+use crate::plan::{self, Roles};
 
 /// The longest fault phase of a run that gets a costly attack.
 const SHORT_MS: u64 = 15_000;
 
-/// Adds attacks to a drawn configuration.
-pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
+const FLOOD: Aim = Aim::new("flood", &["flooded transactions"]);
+const MISPLACED_BODY: Aim = Aim::new("misplaced body", &["misplaced-body"]);
+const DEPENDANTS: Aim = Aim::new("dependants", &["light node verified an entry"]);
+const LATE_COMPLAINT: Aim = Aim::new("late complaint", &["bad dealer left out"]);
+const KEY_GENERATION: Aim = Aim::new("attack on key generation", &[]);
+const CONSENSUS: Aim = Aim::new("attack on consensus", &[]);
+
+/// Adds attacks to a drawn configuration. Returns their aim, if the configuration was made for them.
+pub(crate) fn draw(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
     if rng.fork("players").below(4) == 0 {
         config.players += 1;
         config.hostile_players += 1;
     }
     if config.tolerated() == 0 {
-        return;
+        return None;
     }
     let is_short = config.faulty_ms <= SHORT_MS;
-    if is_short && draw_focused(config, &mut rng.fork("focus")) {
-        return;
+    if is_short && let Some(aim) = draw_focused(config, &mut rng.fork("focus")) {
+        return Some(aim);
     }
     match rng.below(100) {
         0..4 if is_short && !config.private => {
-            follow_in_calm_network(config, &["unpayable-flood"], 4_000)
+            follow_in_calm_network(config, &["unpayable-flood"], 4_000);
+            Some(FLOOD)
         }
         4..8 if is_short && !config.private => {
-            follow_in_calm_network(config, &["payment-flood"], 7_000)
+            follow_in_calm_network(config, &["payment-flood"], 7_000);
+            Some(FLOOD)
         }
         8..14 if is_short => {
             follow_in_calm_network(config, &["misplaced-body", "early-deal"], 4_000);
             config.players = config.players.max(config.light + config.hostile_players + 3);
             config.changes = config.changes.max(8);
+            Some(MISPLACED_BODY)
         }
         // It has to lead the first view of an epoch, so many short runs are better than a few long
         // ones.
         14..24 if is_short => {
             follow_in_calm_network(config, &["misplaced-body"], 2_000);
             config.changes = config.changes.max(2);
+            Some(MISPLACED_BODY)
         }
         24..34 if is_short => {
             let name = ["forged-answers", "forged-answers", "sync-lies", "stonewall"];
             follow_in_calm_network(config, &[name[rng.below(4) as usize]], 4_000);
             add_dependants(config, rng);
+            Some(DEPENDANTS)
         }
-        _ if config.byzantine > 0 || config.faults.rotten > 0 => {}
+        _ if config.byzantine > 0 || config.faults.rotten > 0 => None,
         42.. => {
             // Each forgery costs a link for a while, so fewer strategies get more attempts each.
             let generic = playable().filter(|it| it.is_generic()).map(|it| it.name);
@@ -57,20 +70,21 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
             let names: Vec<_> = generic.filter(|name| rng.below(5) < share(name)).collect();
             follow(config, if names.is_empty() { &["mutate"] } else { &names });
             config.faults.eclipses = rng.below(2) as u16;
+            None
         }
-        _ => {}
+        _ => None,
     }
 }
 
-/// Turns a few runs into short ones in which an attack is not hidden by other faults. Returns whether
-/// it did.
-fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
+/// Turns a few runs into short ones in which an attack is not hidden by other faults. Returns their
+/// aim, if it did.
+fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
     let any = |rng: &mut Rng, is_wanted: fn(&Strategy) -> bool| {
         let names: Vec<_> = playable().filter(|it| is_wanted(it)).map(|it| it.name).collect();
         *pick(&names, rng).expect("there are strategies of each kind")
     };
     match rng.below(100) {
-        0..3 | 15..17 => {
+        0..3 => {
             let names = ["bad-shares", "illegal-blocks"];
             follow_in_calm_network(config, &names[..=rng.below(2) as usize], 7_000);
             if rng.fork("two dealers").below(4) == 0 {
@@ -78,36 +92,31 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
                 config.byzantine = 2;
             }
             // A hostile dealer cheats the first member that has not dealt, so that one is away.
-            let hostile = Roles::drawn(config, &root(config.seed)).byzantine;
-            let place = (0..).take_while(|place| hostile.contains(place)).count() as u16;
-            // It returns about when both stages of key generation have timed out or, more often,
-            // after dice were rolled with the key.
-            let mut back_us = 4_000_000 + rng.below(1_500_000);
+            let place = plan::first_honest(&Roles::drawn(config, &root(config.seed))) as u16;
+            // It returns about when both stages of key generation have timed out.
+            let back_us = 4_000_000 + rng.below(1_500_000);
             config.workload.every_ms = 20;
-            if rng.fork("stranded rolls").below(4) > 0 {
-                back_us += 5_000_000;
-                (config.faulty_ms, config.stabilises_ms) = (11_000, 11_000);
-                (config.workload.regulars, config.workload.every_ms) = (true, 40);
-            }
             let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
             config.dice_key = DiceKeySource::Chain;
             config.changes = config.changes.min(1);
+            Some(LATE_COMPLAINT)
         }
         3..7 => {
             let name = if rng.below(2) == 0 { "no-deal" } else { any(rng, Strategy::makes_keys) };
             follow_in_calm_network(config, &[name, "illegal-blocks"], 3_000);
             (config.dice_key, config.changes) = (DiceKeySource::Chain, config.changes.max(1));
+            Some(KEY_GENERATION)
         }
         7..15 => {
             // Strategies 1 to 36 attack consensus, catching up and the coin.
             let names = [(); 3].map(|()| any(rng, |it| (2..=36).contains(&it.number)));
             follow_in_calm_network(config, &names, 2_500);
             (config.gathers_from, config.views, config.relays) = (None, None, 0);
+            Some(CONSENSUS)
         }
-        _ => return false,
+        _ => None,
     }
-    true
 }
 
 /// Returns the allow list of all nodes. With generic adversaries nobody is banned, only

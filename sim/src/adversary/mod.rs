@@ -20,11 +20,13 @@ mod flooding;
 mod forge;
 mod games;
 mod mutants;
+pub(crate) mod overload;
 mod player;
 mod pushes;
 mod rules;
 mod scheme;
 mod spending;
+mod stranding;
 mod strategies;
 mod tables;
 #[cfg(test)]
@@ -73,6 +75,7 @@ use player::KnownDice;
 pub(crate) use player::play;
 pub use rules::{Act, Attack, Audience, Mutation, On, Rule};
 pub use scheme::Scheme;
+use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, named, playable};
 pub use twins::{Round, Scenario, bare_twins, scenarios, twins};
 
@@ -162,6 +165,8 @@ pub struct Hostile {
     makes_keys: Option<Keypair>,
     /// Its key generation state, by epoch.
     participants: BTreeMap<Epoch, Participant>,
+    /// Set if it deals in order to strand rolls.
+    stranding: Option<Stranding>,
     /// Time of its next key generation step.
     works_at: Time,
     /// Number of transaction floods so far.
@@ -175,6 +180,8 @@ pub struct Hostile {
     accomplice: Actor,
     /// The last nonce that its player used.
     nonce: Nonce,
+    /// The last nonce of the account with which it overloads links.
+    overload_nonce: Nonce,
     dice: Option<KnownDice>,
     /// Messages to forge others from, if it has rules for the beginning of a view.
     samples: Samples,
@@ -278,6 +285,7 @@ impl Hostile {
             attempt: Attempt(128),
             makes_keys: deals.then_some(parts.keypair),
             participants: BTreeMap::new(),
+            stranding: None,
             works_at: now + WORK_PAUSE,
             floods: 0,
             signatures: simulation.signatures,
@@ -285,6 +293,7 @@ impl Hostile {
             is_never_banned,
             accomplice: Actor::new(accomplice, parts.genesis.proof_of_work_bits),
             nonce: Nonce(0),
+            overload_nonce: Nonce(0),
             dice: None,
             samples: Samples::default(),
             view,
@@ -325,6 +334,7 @@ impl Hostile {
                 self.work_on_keys(now, decisions);
             }
         }
+        self.release_shares(now, decisions);
         loop {
             let mut quiet = true;
             while let Some(incoming) = self.inner[0].incoming() {
@@ -468,6 +478,9 @@ impl Hostile {
         let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
         if self.custom_send(now, &packet, decisions) == Original::Drop {
             return;
+        }
+        if let Some(greeting) = self.stranding.as_ref().and_then(|it| it.greeting(&packet)) {
+            return self.inner[0].release(now, Outgoing::new(outgoing.to, &greeting));
         }
         let own = matches!(outgoing.to, To::Everybody { .. } | To::Reminder { .. });
         if own {

@@ -209,9 +209,7 @@ impl Hostile {
                 Some(link) if self.is_never_banned => To::Whisper { link, attempt },
                 Some(_) | None => continue,
             };
-            self.sequence += 1;
-            let outgoing = Outgoing::new(to, &Packet::Transaction(signed.clone()));
-            self.waiting.insert((Time::ZERO, self.sequence), outgoing);
+            self.queue(Outgoing::new(to, &Packet::Transaction(signed.clone())));
         }
     }
 }

@@ -32,11 +32,11 @@ impl Checks {
                 is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
             }
             Entry::Certificate(certificate) => self.certificate(epoch, certificate),
-            Entry::Vote(_)
-            | Entry::Barred { .. }
-            | Entry::Overridden
-            | Entry::Part { .. }
-            | Entry::Promises(_) => Ok(()),
+            Entry::Barred { .. } => {
+                self.reach("validator recovered from amnesia");
+                Ok(())
+            }
+            Entry::Vote(_) | Entry::Overridden | Entry::Part { .. } | Entry::Promises(_) => Ok(()),
             Entry::Ended(ended) => self.ended(place, ended),
             Entry::Base { header, .. } => self.agreement.decided(header),
             Entry::BaseInEpoch { header, ended, .. } => {

@@ -37,7 +37,7 @@ impl Config {
             );
         }
         for name in &self.flaws {
-            let is_known = canary::flaw(name).is_some() || super::Scaled::named(name).is_some();
+            let is_known = canary::flaw(name).is_some() || super::is_setting(name);
             ensure!(is_known, "there is no flaw {name:?}");
         }
         ensure!(

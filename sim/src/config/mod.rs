@@ -9,6 +9,7 @@ pub mod plan;
 pub(crate) mod rounding;
 mod scaled;
 pub mod scenario;
+mod scripts;
 pub mod topology;
 
 use std::collections::BTreeSet;
@@ -25,6 +26,7 @@ use crate::decision::TimedFault;
 
 pub use partial::Partial;
 pub(crate) use scaled::Scaled;
+pub(crate) use scripts::{Script, is_setting};
 
 /// The highest rate, in parts per million.
 pub const MILLION: u32 = 1_000_000;
@@ -78,7 +80,7 @@ pub struct Config {
     #[serde(default)]
     pub stand_in: bool,
     /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary). It also
-    /// names the limits to scale down; see `docs/world.md`.
+    /// names the limits to scale down and the scripts to run; see `docs/world.md`.
     #[serde(default)]
     pub flaws: Vec<String>,
     /// The source of the dice key.

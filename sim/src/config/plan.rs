@@ -77,6 +77,11 @@ pub fn absentee(config: &Config, roles: &Roles) -> Option<usize> {
     (0..config.full_places()).rev().find(|place| !faulty.contains(place))
 }
 
+/// Returns the first node that is not hostile.
+pub(crate) fn first_honest(roles: &Roles) -> usize {
+    (0..).take_while(|place| roles.byzantine.contains(place)).count()
+}
+
 /// Draws the timed faults of a run, in the order of their times in microseconds.
 pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)> {
     let mut plan = Vec::new();

@@ -5,7 +5,7 @@
 
 use bitcraps_protocol::simulation::LimitGroup;
 
-use super::Config;
+use super::{Config, is_setting};
 
 /// A group of limits that is scaled down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,9 +56,9 @@ impl Config {
         self.flaws.iter().filter_map(|name| Scaled::named(name)?.group())
     }
 
-    /// Replaces the flaws, and keeps the scaled-down limits.
+    /// Replaces the flaws, and keeps the scaled-down limits and the scripts.
     pub(crate) fn set_flaws(&mut self, names: &[String]) {
-        self.flaws.retain(|name| Scaled::named(name).is_some() && !names.contains(name));
+        self.flaws.retain(|name| is_setting(name) && !names.contains(name));
         self.flaws.extend_from_slice(names);
     }
 
@@ -68,9 +68,9 @@ impl Config {
         }
     }
 
-    /// Whether the nodes have a deliberate flaw. Scaled-down limits do not count.
+    /// Whether the nodes have a deliberate flaw. Scaled-down limits and scripts do not count.
     pub fn is_flawed(&self) -> bool {
-        self.flaws.iter().any(|name| Scaled::named(name).is_none())
+        self.flaws.iter().any(|name| !is_setting(name))
     }
 }
 

@@ -87,7 +87,27 @@ pub const STATES: [&str; 58] = [
 
 /// Further states. The length of [`STATES`] is part of the released API.
 const MORE_STATES: &[&str] = &[
+    // Frozen rolls.
     "frozen roll carried over",
+    "frozen roll redrawn in a differential test",
+    "receipt of a redrawn roll verified",
+    "released a withheld share",
+    "dice withheld",
+    // Fallbacks that succeeded.
+    "key fetched through a relay",
+    "epoch ends fetched through a relay",
+    "key verified with fetched epoch ends",
+    "key fork repaired",
+    "requested share received",
+    "validator recovered from amnesia",
+    // Budgets of links between honest nodes.
+    "honest peer throttled: requests",
+    "honest peer throttled: players",
+    "honest peer throttled: validators",
+    "honest peer throttled: proposals",
+    "honest peer paced: bytes",
+    "honest peer paced: frames",
+    "honest peer paced: announcements",
     // Scaled-down limits.
     "light node sent a burst",
     "light node's frames held",

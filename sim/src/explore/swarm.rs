@@ -203,6 +203,7 @@ impl Summary {
             summary.failed.entry(u64::MAX).or_insert(Check::Liveness);
         }
         summary.vacuous.extend(baseline::missing_guards(&drawn));
+        summary.vacuous.extend(crate::aims::missed(&drawn));
         summary.vacuous.extend(sometimes::missed(reports, is_drawn));
         summary
     }

@@ -8,7 +8,7 @@ use bitcraps_protocol::rng::Rng;
 use super::pick;
 
 /// Returns the standard rules with the shortest timers that still let a shooter throw.
-pub(super) fn quick() -> Rules {
+pub(crate) fn quick() -> Rules {
     Rules { window_ms: 0, shooter_ms: 3_000, ..Rules::default() }
 }
 

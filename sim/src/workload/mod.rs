@@ -32,6 +32,7 @@ use bets::Bets;
 use crowd::Crowd;
 pub use crowd::MAX_CROWD;
 use hosting::Absences;
+pub(crate) use house::quick as quick_rules;
 use load::Load;
 use regulars::Regulars;
 
@@ -263,7 +264,7 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     workload.regulars = config.nodes <= 7 && rng.below(3) == 0;
 }
 
-/// Continues a run until its rolls are made and its crowd is paid.
+/// Continues a run until its rolls are made, its crowd is paid and its scripts have ended.
 pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
     let Workload { rolls: wanted, crowd, .. } = world.config.workload;
     let start = world.now;
@@ -286,7 +287,7 @@ pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
             (made, since) = (rolls(world), world.now);
         }
     }
-    Ok(())
+    crate::world::run_scripts(world)
 }
 
 fn pick<T: Copy>(items: &[T], rng: &mut Rng) -> T {

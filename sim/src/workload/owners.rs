@@ -16,7 +16,7 @@ use bitcraps_protocol::wire::{Hash, List};
 use serde::{Deserialize, Serialize};
 
 use crate::checks::Checks;
-use crate::config::Config;
+use crate::config::{Config, Script};
 use crate::plan::{self, shuffle};
 use crate::world::World;
 use crate::world::stranded::has_stranded_rolls;
@@ -234,7 +234,9 @@ impl Owners {
         if self.wish.is_some() && preparing.is_some() && self.whims > 0 && rng.below(8) == 0 {
             (self.wish, self.whims) = (None, self.whims - 1);
         }
-        let wants_change = self.changed.len() < self.wanted;
+        // An earlier change could remove the dealer or its victim.
+        let is_early = !is_finishing && world.config.has_script(Script::StrandedRoll);
+        let wants_change = self.changed.len() < self.wanted && !is_early;
         if self.wish.is_none() && (wants_change || must_redraw) {
             let change = if wants_change {
                 draw(world, &council, is_finishing, rng)

@@ -36,6 +36,8 @@ impl World {
         }
         self.observe(place);
         self.check_relaying(place);
+        self.check_withheld(place);
+        self.count_exceeded_budgets(place);
         self.start_jobs(place);
         if self.places[place].process.is_some() {
             self.checks.came_to_rest(self.now, place);
@@ -65,6 +67,7 @@ impl World {
                 self.check_beliefs();
             }
             self.check_duties(place);
+            self.note_withheld(place);
         }
         self.try_restart(place);
         self.rearm(place);
@@ -246,6 +249,7 @@ impl World {
             Notice::Rolled { table, round, dice, view } => {
                 self.note(Kind::Rolled, place, view.0);
                 if sound {
+                    self.note_rolled(place, table, view);
                     self.checks.rolled_in(table, round, view);
                     self.checks.rolled(self.now, place, table, round, dice);
                 }
@@ -253,6 +257,7 @@ impl World {
             Notice::Settled { table, round, dice } => {
                 if sound {
                     self.checks.settled(self.now, place, table, round, dice);
+                    self.check_released(place, table, round);
                     self.check_receipt(place, table, round, dice);
                 }
             }

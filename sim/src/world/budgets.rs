@@ -1,18 +1,21 @@
 //! Runs with [small budgets](Scaled::Budgets): their limits, the backpressure that a driver applies
-//! to light nodes, and the check that a pending transaction is relayed once.
+//! to light nodes, the check that a pending transaction is relayed once, and the counts of exceeded
+//! budgets.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::event::{Event, LinkId};
-use bitcraps_protocol::mesh::{self, Rate};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::mesh::{self, Allowance, Rate};
+use bitcraps_protocol::simulation::LinkBudget;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use super::{Step, World, links};
 use crate::checks::Check;
-use crate::config::{Config, Faults, Scaled};
+use crate::config::{Config, Faults, Scaled, Script};
 use crate::process::Process;
 use crate::queue::Queue as _;
 
@@ -20,6 +23,14 @@ use crate::queue::Queue as _;
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest time that a frame is held, as in the drivers.
 const MAX_HOLD: Duration = Duration::from_secs(3);
+
+/// The budgets for the script `overload`. Each burst covers the largest message of such a run.
+const OVERLOAD_ALLOWANCE: Allowance = Allowance {
+    bytes: Rate { burst: 64 * 1024, per_second: 96 * 1024 },
+    frames: Rate { burst: 96, per_second: 1_000 },
+    digests: Rate { burst: 96, per_second: 600 },
+    work: Rate { burst: 10, per_second: 4 },
+};
 
 /// The state that such a run adds to the world.
 #[derive(Debug, Default)]
@@ -29,10 +40,15 @@ pub(super) struct Budgets {
     /// The transactions that hostile players have re-signed, each with the nodes that have relayed
     /// it and still hold it.
     re_signed: BTreeMap<TransactionId, BTreeSet<usize>>,
+    /// The budgets that each node's links exceeded after its last event.
+    exceeded: BTreeMap<usize, Vec<(PeerId, LinkBudget)>>,
 }
 
 /// Scales the budgets of links down, if the run asks for that.
 pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
+    if config.has_script(Script::Overload) {
+        mesh.allowance = OVERLOAD_ALLOWANCE;
+    }
     if !config.is_scaled(Scaled::Budgets) {
         return;
     }
@@ -108,5 +124,44 @@ impl World {
         for (_, relayers) in watched.iter_mut().filter(|(id, _)| !node.is_waiting(id)) {
             relayers.remove(&place);
         }
+    }
+
+    /// Counts the budgets that a link of an honest node has just exceeded.
+    pub(super) fn count_exceeded_budgets(&mut self, place: usize) {
+        if !self.config.is_scaled(Scaled::Budgets) && !self.config.has_script(Script::Overload) {
+            return;
+        }
+        let Some(Process::Honest(node)) = &self.places[place].process else { return };
+        let exceeded: Vec<_> = node.exceeded_budgets().collect();
+        let before = self.budgets.exceeded.insert(place, exceeded.clone()).unwrap_or_default();
+        for (peer, budget) in exceeded.into_iter().filter(|it| !before.contains(it)) {
+            let is_hostile =
+                self.place_of_peer(&peer).is_some_and(|it| self.roles.byzantine.contains(&it));
+            self.count(counters(budget)[usize::from(is_hostile)]);
+        }
+    }
+}
+
+/// Returns the counters for an exceeded budget: that for an honest peer, and for a hostile one.
+const fn counters(budget: LinkBudget) -> [&'static str; 2] {
+    match budget {
+        LinkBudget::Requests => {
+            ["honest peer throttled: requests", "hostile peer throttled: requests"]
+        }
+        LinkBudget::Players => {
+            ["honest peer throttled: players", "hostile peer throttled: players"]
+        }
+        LinkBudget::Validators => {
+            ["honest peer throttled: validators", "hostile peer throttled: validators"]
+        }
+        LinkBudget::Proposals => {
+            ["honest peer throttled: proposals", "hostile peer throttled: proposals"]
+        }
+        LinkBudget::Bytes => ["honest peer paced: bytes", "hostile peer paced: bytes"],
+        LinkBudget::Frames => ["honest peer paced: frames", "hostile peer paced: frames"],
+        LinkBudget::Announcements => {
+            ["honest peer paced: announcements", "hostile peer paced: announcements"]
+        }
+        _ => ["honest peer over another budget", "hostile peer over another budget"],
     }
 }

@@ -10,18 +10,16 @@ use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::Command;
-use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
-use bitcraps_protocol::keyring::{GRACE, NetworkKey};
-use bitcraps_protocol::wire::{Hash, Text};
+use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
+use bitcraps_protocol::keyring::GRACE;
+use bitcraps_protocol::wire::Text;
 
 use super::deadline::Deadline;
 use super::probes::may_chat;
+use super::rotation::{RETRY_US, Rotation, key_version};
 use super::{World, layout};
 use crate::checks::{Check, Violation};
 use crate::plan;
-
-/// Time after which a rotation that has not taken effect is proposed again.
-const RETRY_US: u64 = 12_000_000;
 
 /// Number of times that the excluded member tries to get through, and the pause after each.
 const ATTEMPTS: u32 = 3;
@@ -123,45 +121,11 @@ fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
 /// Lets the validators propose and approve a key without the excluded members, until every full node
 /// in `present` has it.
 fn rotate(world: &mut World, present: &BTreeSet<usize>, version: u32) -> Result<(), Violation> {
-    let validators: Vec<usize> =
-        world.checks.validating().iter().copied().filter(|it| present.contains(it)).collect();
-    let (mut proposal, mut retry_us, mut proposals) = (None::<Hash>, 0, 0);
-    let mut approved = BTreeSet::new();
+    let mut rotation = Rotation::new(world, present, version);
     Deadline::new(world, present, 2 * RETRY_US).wait(world, present, |world| {
-        let mut full = present.range(..world.config.full_places());
-        let lacking = *full.find(|place| key_version(world, **place) < version)?;
-        let is_in_force = validators.iter().any(|place| key_version(world, *place) >= version);
-        if !is_in_force && world.now.as_micros() >= retry_us {
-            let proposer = *validators.get(proposals % validators.len().max(1))?;
-            proposal = world.submit(proposer, rotation(world, proposer)).and_then(Result::ok);
-            (retry_us, proposals) = (world.now.as_micros() + RETRY_US, proposals + 1);
-            approved = BTreeSet::from([proposer]);
-        }
-        for place in &validators {
-            if let Some(rotation) = proposal.filter(|_| !approved.contains(place))
-                && let Some(Ok(_)) = world.submit(*place, Command::Endorse { rotation })
-            {
-                approved.insert(*place);
-            }
-        }
+        let lacking = rotation.advance(world)?;
         Some(format!("member {lacking} does not have the new network key"))
     })
-}
-
-/// Returns the command for a key that all members get except the excluded ones. It decides on every
-/// account, because a node that started from a snapshot cannot tell who is a member.
-fn rotation(world: &World, proposer: usize) -> Command {
-    let members = (0..world.config.member_places()).filter(|it| !world.excluded.contains(it));
-    let with: Vec<PeerId> = members.map(|place| world.address(place).peer).collect();
-    let accounts = world.node(proposer).into_iter().flat_map(|node| node.state().accounts());
-    let excluded = world.excluded.iter().map(|place| world.address(*place).peer);
-    let without = accounts.map(|(peer, _)| peer).chain(excluded).filter(|it| !with.contains(it));
-    Command::Rotate { without: without.collect(), with }
-}
-
-/// Returns the version of the newest network key that a node has saved.
-fn key_version(world: &World, place: usize) -> u32 {
-    world.places[place].keys.keys.first().map_or(0, NetworkKey::version)
 }
 
 /// Requires that nothing from the excluded member is accepted, and that it learns no new block.

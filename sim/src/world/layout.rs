@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::rng::Rng;
 
-use crate::config::Config;
+use crate::config::{Config, Script};
 use crate::plan::{self, Roles, shuffle};
 use crate::topology::{self, Links};
 
@@ -62,7 +62,8 @@ pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
         links.insert((anchor.min(outcast), anchor.max(outcast)));
     }
     for relay in config.member_places()..config.places() {
-        insert_relay(config, &mut links, relay, &mut rng);
+        let behind = behind_relay(config, roles, &mut rng);
+        insert_relay(config, &mut links, relay, &behind);
     }
     for light in config.full_places()..config.member_places() {
         let mut neighbours = BTreeSet::from([plan::pick(&anchors, &mut rng)]);
@@ -74,14 +75,28 @@ pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
     links
 }
 
-/// Splits the full nodes in two groups and links a relay to both ends of every link between them. In
-/// a private network the relay replaces those links. In an open one they stay, because a relay
-/// forwards only sealed gossip.
-fn insert_relay(config: &Config, links: &mut Links, relay: usize, rng: &mut Rng) {
+/// Splits the full nodes in two groups, at random unless a script needs certain ones. Returns one.
+fn behind_relay(config: &Config, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
     let full = config.full_places();
+    if config.has_script(Script::KeyFork) {
+        return (full / 2..full).collect();
+    }
+    if config.has_script(Script::KeySync)
+        && let Some(absentee) = plan::absentee(config, roles)
+    {
+        return vec![absentee];
+    }
     let mut behind: Vec<usize> = (0..full).collect();
     shuffle(&mut behind, rng);
     behind.truncate(1 + rng.below(full as u64 / 2) as usize);
+    behind
+}
+
+/// Links a relay to both ends of every link between the full nodes `behind` it and the others. In a
+/// private network the relay replaces those links. In an open one they stay, because a relay
+/// forwards only sealed gossip.
+fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usize]) {
+    let full = config.full_places();
     let crosses = |(one, other): &(usize, usize)| {
         *other < full && behind.contains(one) != behind.contains(other)
     };

@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
 use bitcraps_protocol::chat::{Room, Words};
-use bitcraps_protocol::craps::{Chips, Player};
+use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
+use bitcraps_protocol::wire::Text;
 
 use super::World;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use crate::checks::{Check, Violation};
-use crate::config::Scaled;
+use crate::config::{Scaled, Script};
+use crate::workload::quick_rules;
 
 /// Largest number of full nodes for which the probes are worth their CPU time.
 const PROBED_PLACES: usize = 64;
@@ -51,6 +53,51 @@ pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
     require_gossip(world, core)?;
     require_finality(world, core)?;
     require_spectator(world, core)
+}
+
+/// With the script `first-roll`, requires that a run without a settled roll can still make one: the
+/// richest player bets at a new table, and the house rolls.
+pub(super) fn require_first_roll(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+) -> Result<(), Violation> {
+    let has_rolled = |world: &World| world.checks.tally.rolls.iter().any(|count| *count > 0);
+    let balance = |place: &usize| {
+        Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
+    };
+    let is_due = world.config.has_script(Script::FirstRoll) && !has_rolled(world);
+    let Some(player) = core.iter().copied().max_by_key(balance).filter(|_| is_due) else {
+        return Ok(());
+    };
+    world.count("roll probe started");
+    let name = Text::new("probe").expect("a short name");
+    let me = Player(world.address(player).peer.0);
+    let rules = quick_rules();
+    let mut pending = None;
+    Deadline::new(world, core, rules.shooter_ms * 1_000).wait(world, core, |world| {
+        let node = world.node(player).filter(|_| !has_rolled(world))?;
+        let operation = match node.state().tables().find(|(_, entry)| entry.name == name) {
+            None => Some(Operation::OpenTable {
+                name: name.clone(),
+                rules: rules.clone(),
+                bank: Chips(500),
+            }),
+            Some((table, entry)) if entry.table.seats().iter().all(|seat| seat.player != me) => {
+                Some(Operation::Sit { table })
+            }
+            Some((table, entry)) => entry.table.bets().next().is_none().then(|| {
+                let round = entry.table.round();
+                Operation::Bet { table, round, bet: Bet::Field, amount: Chips(5) }
+            }),
+        };
+        // Its other commands may stay pending for ever, so only this table's are awaited.
+        if let Some(operation) =
+            operation.filter(|_| pending.is_none_or(|id| !node.is_waiting(&id)))
+        {
+            pending = world.submit(player, Command::Operate(operation)).and_then(Result::ok);
+        }
+        Some(format!("node {player} cannot get a roll at a new table"))
+    })
 }
 
 /// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or

@@ -11,7 +11,9 @@ use bitcraps_protocol::node::{
 use super::{NodeKind, Step, World};
 use crate::adversary::{Hostile, Part};
 use crate::checks::Check;
+use crate::config::Script;
 use crate::disk::Crash;
+use crate::plan;
 use crate::process::Process;
 use crate::queue::Queue as _;
 use crate::recorder::Kind;
@@ -81,6 +83,10 @@ impl World {
             let rng = self.seeds.fork(&format!("hostile {place} {life}"));
             let mut hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
             hostile.extend(&self.extensions);
+            let victim = self.places.get(plan::first_honest(&self.roles));
+            if let Some(victim) = victim.filter(|_| self.config.has_script(Script::StrandedRoll)) {
+                hostile.strand_rolls_of(victim.keypair.peer(), self.owners.first_rules);
+            }
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;

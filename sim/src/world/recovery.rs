@@ -56,6 +56,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     world.is_playing = false;
     require_dice(world, &core)?;
     require_closed(world, &core)?;
+    probes::require_first_roll(world, &core)?;
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
     exclusion::run(world, &mut core)

@@ -54,6 +54,7 @@ fn is_freezing(world: &World) -> bool {
     })
 }
 
-fn newest(world: &World) -> Option<&State> {
+/// Returns the newest state of any sound node.
+pub(super) fn newest(world: &World) -> Option<&State> {
     Some(world.node(chief(world)?)?.state())
 }

@@ -1,13 +1,15 @@
 //! Draws the configuration of a run from its seed, as a swarm does.
 
+mod aimed;
+
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, Faults, Scaled, Workload, root};
+use crate::config::{Config, DiceKeySource, Faults, Scaled, Script, root};
 use crate::latency::Latency;
 use crate::topology::Topology;
-use crate::workload::MAX_CROWD;
+pub(crate) use aimed::Aim;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -18,6 +20,23 @@ impl Config {
     /// Draws a configuration from a seed, as a swarm does: size, topology, faults, hostile
     /// validators and workload.
     pub fn drawn(seed: u64) -> Self {
+        Self::drawn_with_aim(seed).0
+    }
+
+    /// Like [`drawn`](Self::drawn). Also returns the aim of the draw, if it has one.
+    pub(crate) fn drawn_with_aim(seed: u64) -> (Self, Option<Aim>) {
+        let (config, aim) = Self::drawn_independently(seed);
+        let (mut config, aim) = match aimed::draw(&config) {
+            Some((aimed, aim)) => (aimed, Some(aim)),
+            None => (config, aim),
+        };
+        config.offloading = root(seed).fork("drawn offloading").below(2) == 0;
+        config.add_script(Script::FirstRoll);
+        (config, aim)
+    }
+
+    /// Draws one feature after the other. Some attacks have an aim.
+    fn drawn_independently(seed: u64) -> (Self, Option<Aim>) {
         let mut rng = root(seed).fork("configuration");
         let mut base = Self { seed, ..Self::default() };
         base.nodes = match rng.below(50) {
@@ -88,83 +107,31 @@ impl Config {
         base.draw_members(&mut root(seed).fork("drawn members"));
         base.draw_absence(&mut root(seed).fork("drawn absence"));
         crate::workload::draw(&mut base, &mut rng.fork("workload"));
-        adversary::draw(&mut base, &mut rng.fork("adversary"));
+        let aim = adversary::draw(&mut base, &mut rng.fork("adversary"));
         base.faults.restarts_at_milestones = root(seed).fork("drawn restarts").below(4) == 0;
         // Hostile nodes must not be able to take all links of a node.
         base.views = base.views.map(|most| most.max(base.byzantine + base.hostile_players + 3));
-        base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
-        base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
+        if aim.is_none() {
+            base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
+            base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
+        }
         base.draw_rules(&mut root(seed).fork("drawn rules"));
         base.draw_scaled_limits(&mut root(seed).fork("drawn scaled limits"));
-        let mut load = root(seed).fork("drawn load");
-        if load.below(12) == 0 {
-            base = Self::loaded(seed, &mut load);
-        }
-        if root(seed).fork("drawn crowd").below(128) == 0 {
-            base = Self::crowded(seed);
-        }
-        base.offloading = root(seed).fork("drawn offloading").below(2) == 0;
-        base
-    }
-
-    /// Returns a short run with small budgets, which light nodes or a hostile node use up.
-    fn loaded(seed: u64, rng: &mut Rng) -> Self {
-        let mut config = Self { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..Self::default() };
-        config.scale(Scaled::Budgets);
-        config.rules = Some([rules::FIRST, rules::NEWEST][rng.below(2) as usize]);
-        config.link.clear = true;
-        config.link.latency = Latency::Constant { micros: 10_000 + rng.below(40_000) };
-        config.workload.every_ms = 40;
-        // Half of all lively players start without chips.
-        config.workload.lively = false;
-        match rng.below(3) {
-            0 => {
-                // Their first burst congests the network.
-                config.light = 28;
-                config.players = config.light;
-                return config;
-            }
-            1 => config.light = 2 + rng.below(3) as u16,
-            _ => {
-                config.private = true;
-                config.relays = 1;
-            }
-        }
-        if rng.below(2) == 0 {
-            config.hostile_players = 1;
-        } else {
-            config.byzantine = 1;
-            config.strategies = vec!["double-spend".to_owned()];
-        }
-        config.players = config.light + config.hostile_players + rng.below(2) as u16;
-        config.faults.crashes = rng.below(2) as u16;
-        config
-    }
-
-    /// Returns a run in which one bucket of the state outgrows a message, and an absent node has to
-    /// fetch it. So many transactions leave no CPU time for other faults.
-    fn crowded(seed: u64) -> Self {
-        let mut config = Self { seed, players: 1, stand_in: true, ..Self::default() };
-        config.link.clear = true;
-        config.link.latency = Latency::Constant { micros: 2_000 };
-        config.workload = Workload { every_ms: 10, crowd: MAX_CROWD, ..config.workload };
-        (config.snapshot_blocks, config.blocks) = (64, 5);
-        (config.faulty_ms, config.stabilises_ms, config.absent_ms) = (1_000, 1_000, 3_600_000);
-        config
+        (base, aim)
     }
 
     /// Draws the rules and their upgrade. It must be drawn after the duration and the attacks.
     fn draw_rules(&mut self, rng: &mut Rng) {
         let (start, upgrades) = match rng.below(20) {
             // Leaving rules 1 takes a key generation, whose cost grows with the cube of the size.
-            5.. if self.nodes > SMALL_NODES => (rules::FIRST, false),
-            0..2 | 9..15 => (rules::NEWEST, false),
-            15 | 16 => (rules::HOSTED, false),
-            17 => (rules::HOSTED, true),
-            2 | 5 => (rules::FIRST, true),
-            3 | 6 => (rules::COUNCIL, true),
-            4 => (rules::COUNCIL, false),
-            _ => (rules::FIRST, false),
+            10.. if self.nodes > SMALL_NODES => (rules::FIRST, false),
+            0 | 10 => (rules::FIRST, true),
+            1 | 11 => (rules::COUNCIL, true),
+            12 => (rules::HOSTED, true),
+            13 | 14 => (rules::FIRST, false),
+            15 => (rules::COUNCIL, false),
+            16 | 17 => (rules::HOSTED, false),
+            _ => (rules::NEWEST, false),
         };
         self.rules = Some(start);
         self.upgrade_ms = upgrades.then(|| self.faulty_ms * (2 + rng.below(4)) / 10);
@@ -253,7 +220,7 @@ impl Config {
     /// Turns a few small runs into quiet ones of an hour or more. It must be drawn after the attacks,
     /// because it removes whatever would keep the network busy.
     fn draw_quiet_hour(&mut self, rng: &mut Rng) {
-        if self.nodes > 5 || rng.below(20) > 0 {
+        if self.nodes > 5 || rng.below(10) > 0 {
             return;
         }
         let stretch = (HOUR_MS + rng.below(HOUR_MS / 4)).div_ceil(self.faulty_ms);
@@ -332,7 +299,7 @@ mod tests {
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
         assert!(count(|it| it.is_scaled(Scaled::Budgets)) >= 30);
         assert!(count(|it| it.exclusions > 0) >= 20);
-        assert!(count(|it| it.rules == Some(4)) >= 200 && count(|it| it.rules == Some(3)) >= 60);
+        assert!(count(|it| it.rules == Some(4)) >= 300 && count(|it| it.rules == Some(3)) >= 60);
         assert!(count(|it| it.rules == Some(1) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.rules == Some(2) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.final_rules() == 1) >= 30 && count(|it| it.final_rules() == 2) >= 30);

@@ -1,0 +1,118 @@
+//! The dealer of the script `stranded-roll`. It gives an invalid share to one absent validator, and
+//! keeps its own share, so that it decides who learns each coin under that key, and when. It also
+//! claims not to support the rules that could redraw the rolls.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_protocol::beacon::{CoinId, DiceKeyId, ShareSecret};
+use bitcraps_protocol::block::View;
+use bitcraps_protocol::chain::{PendingRoll, rules};
+use bitcraps_protocol::consensus::{Message, Request};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::simulation::{Outgoing, Packet, To};
+use bitcraps_protocol::time::Time;
+
+use super::{Hostile, details, pick};
+use crate::decision::Decisions;
+
+/// The state of such a dealer.
+#[derive(Debug)]
+pub(super) struct Stranding {
+    pub(super) victim: PeerId,
+    /// The rules that its greeting announces.
+    rules: u32,
+    secrets: BTreeMap<DiceKeyId, ShareSecret>,
+    /// The choice for each view with a pending roll.
+    choices: BTreeMap<View, u32>,
+    released: BTreeSet<View>,
+}
+
+/// When a share of a coin is released, and to whom.
+#[derive(Clone, Copy, Debug)]
+enum Release {
+    Never,
+    /// At once, to one neighbour.
+    ToOne,
+    /// To all, once the roll is stranded.
+    WhenStranded,
+    /// To one neighbour, once the next epoch is ready: too late for a block with the coin, if the
+    /// roll is frozen.
+    AtTheEnd,
+}
+
+/// The meaning of each choice. Most rolls must stay pending, or none would be redrawn.
+const RELEASES: [Release; 8] = {
+    use Release::{AtTheEnd, Never, ToOne, WhenStranded};
+    [Never, Never, Never, AtTheEnd, AtTheEnd, AtTheEnd, ToOne, WhenStranded]
+};
+
+impl Stranding {
+    pub(super) fn add_secret(&mut self, key: DiceKeyId, secret: ShareSecret) {
+        self.secrets.insert(key, secret);
+    }
+
+    /// Returns the greeting to send instead of `packet`, if that is one.
+    pub(super) fn greeting(&self, packet: &Packet) -> Option<Packet> {
+        let greeting = |rules: u32| {
+            let at_least = View(u64::MAX - u64::from(rules - 1));
+            Packet::Consensus(Message::Request(Request::Notarization { at_least }))
+        };
+        (*packet == greeting(rules::NEWEST)).then(|| greeting(self.rules))
+    }
+}
+
+impl Hostile {
+    /// Makes this process cheat `victim` if it deals, in a network that starts with these rules.
+    pub(crate) fn strand_rolls_of(&mut self, victim: PeerId, first_rules: u32) {
+        self.stranding = Some(Stranding {
+            victim,
+            rules: first_rules.max(rules::COUNCIL),
+            secrets: BTreeMap::new(),
+            choices: BTreeMap::new(),
+            released: BTreeSet::new(),
+        });
+    }
+
+    /// Releases the shares of coins that are due.
+    pub(super) fn release_shares(&mut self, now: Time, decisions: &mut Decisions) {
+        let Some(mut stranding) = self.stranding.take() else { return };
+        for roll in self.inner[0].state().meta().pending.to_vec() {
+            let choice = *stranding.choices.entry(roll.view).or_insert_with(|| {
+                decisions.choose(self.place, &mut self.rng, |rng| rng.below(1 << 16) as u32)
+            });
+            let key = DiceKeyId { epoch: roll.epoch, version: roll.key_version };
+            if let Some(secret) = stranding.secrets.get(&key)
+                && let Some(to) = self.recipient(&roll, choice)
+                && stranding.released.insert(roll.view)
+            {
+                let PendingRoll { epoch, key_version, view, .. } = roll;
+                let coin =
+                    CoinId { network: self.forger.context.network, epoch, key_version, view };
+                let share = secret.coin_share(&coin.input());
+                let packet = Packet::Share { view, key, index: secret.index(), share };
+                self.following = "bad-shares";
+                self.followed("released a withheld share");
+                self.inner[0].release(now, Outgoing::new(to, &packet));
+            }
+        }
+        self.stranding = Some(stranding);
+    }
+
+    /// Returns who gets the share for a roll, if it is due.
+    fn recipient(&self, roll: &PendingRoll, choice: u32) -> Option<To> {
+        let state = self.inner[0].state();
+        let links: Vec<_> = self.links.keys().copied().collect();
+        let one = pick(&links, &mut details(choice)).copied().map(To::Link);
+        match RELEASES[choice as usize % RELEASES.len()] {
+            Release::Never => None,
+            Release::ToOne => one,
+            Release::WhenStranded => {
+                let is_stranded = state.stranded_rolls().any(|it| it == roll);
+                is_stranded.then_some(To::Everybody { attempt: Attempt::default() })
+            }
+            Release::AtTheEnd => one
+                .filter(|_| state.council().is_some_and(|it| it.is_ready(state.next_generation()))),
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Scripts in which members of a private network need a fallback to learn its key.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::keyring::GRACE;
+
+use super::{wait_for, without_play};
+use crate::checks::Violation;
+use crate::config::root;
+use crate::plan;
+use crate::world::World;
+use crate::world::rotation::{Rotation, key_version};
+
+/// A time after which every node rejects a superseded key, even with a slow clock.
+const EXPIRY_US: u64 = GRACE.as_secs() * 1_100_000;
+
+/// Half of the time for which a relay returns. A node begins key sync 250 ms after it connects.
+const FLAP_US: u64 = 100_000;
+/// The time for which it is down again. A node suspects a fork 2 s after the first sign of it.
+const FLAP_PAUSE_US: u64 = 2_500_000;
+
+/// Rotates the key after the validator changes, while the absent node stays away. In half of the
+/// runs, it returns only when its old key has expired. The recovery restarts it.
+pub(super) fn outdate_absent_node(world: &mut World) -> Result<(), Violation> {
+    if !world.config.private || plan::absentee(&world.config, &world.roles).is_none() {
+        return Ok(());
+    }
+    wait_for(world, |world| !world.owners.waits(world))?;
+    without_play(world, |world| {
+        rotate(world, &running(world, 0..world.config.full_places()))?;
+        let expires = root(world.config.seed).fork("script").below(2) == 0;
+        world.run_for(if expires { EXPIRY_US } else { 0 })
+    })
+}
+
+/// Stops the relays, lets each side rotate the key, and waits until their common key has expired.
+/// The relays then return, at first too briefly for key sync, so that only gossip can join the sides.
+pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
+    if !world.config.private || world.config.relays == 0 {
+        return Ok(());
+    }
+    without_play(world, |world| {
+        let relays = world.config.member_places()..world.places.len();
+        relays.clone().for_each(|relay| world.stop(relay));
+        let full = world.config.full_places();
+        rotate(world, &running(world, 0..full / 2))?;
+        rotate(world, &running(world, full / 2..full))?;
+        for pause_us in [EXPIRY_US, FLAP_PAUSE_US] {
+            relays.clone().for_each(|relay| world.stop(relay));
+            world.run_for(pause_us)?;
+            relays.clone().for_each(|relay| world.start(relay));
+            world.run_for(FLAP_US)?;
+            for place in running(world, 0..full) {
+                let to = world.address(place);
+                world.submit(place, Command::Operate(Operation::Transfer { to, amount: Chips(1) }));
+            }
+            world.run_for(FLAP_US)?;
+        }
+        Ok(())
+    })
+}
+
+/// Lets the validators among `members` replace the newest key of these nodes.
+fn rotate(world: &mut World, members: &BTreeSet<usize>) -> Result<(), Violation> {
+    let version = members.iter().map(|place| key_version(world, *place)).max().unwrap_or(0) + 1;
+    let mut rotation = Rotation::new(world, members, version);
+    wait_for(world, |world| rotation.advance(world).is_none()).map(drop)
+}
+
+/// Returns the sound nodes among `places` that are running.
+fn running(world: &World, places: impl Iterator<Item = usize>) -> BTreeSet<usize> {
+    places.filter(|place| world.is_sound(*place) && world.node(*place).is_some()).collect()
+}
