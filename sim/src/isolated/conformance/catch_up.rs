@@ -19,6 +19,10 @@ use super::{Outcome, expect, pick, require};
 const BATCH_BLOCKS: usize = 64;
 const BATCH_BYTES: usize = 48 * 1024;
 
+/// A neighbour's turn, and the multiple of its predecessor's that it gets if it is twice as fast.
+const TURN_MS: u64 = 1_000;
+const FAST_TURNS: u64 = 8;
+
 /// The backlog of responses to one neighbour above which its requests are dropped.
 const BACKLOG_BYTES: usize = 16_000_000;
 
@@ -88,32 +92,78 @@ pub(super) fn fetching(rng: &mut Rng) -> Outcome {
     expect("its final block", it.node.finalized_hash(), chain[chain.len() - 1].block.hash())
 }
 
-/// Slow neighbours answer in time, with one block each. A fast one must get to serve most blocks.
-/// Without one, no request may be repeated.
-pub(super) fn slow_neighbours(rng: &mut Rng) -> Outcome {
-    const BLOCKS: usize = 24;
+/// Neighbours of drawn speeds answer in time, with one block each. Each gets exactly its turn.
+pub(super) fn turns(rng: &mut Rng) -> Outcome {
+    let (mut it, chain, mut outputs) = far_behind(80, rng)?;
+    let mut queue: VecDeque<_> =
+        it.links.iter().map(|link| (*link, pick(&[200, 250, 450], rng))).collect();
+    let mut turn_ms = TURN_MS;
+    let mut waited_ms = 0;
+    for decided in chain {
+        let (link, latency_ms) = queue[0];
+        expect("its requests", asked(&outputs), vec![(link, decided.block.header.height)])?;
+        outputs = respond_after(&mut it, link, latency_ms, decided)?;
+        waited_ms += latency_ms;
+        if waited_ms >= turn_ms {
+            queue.rotate_left(1);
+            turn_ms = if 2 * queue[0].1 < latency_ms { FAST_TURNS * waited_ms } else { TURN_MS };
+            waited_ms = 0;
+        }
+    }
+    Ok(())
+}
+
+/// Failures in a row count as one turn without blocks. A neighbour that takes over at the end of a
+/// turn gets the timeout of its predecessor, because its link may be as slow.
+pub(super) fn turns_after_timeouts(rng: &mut Rng) -> Outcome {
+    let (mut it, chain, _) = far_behind(20, rng)?;
+    let status = Message::Status(Status { view: View(1), finalized: Height(chain.len() as u64) });
+    let [first, second, third] = it.links[..] else { unreachable!("it has three neighbours") };
+    let mut timeouts = Timeouts::default();
+    timeouts.expire(&mut it, first)?;
+    it.receive_on(first, status.clone())?;
+    it.receive_on(second, Message::Decided(list(Vec::new())))?;
+    it.receive_on(second, status.clone())?;
+    let mut outputs = timeouts.expire(&mut it, third)?;
+    it.receive_on(third, status)?;
+
+    let timeout_ms = timeouts.first.unwrap_or_default().as_millis() as u64;
+    for decided in chain.into_iter().take(2 * FAST_TURNS as usize) {
+        expect("its requests", asked(&outputs), vec![(first, decided.block.header.height)])?;
+        outputs = respond_after(&mut it, first, timeout_ms, decided)?;
+    }
+    expect(
+        "its requests after the turn",
+        asked(&outputs),
+        vec![(second, Height(2 * FAST_TURNS + 1))],
+    )?;
+    timeouts.doublings.insert(second, 1);
+    timeouts.expire(&mut it, second).map(drop)
+}
+
+/// A node whose neighbours all have this many blocks of one size. Also returns its first request.
+fn far_behind(blocks: usize, rng: &mut Rng) -> Outcome<(Harness, Vec<Decided>, Outputs)> {
     let mut it = Harness::new(&[4], rng)?;
     it.serves_blocks = false;
     it.restart(0, Past::Lost)?;
-    let chain = it.peers.chain([0; BLOCKS]);
-    let status = Message::Status(Status { view: View(1), finalized: Height(BLOCKS as u64) });
-    let fast = it.links.get(1 + rng.below(3) as usize).copied();
+    let chain = it.peers.chain(vec![0; blocks]);
+    let status = Message::Status(Status { view: View(1), finalized: Height(blocks as u64) });
     let mut outputs = Outputs::default();
     for link in it.links.clone() {
         outputs.add(it.receive_on(link, status.clone())?);
     }
-    let mut from_slow = 0;
-    for decided in chain {
-        let [(link, from)] = asked(&outputs)[..] else {
-            return Err(format!("its requests for final blocks: {:?}", asked(&outputs)));
-        };
-        expect("the height that it requests", from, decided.block.header.height)?;
-        let is_slow = Some(link) != fast;
-        from_slow += usize::from(is_slow);
-        outputs = it.wait(Duration::from_millis(if is_slow { 450 } else { 100 }))?;
-        outputs.add(it.receive_on(link, Message::Decided(list(vec![decided])))?);
-    }
-    require(fast.is_none() || from_slow <= 6, "it stays with slow neighbours beside a fast one")
+    Ok((it, chain, outputs))
+}
+
+fn respond_after(
+    it: &mut Harness,
+    link: LinkId,
+    millis: u64,
+    decided: Decided,
+) -> Outcome<Outputs> {
+    let mut outputs = it.wait(Duration::from_millis(millis))?;
+    outputs.add(it.receive_on(link, Message::Decided(list(vec![decided])))?);
+    Ok(outputs)
 }
 
 /// The timeouts of requests for final blocks.

@@ -28,7 +28,7 @@ type Outcome<T = ()> = Result<T, String>;
 type Test = fn(&mut Rng) -> Outcome;
 
 /// Each test with its name, and the number of runs of which one includes it.
-const TESTS: [(&str, u64, Test); 20] = [
+const TESTS: [(&str, u64, Test); 21] = [
     ("voting", 1, voting::in_first_epoch),
     ("voting in a later epoch", 2, voting::in_later_epoch),
     ("amnesia recovery", 1, amnesia::recovery),
@@ -36,7 +36,8 @@ const TESTS: [(&str, u64, Test); 20] = [
     ("ends of epochs", 1, epochs::ends),
     ("snapshots", 1, epochs::snapshot),
     ("catch-up", 1, catch_up::fetching),
-    ("slow neighbours", 4, catch_up::slow_neighbours),
+    ("catch-up turns", 4, catch_up::turns),
+    ("catch-up turns after timeouts", 8, catch_up::turns_after_timeouts),
     ("serving blocks", 4, catch_up::serving),
     ("response rate", 8, catch_up::throttle),
     ("status and certificates", 4, sync::certificates),
