@@ -22,9 +22,13 @@ use super::same;
 
 /// The index of the node's own account. The validator has the one before it.
 const OWN: usize = 1;
+
+/// How long backpressure lasts after the node last had no room.
+const HOLD_MS: u64 = 3_000;
 const CONGESTED: usize = 1_024;
 const CONGESTED_SHARE: u64 = 3;
 const LIGHT_SHARE: u64 = 64;
+const SENDER_LIMIT: u64 = 128;
 const OPENINGS: u64 = 5;
 const LONGEST_OFFER_INTERVAL_MS: u64 = 16_000;
 
@@ -47,7 +51,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     test.gossip().context("gossip")?;
     test.redelivery().context("redelivery")?;
     test.openings().context("openings")?;
-    test.congestion().context("congestion")
+    test.congestion().context("congestion")?;
+    Test::new(StoredKeys::nothing(), rng)?.backpressure().context("backpressure")
 }
 
 /// A private network accepts only what is sealed for it, and sends nothing in the clear.
@@ -207,7 +212,6 @@ impl Test {
 
     /// Clients get a small share while the network is congested.
     fn congestion(&mut self) -> Result<()> {
-        let busy = || Reaction::Refused(Reason::of(&Objection::MempoolFull));
         let light = self.connect_light()?;
         for nonce in 1..=LIGHT_SHARE {
             same(
@@ -245,6 +249,62 @@ impl Test {
             same("the node's own account", own, Ok(()))?;
         }
         Ok(())
+    }
+
+    /// The frames of a light node that is refused too often are held while there is no room for it.
+    fn backpressure(&mut self) -> Result<()> {
+        (1..=SENDER_LIMIT).try_for_each(|nonce| self.receive(&self.payment(2, nonce)))?;
+        let light = self.connect_busy_light()?;
+        same("refusals until a link with room is held", self.refusals_until_held(light)?, None)?;
+
+        // Unfinished checks count four times.
+        self.rig.machine.enable_offloading();
+        let unchecked = (CONGESTED - SENDER_LIMIT as usize) / 4;
+        let payments = (3..).flat_map(|from| (1..=100).map(move |nonce| (from, nonce)));
+        for (count, (from, nonce)) in (1..=unchecked).zip(payments) {
+            self.receive(&self.payment(from, nonce))?;
+            let is_held = self.rig.machine.should_hold_frames(light);
+            same(&format!("held with {count} unfinished checks"), is_held, count == unchecked)?;
+        }
+        for (pause_ms, expected) in [(HOLD_MS - 1, true), (HOLD_MS - 1, true), (HOLD_MS, false)] {
+            self.rig.wait_ms(pause_ms)?;
+            let is_held = self.rig.machine.should_hold_frames(light);
+            same(&format!("held after {pause_ms} ms without a frame"), is_held, expected)?;
+        }
+
+        // A link has a burst of 16 refusals. Beyond 64 on all links, each counts four times.
+        for expected in [17, 17, 17, 14, 5] {
+            let light = self.connect_busy_light()?;
+            same(
+                "refusals until a link is held",
+                self.refusals_until_held(light)?,
+                Some(expected),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Connects a light node that has as many pending transactions as congestion allows.
+    fn connect_busy_light(&mut self) -> Result<LinkId> {
+        let light = self.connect_light()?;
+        for nonce in 1..=CONGESTED_SHARE {
+            same("a pending transaction", self.offer(light, 2, nonce)?, Some(Reaction::Taken))?;
+        }
+        Ok(light)
+    }
+
+    fn refusals_until_held(&mut self, light: LinkId) -> Result<Option<u64>> {
+        for count in 1..=20 {
+            same(
+                "a transaction without room",
+                self.offer(light, 2, SENDER_LIMIT + 1)?,
+                Some(busy()),
+            )?;
+            if self.rig.machine.should_hold_frames(light) {
+                return Ok(Some(count));
+            }
+        }
+        Ok(None)
     }
 
     fn network(&self) -> NetworkId {
@@ -303,8 +363,23 @@ pub(super) fn reactions(packets: Vec<Packet>) -> Vec<Reaction> {
 }
 
 /// The same transaction with another signature.
-fn forged(signed: &SignedTransaction) -> SignedTransaction {
+pub(super) fn forged(signed: &SignedTransaction) -> SignedTransaction {
     let (bytes, mut signature): (Bytes, [[u8; 32]; 2]) = recode(signed);
     signature[0][0] ^= 1;
     recode(&(bytes, signature))
+}
+
+/// The refusal of an overloaded node.
+pub(super) fn busy() -> Reaction {
+    Reaction::Refused(Reason::of(&Objection::MempoolFull))
+}
+
+/// Runs a node's signature jobs, and returns the number of signatures.
+pub(super) fn finish_checks(rig: &mut Rig<Node>) -> Result<usize> {
+    let mut signatures = 0;
+    while let Some(job) = rig.machine.poll_signature_job() {
+        signatures += job.signatures();
+        rig.call(|node, now| node.finish_job(now, job.run(&mut Default::default())))?;
+    }
+    Ok(signatures)
 }

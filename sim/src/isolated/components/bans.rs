@@ -4,15 +4,20 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use bitcraps_protocol::event::{CloseReason, Fault, Response};
-use bitcraps_protocol::mesh::{Access, Config, Input, Mesh, Output};
+use bitcraps_protocol::event::{
+    CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response,
+};
+use bitcraps_protocol::mesh::{Access, Config, Input, Lane, Output, Rate};
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use super::fixture::{Identity, NETWORK};
-use super::neighbours::{Rig, mesh};
+use super::neighbours::{MTU, Rig, mesh};
+use super::wires::Wires;
 use super::{one_in, pick, same};
 
+const MINUTE: Duration = Duration::from_secs(60);
 const BANNED_AT: u64 = 100;
 /// The model counts time in these seconds, in each of which one point decays.
 const TICK: u64 = 6;
@@ -94,7 +99,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
             let of_host = records[3 + host].add(now, 10 * (1 - host as u64), bystander.is_none());
             let ban = of_host.map(Response::AddressBanned).or(of_peer.map(Response::Banned));
             let expected = Some(ban.unwrap_or(Response::Disconnected));
-            same("the response", response(&rig), expected).with_context(|| format!("{fault:?}"))?;
+            same("the response", response(&rig.reports), expected)
+                .with_context(|| format!("{fault:?}"))?;
             ensure!(rig.closed(link).is_some(), "a link stays open after a fault");
             bystander.into_iter().try_for_each(|link| rig.disconnect(link))?;
         }
@@ -111,11 +117,84 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
             rig.now = rig.now + Duration::from_secs(ticks * TICK);
         }
     }
+    validators(&peers, rng).context("a validator")?;
+    handshakes(rng).context("failed handshakes")?;
+    floods(&peers, rng).context("floods")?;
     access_lists(&peers, rng)
 }
 
-fn response(rig: &Rig<Mesh>) -> Option<Response> {
-    rig.reports.iter().find_map(|it| match it {
+/// Flooding costs a validator its link, and no points. Its other faults count as usual.
+fn validators(peers: &[Identity], rng: &mut Rng) -> Result<()> {
+    let mut rig = Rig::of_mesh(Config::default(), rng);
+    rig.input(Input::Validators { peers: [peers[0].peer()].into() })?;
+    let mut faults = vec![(Fault::Flooding, Response::Disconnected); 12];
+    faults.extend([
+        (Fault::Malformed, Response::Disconnected),
+        (Fault::Malformed, Response::Banned(MINUTE)),
+    ]);
+    for (fault, expected) in faults {
+        let link = rig.connect_from(&peers[0], HOSTS[0])?;
+        rig.reports.clear();
+        rig.input(Input::Penalise { link, fault })?;
+        same(&format!("the response to {fault:?}"), response(&rig.reports), Some(expected))?;
+    }
+    Ok(())
+}
+
+/// Ten failed handshakes ban an address, unless this node has dialled it.
+fn handshakes(rng: &mut Rng) -> Result<()> {
+    let cases = [
+        (Direction::Inbound, Response::AddressBanned(MINUTE)),
+        (Direction::Outbound, Response::Disconnected),
+    ];
+    for (direction, expected) in cases {
+        let mut mesh = mesh(&Identity::new(rng), Config::default());
+        let mut last = None;
+        for link in (0..10).map(LinkId) {
+            let endpoint = Endpoint { transport: 0, bytes: format!("{}:{link}", HOSTS[0]).into() };
+            mesh.handle(
+                Time::ZERO,
+                Input::LinkUp { link, kind: LinkKind::Stream, mtu: MTU, direction, endpoint },
+            );
+            mesh.handle(Time::ZERO, Input::Received { link, frame: Bytes::from_static(&[9]) });
+            last = response(&Vec::from_iter(std::iter::from_fn(|| mesh.poll())));
+        }
+        same(&format!("the response to the tenth that is {direction:?}"), last, Some(expected))?;
+    }
+    Ok(())
+}
+
+/// Two floods ban an identity, unless they are datagrams, which anybody on the path can replay.
+fn floods(peers: &[Identity], rng: &mut Rng) -> Result<()> {
+    let mut strict = Config::default();
+    strict.allowance.frames = Rate { burst: 40, per_second: 10 };
+    for (datagram_bytes, second) in
+        [(None, Response::Banned(MINUTE)), (Some(500), Response::Disconnected)]
+    {
+        let meshes = vec![mesh(&peers[0], Config::default()), mesh(&peers[1], strict.clone())];
+        let mut wires = Wires::new(meshes, rng.fork("wires"));
+        for expected in [Response::Disconnected, second] {
+            let link = wires.link([0, 1], datagram_bytes)?;
+            wires.wait_ms(1_000)?;
+            for _ in 0..60 {
+                let input =
+                    Input::Unicast { link, lane: Lane::Votes, message: vec![0; 400].into() };
+                wires.call(0, |mesh, now| mesh.handle(now, input))?;
+            }
+            wires.wait_ms(1_000)?;
+            let reports = std::mem::take(&mut wires.reports[1]);
+            same(
+                &format!("the response with datagrams of {datagram_bytes:?}"),
+                response(&reports),
+                Some(expected),
+            )?;
+        }
+    }
+    Ok(())
+}
+
+fn response(outputs: &[Output]) -> Option<Response> {
+    outputs.iter().find_map(|it| match it {
         Output::Misbehaved { response, .. } => Some(*response),
         _ => None,
     })

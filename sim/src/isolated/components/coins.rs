@@ -135,6 +135,13 @@ impl Test {
     }
 
     fn bad_shares(&mut self, view: View) -> Result<()> {
+        // After 16 checks, a validator's shares are verified with a table.
+        let frequent = self.rng.below(3) as u16;
+        for later in 2..=18 {
+            let (index, share) = self.share(frequent, View(view.0 + later))?;
+            let (link, _) = self.inject(&Packet::Share { view, key: KEY, index, share })?;
+            self.rig.blames(link, Fault::BadShare, "a share of another view")?;
+        }
         let (index, share) = self.share(0, view.next())?;
         for (index, fault) in [(index, Fault::BadShare), (ValidatorIndex(4), Fault::NotAValidator)]
         {

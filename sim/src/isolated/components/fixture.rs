@@ -16,6 +16,8 @@ use bitcraps_protocol::simulation::{MempoolAccess, Signatures};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, Text, decode, encode};
 use bytes::Bytes;
+use curve25519_dalek::MontgomeryPoint;
+use ed25519_dalek::SigningKey;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -51,6 +53,11 @@ impl Identity {
 
     pub(super) const fn peer(&self) -> PeerId {
         self.address.peer
+    }
+
+    /// The X25519 secret of this identity and `other`.
+    pub(super) fn agree(&self, other: MontgomeryPoint) -> [u8; 32] {
+        other.mul_clamped(SigningKey::from_bytes(&self.keypair.seed()).to_scalar_bytes()).0
     }
 
     /// Signs a transaction that does not expire during a test.

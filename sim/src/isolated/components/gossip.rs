@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output, Serial};
+use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output, Rate, Serial};
 use bitcraps_protocol::rng::Rng;
 use bytes::Bytes;
 
@@ -18,6 +18,11 @@ const CACHE_BYTES: usize = 8 * 1024;
 /// The longest delay of an announcement.
 const ANNOUNCE_MS: u64 = 250;
 const TREES: u8 = 32;
+
+/// The duplicates that a grafted link may deliver, and for how long.
+const REPEATED: Rate = Rate { burst: 3, per_second: 1 };
+const GRAFT_MS: u64 = 10_000;
+
 const SERIAL: Serial = Serial { series: 3, number: 5 };
 
 /// How a neighbour learns of a message.
@@ -39,17 +44,22 @@ struct Test {
 
 pub(super) fn test(rng: &mut Rng) -> Result<()> {
     type Step = fn(&mut Test) -> Result<()>;
-    let steps: [(&str, Step); 6] = [
+    let steps: [(&str, Step); 7] = [
         ("trees", Test::trees),
         ("neighbour lists", Test::neighbour_lists),
         ("requests", Test::requests),
         ("duplicates", Test::duplicates),
+        ("grafts", Test::grafts),
         ("cache", Test::cache),
         ("new links", Test::new_links),
     ];
     for (name, step) in steps {
-        let config =
-            Config { seen_messages: SEEN_MESSAGES, kept_bytes: CACHE_BYTES, ..Config::default() };
+        let config = Config {
+            seen_messages: SEEN_MESSAGES,
+            kept_bytes: CACHE_BYTES,
+            repeated: REPEATED,
+            ..Config::default()
+        };
         let (mut rig, mut links) = (Rig::of_mesh(config, rng), [LinkId(0); 4]);
         for link in &mut links {
             *link = rig.connect(&Identity::new(rng))?;
@@ -148,6 +158,36 @@ impl Test {
             same("deliveries of an old, forgotten message", self.receive(second, &body, 0)?, 1)?;
         }
         Ok(())
+    }
+
+    /// A link that has served a request is not pruned for a few duplicates. Many are no fault.
+    fn grafts(&mut self) -> Result<()> {
+        let [_, noisy, calm, _] = self.links;
+        let bodies = [self.body(), self.body()];
+        for (link, body) in [noisy, calm].into_iter().zip(&bodies) {
+            self.rig.send(link, &Wire::Announce(vec![message_id(body)]))?;
+            self.rig.wait_ms(200)?;
+            same("deliveries of a requested message", self.receive(link, body, 0)?, 1)?;
+        }
+        for count in 0..10 * REPEATED.burst {
+            let is_pruned = self.is_pruned(noisy, &bodies[0])?;
+            same(&format!("pruned after {count} duplicates"), is_pruned, count >= REPEATED.burst)?;
+        }
+        same("the link of many duplicates", self.rig.closed(noisy), None)?;
+        for (pause_ms, expected) in [(GRAFT_MS - 1, false), (1, true)] {
+            self.rig.wait_ms(pause_ms)?;
+            same(
+                "pruned at the end of its protection",
+                self.is_pruned(calm, &bodies[1])?,
+                expected,
+            )?;
+        }
+        Ok(())
+    }
+
+    fn is_pruned(&mut self, link: LinkId, duplicate: &Bytes) -> Result<bool> {
+        self.receive(link, duplicate, 0)?;
+        Ok(self.rig.received(link).contains(&Wire::Prune(self.tree())))
     }
 
     /// The cache serves recent and re-announced messages, and no old or obsolete ones.

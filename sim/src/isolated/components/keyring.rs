@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
-use bitcraps_protocol::identity::{Context, Domain, Epoch, PeerId, Signature};
+use bitcraps_protocol::identity::{Context, Domain, Epoch, NetworkId, PeerId, Signature};
 use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::MemberKeys;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{Hash, encode};
+use chacha20poly1305::aead::{Aead as _, KeyInit as _};
+use chacha20poly1305::{ChaCha20Poly1305, Nonce};
+use curve25519_dalek::MontgomeryPoint;
 use serde::{Deserialize, Serialize};
 
 use super::fixture::{Identity, NETWORK, recode};
@@ -18,6 +21,9 @@ use super::{pick, same};
 
 const GRACE: Duration = Duration::from_secs(60);
 const NOW: Time = Time::from_micros(100_000_000);
+
+/// The end of a handover that begins now.
+const LAST_MOMENT: Time = Time::from_micros(NOW.as_micros() + GRACE.as_micros() as u64 - 1);
 
 /// The encoding of a rotation: the new key, encrypted to each member.
 #[derive(Clone, Serialize, Deserialize)]
@@ -72,6 +78,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     test.validator(&rotation, rng).context("a validator")?;
     test.grace(&rotation, rng).context("after a rotation")?;
     test.epochs(&rotation).context("after an epoch change")?;
+    test.remaining(&rotation).context("validators that remain")?;
+    test.supplements(&rotation, rng).context("supplements")?;
     test.abandoned(rng).context("an abandoned proposal")?;
     test.proposals(&rotation).context("proposals")
 }
@@ -180,6 +188,7 @@ impl Test {
             ("f + 1 new validators", new(faults + 1), NOW, 1),
             ("f new validators", new(faults), NOW, 0),
             ("f + 1 former validators in the handover", former(self.needed), NOW, 1),
+            ("f + 1 former validators at its end", former(self.needed), LAST_MOMENT, 1),
             ("f former validators in the handover", former(self.needed - 1), NOW, 0),
             ("all former validators later", former(self.validators.len()), NOW + GRACE, 0),
         ];
@@ -192,15 +201,69 @@ impl Test {
         Ok(())
     }
 
+    /// Outside the handover from their epoch, only signers that still validate count.
+    fn remaining(&self, rotation: &Rotation) -> Result<()> {
+        let needed = (self.successors.len() - 1) / 3 + 1;
+        let signed = rotation.with(&rotation.signed(&self.validators, 0));
+        for (remaining, expected) in [(needed - 1, 0), (needed, 1)] {
+            let next = [&self.successors[remaining..], &self.validators[..remaining]].concat();
+            for (epochs, now) in [(1, NOW + GRACE), (2, NOW)] {
+                let mut keys = self.keys(&self.member, self.first.clone());
+                (1..=epochs).for_each(|epoch| keys.enter_epoch(NOW, context(epoch), &peers(&next)));
+                keys.receive(now, &signed);
+                let what =
+                    format!("the key version in epoch {epochs} with {remaining} of the signers");
+                same(&what, version(&keys), expected)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A supplement gives an unlisted member the key, if it is the endorsed one.
+    fn supplements(&self, rotation: &Rotation, rng: &mut Rng) -> Result<()> {
+        let plain = self.endorsed(rotation);
+        let mut listed = self.keys(&self.member, self.first.clone());
+        listed.receive(NOW, &plain);
+        let key = listed.stored().keys[0].clone();
+        let real = with_supplement(&plain, NETWORK, &self.outcast, &key)?;
+        let other_key = recode(&(key.version(), rng.bytes32()));
+        let proposal = rotation.with(&rotation.signed(&self.validators[..self.needed - 1], 0));
+        let cases = [
+            ("a supplement", vec![real.clone()], 1),
+            ("a supplement after the rotation", vec![plain.clone(), real.clone()], 1),
+            (
+                "one with another key",
+                vec![with_supplement(&plain, NETWORK, &self.outcast, &other_key)?],
+                0,
+            ),
+            (
+                "one with f endorsements",
+                vec![with_supplement(&proposal, NETWORK, &self.outcast, &key)?],
+                0,
+            ),
+        ];
+        for (what, messages, expected) in cases {
+            let mut keys = self.keys(&self.outcast, self.first.clone());
+            messages.iter().for_each(|it| _ = keys.receive(NOW, it));
+            same(&format!("the key version after {what}"), version(&keys), expected)?;
+        }
+        let mut keys = self.keys(&self.member, self.first.clone());
+        keys.receive(NOW, &real);
+        ensure!(keys.stored() == listed.stored(), "another member's supplement makes a difference");
+        Ok(())
+    }
+
     /// A proposal that is completed late loses to a later one, in either order and after a restart.
     fn abandoned(&self, rng: &mut Rng) -> Result<()> {
         let mut proposer = self.keys(&self.validators[0], self.first.clone());
         let everybody = &self.members() | &[self.outcast.peer()].into();
         let old = unsigned(&proposer.propose_at(NOW, rng, &everybody, Height(5))?);
-        let height = Height(pick(rng, &[5, 6, 300]));
-        if height > Height(5) {
-            // After a restart it does not know the id to exceed.
-            proposer = self.keys(&self.validators[0], self.first.clone());
+        let height = Height(pick(rng, &[5, 5, 6, 300]));
+        // After a restart it does not know the id to exceed.
+        proposer = self.keys(&self.validators[0], self.first.clone());
+        if height == Height(5) {
+            // A further proposal at one height has a higher revision.
+            proposer.propose_at(NOW, rng, &everybody, height)?;
         }
         let new = unsigned(&proposer.propose_at(NOW, rng, &self.members(), height)?);
         let mut outcast = self.keys(&self.outcast, self.first.clone());
@@ -213,6 +276,8 @@ impl Test {
             let stored = keys.stored();
             ensure!(stored.keys[0] != outcast.stored().keys[0], "it readmits an excluded member");
             ensure!(stored.rotation == Some(self.endorsed(&new)), "the later one is not stored");
+            let (_, secret): (u32, [u8; 32]) = recode(&stored.keys[0]);
+            same("it has revision 1", secret[20..24] == *b"REV\x01", height == Height(5))?;
         }
         Ok(())
     }
@@ -251,6 +316,26 @@ impl Test {
     fn endorsed(&self, rotation: &Rotation) -> Endorsed {
         rotation.with(&rotation.signed(&self.validators[..self.needed], 0))
     }
+}
+
+/// Appends a copy of `key` for `member`, twice (`protocol/docs/formats.md`, "Messages").
+pub(super) fn with_supplement(
+    endorsed: &Endorsed,
+    network: NetworkId,
+    member: &Identity,
+    key: &NetworkKey,
+) -> Result<Endorsed> {
+    let (mut rotation, endorsements): (Rotation, Vec<Endorsement>) = recode(endorsed);
+    let (version, secret): (u32, [u8; 32]) = recode(key);
+    let shared = member.agree(MontgomeryPoint(rotation.one_time));
+    let input =
+        [&network.0[..], &version.to_le_bytes(), &rotation.one_time, &member.peer().0, &shared];
+    let Hash(cipher_key) = Hash::of_bytes("bitcraps 2026 network key copy", &input.concat());
+    let sealed = ChaCha20Poly1305::new(&cipher_key.into()).encrypt(&Nonce::default(), &secret[..]);
+    let sealed = sealed.ok().context("a key cannot be encrypted")?;
+    let copy = (member.peer(), sealed[..32].try_into()?, sealed[32..].try_into()?);
+    rotation.copies.extend([copy; 2]);
+    Ok(rotation.with(&endorsements))
 }
 
 fn unsigned(endorsed: &Endorsed) -> Rotation {

@@ -22,6 +22,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     batches(rng).context("batches")?;
     timeouts(rng).context("timeouts")?;
     rate_limits(rng).context("rate limits")?;
+    batch_costs(rng).context("the cost of batches")?;
     capacity(rng).context("capacity")?;
     duplicate_links(rng).context("duplicate links")
 }
@@ -213,6 +214,28 @@ fn rate_limits(rng: &mut Rng) -> Result<()> {
         spend(&mut rig, link)?;
         let is_flooding = rig.closed(link) == Some(CloseReason::Fault(Fault::Flooding));
         ensure!(is_flooding, "a link above its budget of {name} is not closed");
+    }
+    Ok(())
+}
+
+/// Each message of a batch counts as a frame, or as a quarter of one if a validator sends it.
+fn batch_costs(rng: &mut Rng) -> Result<()> {
+    for per_frame in [1, 4] {
+        let frames = 2 + rng.below(7);
+        let mut config = Config::default();
+        config.allowance.frames = Rate { burst: 3 * frames, per_second: 3 * frames };
+        let mut rig = Rig::of_mesh(config, rng);
+        let peer = Identity::new(rng);
+        rig.input(Input::Validators {
+            peers: (per_frame > 1).then(|| peer.peer()).into_iter().collect(),
+        })?;
+        let link = rig.connect(&peer)?;
+        rig.wait_ms(1_000)?;
+        let packet = Bytes::from(encode(&Wire::Payload(Bytes::from_static(b"?"))));
+        let batch = Wire::Batch(vec![packet; (frames * per_frame - rng.below(per_frame)) as usize]);
+        (0..3).try_for_each(|_| rig.send(link, &batch))?;
+        rig.send(link, &Wire::Ping)?;
+        rig.blames(link, Fault::Flooding, "a frame after batches that use up the burst")?;
     }
     Ok(())
 }

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
-use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::{Genesis, Operation, TableId};
+use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Fault, LinkId, Notice, Position, Refusal};
 use bitcraps_protocol::identity::{Context, Epoch, PeerId};
 use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
@@ -13,9 +15,9 @@ use bitcraps_protocol::node::{LightOutput, LightSetup, Node, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{MemberKeys, Packet};
 use bitcraps_protocol::time::Time;
-use bitcraps_protocol::wire::encode;
+use bitcraps_protocol::wire::{Text, encode};
 
-use super::fixture::{Identity, recode};
+use super::fixture::{Identity, START, recode};
 use super::neighbours::{Machine, Rig};
 use super::script::{Script, ends, forged_ends, start, start_light};
 use super::snapshots::checkpoint;
@@ -48,6 +50,9 @@ pub(super) fn lists(rng: &mut Rng) -> Result<()> {
         ("anna", "bob", 99),
     ])?;
     club.pay(&[("host", "last", 10)])?;
+    // The issuer of a ticket keeps its key, also after a member has redeemed it.
+    club.pay(&[("cheat", "bait", 10), ("bait", "founder", 10)])?;
+    club.pay(&[("cheat", "bait", 2), ("bait", "mole", 1)])?;
     let first = ["host", "founder", "other", "guest", "anna", "bob"];
     club.rotate(&["cheat", "rival", "last"], &["guest"], &first).context("the first list")?;
 
@@ -112,24 +117,50 @@ pub(super) fn latecomers(rng: &mut Rng) -> Result<()> {
     let height = club.rig.machine.header().height;
     let rotation = club.keys_of("host")?.propose_at(Time::ZERO, rng, &listed, height)?;
     club.pay(&[("founder", "anna", 10), ("cheat", "alias", 1), ("anna", "bob", 1)])?;
+    // Anybody may have the key of a redeemed ticket.
+    club.pay(&[("host", "ticket", 10), ("ticket", "carl", 10)])?;
+    club.pay(&[("cheat", "ticket", 2), ("ticket", "guest", 1)])?;
     club.restart(Position(0), 2)?;
-    let cases = [("anna", true), ("bob", true), ("cheat", false), ("alias", false), ("spy", false)];
-    let rings = cases.map(|(name, _)| club.keys_of(name));
-    let link = club.rig.join(rng)?;
-    club.rig.unicast(link, &Packet::Rotation(rotation))?;
-    for ((name, expected), keys) in cases.into_iter().zip(rings) {
-        let mut keys = keys?;
-        let identity = club.identity(name);
-        let link = club.rig.connect(&identity)?;
-        for packet in club.rig.request(link, &Packet::AskRotation)? {
-            if let Packet::Rotation(rotation) = packet {
-                keys.receive(Time::ZERO, &rotation);
+    club.complete(
+        rotation,
+        &["anna", "bob", "carl"],
+        &["cheat", "alias", "spy", "ticket", "guest"],
+    )?;
+    // An operator reviews the next list, so it includes the guests of a ticket's redeemer.
+    club.rotate(&[], &[], &["host", "founder", "other", "rival", "anna", "bob", "carl", "guest"])
+}
+
+/// A player who joins through a group link is a latecomer only if the host has approved it.
+pub(super) fn invited_latecomers(rng: &mut Rng) -> Result<()> {
+    let mut club = Club::new(rng)?;
+    club.rig.call(|node, now| node.submit(now, Command::Upgrade))??;
+    club.rig.wait_ms(1_000)?;
+    let opening =
+        Operation::OpenTable { name: Text::default(), rules: Rules::default(), bank: Chips(1_000) };
+    club.operate("host", opening)?;
+    let buy_in = Chips(100);
+    club.operate("host", Operation::Game(GameOperation::StartNight { table: TableId(1), buy_in }))?;
+    let listed = club.peers(&["host", "founder"]).into_iter().collect();
+    let height = club.rig.machine.header().height;
+    let rotation = club.keys_of("host")?.propose_at(Time::ZERO, rng, &listed, height)?;
+
+    let host = club.identity("host").peer();
+    for (needs_approval, names) in [(true, &["approved", "waiting"][..]), (false, &["unasked"])] {
+        let link = Identity::new(rng).keypair;
+        let expires = START.plus_millis(3_600_000);
+        let terms =
+            InvitationTerms { key: link.peer(), buy_in, places: 4, expires, needs_approval };
+        club.operate("host", Operation::Game(GameOperation::Invite(terms)))?;
+        for name in names {
+            let player = club.identity(name).peer();
+            let claim = Claim::sign(&link, club.script.genesis.network(), host, player);
+            club.operate(name, Operation::Game(GameOperation::Claim(claim)))?;
+            if *name == "approved" {
+                club.operate("host", Operation::Game(GameOperation::Admit { player }))?;
             }
         }
-        let has_key = keys.stored().keys.first() == club.rig.machine.network_key();
-        same(&format!("{name} has the key of an old proposal"), has_key, expected)?;
     }
-    Ok(())
+    club.complete(rotation, &["approved"], &["waiting", "unasked"])
 }
 
 impl Club {
@@ -151,18 +182,63 @@ impl Club {
 
     fn pay(&mut self, payments: &[(&'static str, &'static str, u64)]) -> Result<()> {
         for &(from, to, chips) in payments {
-            let (from, to) = (self.identity(from), self.identity(to));
-            let nonce = self.rig.machine.state().account(&from.peer()).context("no account")?.nonce;
-            let signed = from.sign(self.script.genesis.network(), nonce.0 + 1, to.payment(chips));
-            let command = Command::Submit(signed.signed().clone());
-            let id = self.rig.call(|node, now| node.submit(now, command))??;
-            for _ in 0..100 {
-                if self.rig.machine.is_waiting(&id) {
-                    self.rig.wait_ms(10)?;
+            let payment = self.identity(to).payment(chips);
+            self.operate(from, payment)?;
+        }
+        Ok(())
+    }
+
+    /// Puts an old proposal into effect. Of the peers that it does not list, only `latecomers` get
+    /// the key: at once if they are connected, and otherwise on request.
+    fn complete(
+        &mut self,
+        rotation: Endorsed,
+        latecomers: &[&'static str],
+        others: &[&'static str],
+    ) -> Result<()> {
+        let mut peers = Vec::new();
+        for name in latecomers.iter().chain(others) {
+            let identity = self.identity(name);
+            let link = one_in(&mut self.rng, 2).then(|| self.rig.connect(&identity)).transpose()?;
+            peers.push((name, identity, self.keys_of(name)?, link));
+        }
+        let source = self.rig.join(&mut self.rng)?;
+        self.rig.unicast(source, &Packet::Rotation(rotation))?;
+        for (name, identity, mut keys, link) in peers {
+            let packets = match link {
+                Some(link) => self.rig.packets(link),
+                None => {
+                    let link = self.rig.connect(&identity)?;
+                    self.rig.request(link, &Packet::AskRotation)?
+                }
+            };
+            for packet in packets {
+                if let Packet::Rotation(rotation) = packet {
+                    keys.receive(Time::ZERO, &rotation);
                 }
             }
-            ensure!(!self.rig.machine.is_waiting(&id), "a payment does not become final");
+            let has_key = keys.stored().keys.first() == self.rig.machine.network_key();
+            same(
+                &format!("{name} has the key of an old proposal"),
+                has_key,
+                latecomers.contains(name),
+            )?;
         }
+        Ok(())
+    }
+
+    fn operate(&mut self, name: &'static str, operation: Operation) -> Result<()> {
+        let from = self.identity(name);
+        let nonce = self.rig.machine.state().account(&from.peer()).unwrap_or_default().nonce;
+        let signed = from.sign(self.script.genesis.network(), nonce.0 + 1, operation);
+        let command = Command::Submit(signed.signed().clone());
+        let id = self.rig.call(|node, now| node.submit(now, command))??;
+        for _ in 0..100 {
+            if self.rig.machine.is_waiting(&id) {
+                self.rig.wait_ms(10)?;
+            }
+        }
+        ensure!(!self.rig.machine.is_waiting(&id), "a transaction does not become final");
         Ok(())
     }
 
@@ -243,10 +319,14 @@ pub(super) fn seal(
     Ok(Packet::Sealed { lane, envelope })
 }
 
-/// Decrypts a packet that is sealed for a sender and a receiver.
-pub(super) fn open(keys: &MemberKeys, packet: &Packet, ends: (PeerId, PeerId)) -> Option<Packet> {
+/// Decrypts a packet that is sealed for a sender and a receiver, or else as gossip.
+pub(super) fn open(
+    keys: &MemberKeys,
+    packet: &Packet,
+    ends: Option<(PeerId, PeerId)>,
+) -> Option<Packet> {
     let Packet::Sealed { lane, envelope } = packet else { return None };
-    Packet::decode(&keys.open(Time::ZERO, &encode(&(lane, Some(ends))), envelope)?).ok()
+    Packet::decode(&keys.open(Time::ZERO, &encode(&(lane, ends)), envelope)?).ok()
 }
 
 /// A node that was offline learns a key that later validators made, and passes it on to members.
@@ -274,7 +354,7 @@ pub(super) fn rotations(rng: &mut Rng) -> Result<()> {
         "it does not report the new key"
     );
     let is_greeting =
-        |it: &Packet| open(&new, it, (own.peer(), validator.peer())) == Some(Packet::Hello);
+        |it: &Packet| open(&new, it, Some((own.peer(), validator.peer()))) == Some(Packet::Hello);
     ensure!(rig.packets(link).iter().any(is_greeting), "it does not prove that it has the new key");
 
     let links = [rig.connect(member)?, rig.connect(excluded)?];
@@ -291,7 +371,7 @@ pub(super) fn rotations(rng: &mut Rng) -> Result<()> {
             let responses =
                 rig.request(link, &seal(&old, &Packet::AskGenesis, Some((peer, own.peer())))?)?;
             let is_genesis = |it: &Packet| {
-                matches!(open(&new, it, (own.peer(), peer)), Some(Packet::Genesis(_)))
+                matches!(open(&new, it, Some((own.peer(), peer))), Some(Packet::Genesis(_)))
             };
             let outcome = (responses.iter().any(is_genesis), responses.contains(&rotation));
             let expected = (!is_late, is_late && peer == member.peer());

@@ -7,27 +7,36 @@
 
 mod admission;
 mod bans;
+mod budgets;
 mod capacities;
 mod chat;
 mod coins;
 mod deals;
+mod downloads;
 mod fixture;
 mod gossip;
 mod headers;
+mod key_sync;
 mod keyring;
+mod leading;
 mod light;
 mod links;
 mod liveness;
 mod members;
 mod mempool;
 mod neighbours;
+mod outbound;
 mod pacing;
 mod queries;
+mod redrawn;
 mod relays;
 mod requests;
+mod rotations;
 mod script;
 mod sessions;
+mod signatures;
 mod snapshots;
+mod submissions;
 mod wires;
 
 use std::fmt::Debug;
@@ -46,8 +55,18 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("circuit limits", capacities::circuits),
         ("keyring", keyring::test),
         ("coins", coins::test),
+        ("first rules", leading::first_rules),
+        ("deferred supplement", rotations::deferred_supplement),
+        ("rival rotations", rotations::rivals),
     ],
-    &[("full mempool", mempool::full), ("deals", deals::test), ("relay", relays::relay)],
+    &[
+        ("full mempool", mempool::full),
+        ("deals", deals::test),
+        ("relay", relays::relay),
+        ("key sync requests", key_sync::requester),
+        ("outbound pacing", outbound::test),
+        ("redrawn receipt", redrawn::test),
+    ],
     &[
         ("heavy mempool", mempool::heavy),
         ("headers", headers::test),
@@ -55,6 +74,9 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("download", snapshots::download),
         ("slow source", snapshots::slow_source),
         ("interrupted snapshot", snapshots::interrupted),
+        ("signatures", signatures::test),
+        ("outage of a node", leading::outage),
+        ("long downloads", downloads::test),
     ],
     &[
         ("allowances", pacing::allowances),
@@ -64,6 +86,10 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("earlier lists", members::earlier_lists),
         ("latecomers", members::latecomers),
         ("rotations", members::rotations),
+        ("invited latecomers", members::invited_latecomers),
+        ("dates of rotations", rotations::dates),
+        ("supplements", rotations::supplements),
+        ("rotations of earlier epochs", rotations::earlier_epochs),
     ],
     &[
         ("links", links::test),
@@ -72,6 +98,8 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("light node", light::test),
         ("snapshots", snapshots::creation),
         ("circuits", relays::circuits),
+        ("work budgets", budgets::test),
+        ("submissions", submissions::test),
     ],
     &[
         ("datagrams", links::datagrams),
@@ -80,6 +108,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("requests", requests::test),
         ("commands", requests::commands),
         ("queries", queries::test),
+        ("key sync responses", key_sync::responder),
     ],
 ];
 

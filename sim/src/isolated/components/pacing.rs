@@ -121,6 +121,10 @@ pub(super) fn outages(rng: &mut Rng) -> Result<()> {
     for outages in 0..=RESTARTS_PER_ROUND + 1 {
         let mut game = Game::open(rng)?;
         game.leader.chain.detect_outages(Duration::from_millis(IDLE_MS));
+        // Outages before the round's first bet do not count.
+        for _ in 0..rng.below(RESTARTS_PER_ROUND + 1) {
+            game.leader.commit(game.leader.slot.time.plus_millis(MAX_GAP_MS + 1))?;
+        }
         game.first_bet(0)?;
         let mut due = game.window()?;
         for outage in 1..=outages {

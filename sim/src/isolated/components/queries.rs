@@ -5,7 +5,7 @@ use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{State, StateKey};
 use bitcraps_protocol::event::{Command, Fault, LinkId, Refusal};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::light::{Found, LightAnswer, Proven, Subject, Trail};
+use bitcraps_protocol::light::{Found, Lack, LightAnswer, Proven, Question, Subject, Trail};
 use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, NoProof};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
@@ -34,6 +34,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
         (start_light(script.light_setup(OWN)), StateKey::Account(script.members[3].peer()));
     let mut test = Test { script, rig, links: Vec::new(), key };
     test.limits().context("without neighbours")?;
+    test.missing_end(rng).context("a neighbour without the end")?;
     test.epochs(rng).context("epochs")?;
     test.retries(rng).context("retries")?;
     test.fork().context("a fork")
@@ -50,9 +51,33 @@ impl Test {
         same("results", self.results(), vec![Err(NoProof::NoNeighbour); QUERIES])
     }
 
+    /// A query waits for the end of the epoch only as long as a neighbour may still send it.
+    fn missing_end(&mut self, rng: &mut Rng) -> Result<()> {
+        let link = self.rig.join(rng)?;
+        self.ask()??;
+        for expected in [vec![], vec![Err(NoProof::Lack(Lack::Behind))]] {
+            for packet in self.rig.packets(link) {
+                let Packet::AskLight(Question { subject, .. }) = packet else { continue };
+                let answer = if matches!(subject, Subject::Entry(StateKey::End(_))) {
+                    Packet::Light(LightAnswer {
+                        subject,
+                        trail: None,
+                        found: Found::Nothing(Lack::Unknown),
+                    })
+                } else {
+                    self.answer(subject, self.header(), self.script.state())?
+                };
+                self.rig.unicast(link, &answer)?;
+            }
+            same("results", self.results(), expected)?;
+        }
+        self.rig.disconnect(link)
+    }
+
     /// The node requests the ends that lead to a header, and stores them for its next start.
     fn epochs(&mut self, rng: &mut Rng) -> Result<()> {
         let link = self.rig.join(rng)?;
+        self.ask()??;
         for _ in 0..12 {
             for packet in self.rig.packets(link) {
                 let Packet::AskLight(question) = packet else { continue };
@@ -66,6 +91,11 @@ impl Test {
             if let LightOutput::Keep(bytes) = it { Some(bytes.clone()) } else { None }
         };
         let kept = self.rig.reports.iter().rev().find_map(kept);
+        same(
+            "results of a query from before the ends",
+            self.results(),
+            vec![Ok(self.script.height())],
+        )?;
         let restarted = start_light(LightSetup { kept, ..self.script.light_setup(OWN) });
         for (what, node) in
             [("its epoch and height", &self.rig.machine), ("after a restart", &restarted.machine)]

@@ -91,7 +91,10 @@ pub(super) fn circuits(rng: &mut Rng) -> Result<()> {
     let received = |rig: &mut Rig<Node>, link: LinkId| -> Vec<(PeerId, Option<Packet>)> {
         let unwrap = |it| {
             let Packet::Relayed { peer, message } = it else { return None };
-            Some((peer, Packet::decode(&message).ok().and_then(|it| open(&keys, &it, (own, peer)))))
+            Some((
+                peer,
+                Packet::decode(&message).ok().and_then(|it| open(&keys, &it, Some((own, peer)))),
+            ))
         };
         rig.packets(link).into_iter().filter_map(unwrap).collect()
     };

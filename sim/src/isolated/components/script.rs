@@ -5,7 +5,7 @@ use bitcraps_protocol::beacon::CoinProof;
 use bitcraps_protocol::beacon::generation::{Participant, Step};
 use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{
-    Change, Genesis, Operation, PartAnswer, PartId, SignedTransaction, State, ValidatorCard,
+    Change, Genesis, Operation, PartAnswer, PartId, SignedTransaction, State, ValidatorCard, rules,
 };
 use bitcraps_protocol::consensus::{Certified, Decided, Message, Request, Status};
 use bitcraps_protocol::event::{Event, LinkId, Record};
@@ -55,19 +55,35 @@ impl Script {
 
     /// A network in epoch 2, in which member 1 has replaced member 0 as the only validator.
     pub(super) fn in_epoch_2(rng: &mut Rng) -> Result<Self> {
+        Self::with_successor(1, rng)
+    }
+
+    /// A network in epoch 2, whose only validator is this member. If that is still member 0, the
+    /// change was an upgrade.
+    pub(super) fn with_successor(successor: usize, rng: &mut Rng) -> Result<Self> {
         let mut script = Self::new(1, rng)?;
         script.advance(3 + rng.below(3))?;
-        script.leader.chain.want_upgrade();
+        script.leader.chain.want_upgrade_to(rules::NEWEST - u32::from(successor == 0));
         script.advance(2)?;
         let (proposer, Identity { keypair, address }) =
-            (script.members[0].peer(), &script.members[1]);
+            (script.members[0].peer(), &script.members[successor]);
         let join = List::new(vec![ValidatorCard::new(keypair, address.proof)])?;
-        let change = Change { leave: List::new(vec![proposer])?, join, rules: None };
+        let change = if successor == 0 {
+            Change {
+                leave: List::new(Vec::new())?,
+                join: List::new(Vec::new())?,
+                rules: Some(rules::NEWEST),
+            }
+        } else {
+            Change { leave: List::new(vec![proposer])?, join, rules: None }
+        };
         let approval = Operation::Approve { proposer, change: change.hash() };
         script.execute(0, Operation::Propose { change: change.into() })?;
-        script.execute(1, approval)?;
+        if successor != 0 {
+            script.execute(successor, approval)?;
+        }
         for _ in 0..16 {
-            script.generate_next_key()?;
+            script.generate_next_key(successor)?;
             script.advance(1)?;
             if script.state().meta().epoch == Epoch(2) {
                 return Ok(script);
@@ -76,10 +92,10 @@ impl Script {
         bail!("an approved change does not end the epoch")
     }
 
-    fn generate_next_key(&mut self) -> Result<()> {
+    fn generate_next_key(&mut self, successor: usize) -> Result<()> {
         let state = self.state().clone();
         let Some(run) = state.next_generation() else { return Ok(()) };
-        let keypair = &self.members[1].keypair;
+        let keypair = &self.members[successor].keypair;
         let mut member = Participant::new(self.genesis.network(), ValidatorIndex(0), keypair);
         let deals = |version, dealer| state.deal_in(run.epoch, version, dealer);
         loop {
@@ -169,6 +185,22 @@ impl Script {
         same("the link of a neighbour that serves final blocks", rig.closed(link), None)?;
         rig.disconnect(link)?;
         self.is_followed_by(&rig.machine)
+    }
+
+    /// The journal of a member's node that has followed the whole chain, in an open network.
+    pub(super) fn journal(&self, own: usize, rng: &mut Rng) -> Result<Vec<Record>> {
+        let mut rig = start(self.setup(own), &[])?;
+        let link = rig.join(rng)?;
+        rig.unicast(link, &GREETING)?;
+        for epoch in (0..=self.leader.epoch.0).map(Epoch) {
+            for all in [&self.blocks, &self.ends] {
+                let blocks = all.iter().filter(|it| it.block.header.epoch == epoch).cloned();
+                let response = Message::Decided(List::new(blocks.collect())?);
+                self.claim(&mut rig, link)?;
+                rig.unicast(link, &in_epoch(epoch, response))?;
+            }
+        }
+        self.is_followed_by(&rig.machine).map(|()| rig.journal)
     }
 
     pub(super) fn is_followed_by(&self, node: &Node) -> Result<()> {

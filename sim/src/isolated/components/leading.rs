@@ -1,0 +1,118 @@
+//! Checks what a whole node proposes as a leader: house rolls after an outage, and the rules of a
+//! new network.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::block::{Closing, View};
+use bitcraps_protocol::chain::{Operation, TableId, rules};
+use bitcraps_protocol::consensus::{Message, Request};
+use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
+use bitcraps_protocol::event::{Command, Notice};
+use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::node::Node;
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::time::{BlockTime, Time};
+use bitcraps_protocol::wire::Text;
+
+use super::fixture::{Identity, RICH, genesis};
+use super::neighbours::{Rig, node};
+use super::script::{Script, start};
+use super::{pick, same};
+
+const TABLE: TableId = TableId(1);
+const SHOOTER_MS: u64 = 40_000;
+const IDLE_MS: u64 = 10_000;
+const MAX_GAP_MS: u64 = 25_000;
+
+/// The most by which the blocks around a roll delay it.
+const MARGIN_MS: u64 = 1_000;
+
+/// The only validator is suspended during a round. After an outage, and only then, the shooter gets
+/// the full time again (`protocol/docs/mempool.md`, "Outages").
+pub(super) fn outage(rng: &mut Rng) -> Result<()> {
+    let players = Identity::cheap(1, rng);
+    let genesis = genesis(&players, 1, |_| RICH)?;
+    for is_outage in [true, false] {
+        let node = node(&genesis, &players[0], StoredKeys::nothing(), Time::ZERO)?;
+        let mut rig = Rig::new(node, genesis.network());
+        let rules = Rules { shooter_ms: SHOOTER_MS, ..Rules::default() };
+        operate(
+            &mut rig,
+            Operation::OpenTable { name: Text::default(), rules, bank: Chips(RICH / 2) },
+        )?;
+        operate(&mut rig, Operation::Sit { table: TABLE })?;
+        operate(
+            &mut rig,
+            Operation::Bet { table: TABLE, round: Round(1), bet: Bet::Pass, amount: Chips(10) },
+        )?;
+
+        let opened = rig.machine.header().time;
+        let pause_ms =
+            if is_outage { pick(rng, &[MAX_GAP_MS + 1, 3_600_000]) } else { rng.below(IDLE_MS) };
+        rig.now = rig.now + Duration::from_millis(pause_ms);
+        rig.reports.clear();
+        rig.wait_ms(SHOOTER_MS + 2 * IDLE_MS)?;
+
+        let times = times_until_roll(&rig).context("the house does not roll")?;
+        let previous = [opened].into_iter().chain(times.iter().copied());
+        let end = times.iter().zip(previous).find(|(it, before)| it.0 - before.0 > MAX_GAP_MS);
+        same("there is an outage", end.is_some(), is_outage)?;
+        let waited_ms = times[times.len() - 1].0 - end.map_or(opened, |it| *it.0).0;
+        ensure!(
+            waited_ms.abs_diff(SHOOTER_MS) < MARGIN_MS,
+            "the shooter gets {waited_ms} ms after a pause of {pause_ms} ms"
+        );
+    }
+    Ok(())
+}
+
+/// The times of the reported blocks, up to that of the first roll.
+fn times_until_roll(rig: &Rig<Node>) -> Option<Vec<BlockTime>> {
+    let rolled =
+        |it: &Notice| if let Notice::Rolled { view, .. } = it { Some(*view) } else { None };
+    let last = rig.reports.iter().find_map(rolled)?;
+    let time = |it: &Notice| match it {
+        Notice::Finalized { view, time, .. } if *view <= last => Some(*time),
+        _ => None,
+    };
+    Some(rig.reports.iter().filter_map(time).collect())
+}
+
+fn operate(rig: &mut Rig<Node>, operation: Operation) -> Result<()> {
+    let id = rig.call(|node, now| node.submit(now, Command::Operate(operation)))??;
+    rig.wait_ms(200)?;
+    ensure!(!rig.machine.is_waiting(&id), "a command does not become final");
+    Ok(())
+}
+
+/// A new network starts with the newest rules that every validator's latest greeting announces
+/// (`protocol/docs/epochs.md`, "First change"). The greetings of other peers do not count.
+pub(super) fn first_rules(rng: &mut Rng) -> Result<()> {
+    const VALIDATORS: usize = 4;
+    let script = Script::new(VALIDATORS, rng)?;
+    let mut rig = start(script.setup(VALIDATORS), &[])?;
+    rig.machine.begin_with_newest_rules();
+    let peers = [0, 1, VALIDATORS + 1].map(|at| &script.members[at]);
+    let links = peers.iter().map(|it| rig.connect(it)).collect::<Result<Vec<_>>>()?;
+    let mut announced = [rules::NEWEST; 3];
+    // An attempt is repeated early only with older rules than ever before.
+    let mut lowest = u32::MAX;
+    for _ in 0..12 {
+        let at = rng.below(3) as usize;
+        announced[at] = pick(rng, &[2, 3, 4, 4]);
+        let at_least = View(u64::MAX - u64::from(announced[at] - 1));
+        rig.unicast(
+            links[at],
+            &Packet::Consensus(Message::Request(Request::Notarization { at_least })),
+        )?;
+        let supported = announced[0].min(announced[1]);
+        let block = rig.machine.block_as_leader().context("it cannot build a block")?;
+        let proposed = Closing::of_body(&block.body).map(|it| it.rules);
+        let expected = (supported < lowest).then_some(supported);
+        same(&format!("the rules after greetings for {announced:?}"), proposed, expected)?;
+        lowest = lowest.min(supported);
+    }
+    Ok(())
+}
