@@ -45,7 +45,7 @@ pub(super) fn circuits(rng: &mut Rng) -> Result<()> {
         rig.unicast(relay, &Packet::Relayed { peer, message })?;
         let opened = |packet| {
             let Packet::Relayed { message, .. } = packet else { return None };
-            open(&keys, &Packet::decode(&message).ok()?, (own, peer))
+            open(&keys, &Packet::decode(&message).ok()?, Some((own, peer)))
         };
         let responses: Vec<_> = rig.packets(relay).into_iter().filter_map(opened).collect();
         let is_greeting = |it: &Packet| {
