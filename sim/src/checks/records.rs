@@ -28,6 +28,7 @@ impl Checks {
             Entry::Block(block) => {
                 self.evidences.justified(block.header.epoch, block.header.justification);
                 self.oracle.candidate(block);
+                self.saw_proposal(block);
                 self.clocks.stored(now, &block.header);
                 is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
             }

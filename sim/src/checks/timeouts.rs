@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::block::View;
+use bitcraps_protocol::consensus::Block;
+use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::time::Time;
 
 use super::{Check, Checks, Verdict};
@@ -30,6 +32,14 @@ impl Checks {
     /// Records that a sound node has entered a view.
     pub(crate) fn began_view(&mut self, now: Time, view: View) {
         self.timeouts.entered(now, view);
+    }
+
+    /// Exempts a view that tries to leave rules 1, if a validator is faulty. Its greeting can announce
+    /// older rules to some validators, which then refuse the block at once (`epochs.md`, "First change").
+    pub(super) fn saw_proposal(&mut self, block: &Block) {
+        if block.is_closing() && block.header.epoch == Epoch(0) && !self.faulty.is_empty() {
+            self.timeouts.entered.insert(block.header.view, None);
+        }
     }
 
     /// Checks a sound validator's vote to nullify a view.
