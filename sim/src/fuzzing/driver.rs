@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
-use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::chain::{Genesis, rules};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::consensus::Vote;
 use bitcraps_protocol::event::{
@@ -30,23 +30,38 @@ pub(super) const SIGNATURES: Signatures = Signatures::StandIn([7; 32]);
 /// Maximum number of actions that one event may cause.
 const ACTIONS_PER_EVENT: usize = 4_096;
 const BITS: u8 = 1;
+/// The faulty dealer in [`Shape::FaultyDealer`].
+pub(super) const DEALER: usize = 3;
+
+/// The validators of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Shape {
+    Alone,
+    Four,
+    /// Four validators with a network key.
+    Private,
+    /// Four validators. The node of [`DEALER`] generates no dice key, so that a script can.
+    FaultyDealer,
+}
 
 /// A network, the identities of its validators, who have chips, and one more identity without
 /// chips.
 #[derive(Debug)]
 pub(super) struct Founded {
+    shape: Shape,
+    /// The rules with which its nodes start. Rules 1 have a dealt dice key.
+    pub(super) rules: u32,
     pub(super) genesis: Genesis,
     pub(super) identities: Vec<(Keypair, ProofOfWork)>,
     /// The key of a private network. Only the validators have it.
     pub(super) key: Option<NetworkKey>,
 }
 
-/// Networks of one and of four validators, and a private one of four.
-pub(super) static ALONE: LazyLock<Founded> = LazyLock::new(|| Founded::new(1));
-pub(super) static FOUR: LazyLock<Founded> = LazyLock::new(|| Founded::new(4));
-pub(super) static PRIVATE: LazyLock<Founded> = LazyLock::new(|| {
-    let key = Some(NetworkKey::first(&mut Rng::new([8; 32])));
-    Founded { key, ..Founded::new(4) }
+/// A network of each shape under each version of the rules.
+static NETWORKS: LazyLock<Vec<Founded>> = LazyLock::new(|| {
+    let shapes = [Shape::Alone, Shape::Four, Shape::Private, Shape::FaultyDealer];
+    let under = |version| shapes.map(|shape| Founded::new(shape, version));
+    (rules::FIRST..=rules::NEWEST).flat_map(under).collect()
 });
 
 /// Caches the peers' cryptography across inputs. The node under test computes everything itself.
@@ -91,13 +106,22 @@ pub(super) struct Seen {
 }
 
 impl Founded {
-    fn new(validators: usize) -> Self {
+    /// Returns the network of this shape that starts with these rules.
+    pub(super) fn get(shape: Shape, rules: u32) -> &'static Self {
+        let network = NETWORKS.iter().find(|it| (it.shape, it.rules) == (shape, rules));
+        network.expect("the rules exist")
+    }
+
+    fn new(shape: Shape, rules: u32) -> Self {
+        let validators = if shape == Shape::Alone { 1 } else { 4 };
         let keys = keypairs(validators + 1);
         let genesis = GenesisBuilder::new(&keys[..validators]).fund(&keys[..validators], CHIPS);
-        let genesis = genesis.name("fuzz").work_bits(BITS).dealt(9).build();
+        let genesis = genesis.name("fuzz").work_bits(BITS);
+        let genesis = if rules == rules::FIRST { genesis.dealt(9) } else { genesis }.build();
         let identity = |key: &Keypair| (key.clone(), ProofOfWork::mine(key.peer(), BITS));
         let identities = keys.iter().map(identity).collect();
-        Self { genesis, identities, key: None }
+        let key = (shape == Shape::Private).then(|| NetworkKey::first(&mut Rng::new([8; 32])));
+        Self { shape, rules, genesis, identities, key }
     }
 }
 
@@ -132,6 +156,7 @@ impl Driver {
             clear_links: true,
             observed: checked,
             holds_outgoing: !checked,
+            makes_no_key: founded.shape == Shape::FaultyDealer && index == DEALER,
             ..Simulation::default()
         };
         // Every few blocks, so that journals have checkpoints in the middle to start from.
@@ -154,7 +179,9 @@ impl Driver {
                 keys: kept.clone(),
             };
             let records = journal[begins.0 as usize..].iter().cloned();
-            Node::simulated(setup, &simulation, now, records)
+            let mut node = Node::simulated(setup, &simulation, now, records)?;
+            node.begin_with_rules(founded.rules);
+            Ok(node)
         };
         let votes = (0..).zip(&journal).filter_map(|(place, record)| Some((place, vote(record)?)));
         let mut driver = Self {
@@ -176,11 +203,10 @@ impl Driver {
     }
 
     /// Restarts the node after a crash, with its durable records.
-    pub(super) fn restart(self, now: Time) -> Self {
+    pub(super) fn restart(self, now: Time) -> Result<Self, CannotStart> {
         let Self { founded, index, double, mut journal, durable, kept, .. } = self;
         journal.truncate(durable);
-        let restarted = Self::start_with(founded, index, double.is_some(), now, journal, kept);
-        restarted.unwrap_or_else(|error| panic!("its own journal is refused: {error}"))
+        Self::start_with(founded, index, double.is_some(), now, journal, kept)
     }
 
     /// Returns the node.
@@ -191,6 +217,13 @@ impl Driver {
     /// Returns the durable records.
     pub(super) fn journal(&self) -> &[Record] {
         &self.journal[..self.durable]
+    }
+
+    /// Whether it waits for no completion of a write, a read or a send.
+    pub(super) fn is_idle(&self) -> bool {
+        self.durable == self.journal.len()
+            && self.loads.is_empty()
+            && self.links.values().all(|link| link.unsent.is_empty())
     }
 
     /// Whether a link is up.

@@ -5,9 +5,9 @@ use bitcraps_protocol::chain::{Nonce, Operation, PartId, StateKey, Transaction};
 use bitcraps_protocol::consensus::{Message, Request, Statement, Status};
 use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
 use bitcraps_protocol::fuzzing::Choices;
-use bitcraps_protocol::identity::{Address, Context, Epoch};
+use bitcraps_protocol::identity::Address;
 use bitcraps_protocol::light::{Question, Subject};
-use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::simulation::{Agreement, Packet};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, Text};
 use bytes::Bytes;
@@ -40,18 +40,15 @@ impl Net {
                 };
                 // The name of any validator, or of one that does not exist.
                 let voter = choices.index(self.founded.identities.len()).max(1);
-                let key = SIGNATURES.equip(&self.founded.identities[voter].0);
-                let context = Context { network: status.network, epoch: Epoch(0) };
-                let vote = statement.sign(ValidatorIndex(voter as u16), &key, &context);
-                Packet::Consensus(Message::Vote(vote.into_inner()))
+                self.vote(voter, statement)
             }
             5 => {
                 let finalized = Height(choices.pick(&[5, 3_000, u64::MAX]));
-                Packet::Consensus(Message::Status(Status { view, finalized }))
+                self.in_epoch(Message::Status(Status { view, finalized }))
             }
             6 => {
                 let from = Height(choices.below(16));
-                Packet::Consensus(Message::Request(match choices.below(4) {
+                self.in_epoch(Message::Request(match choices.below(4) {
                     0 => Request::Decided { from },
                     1 => Request::Block { hash: block },
                     2 => Request::Certificate { above: view },
@@ -73,10 +70,24 @@ impl Net {
         }
     }
 
+    /// Returns a vote in the current epoch, signed by the node `voter`.
+    pub(super) fn vote(&self, voter: usize, statement: Statement) -> Packet {
+        let (validators, context) = self.victim().node().validators();
+        let index = validators.index(&self.peer(voter)).unwrap_or(ValidatorIndex(voter as u16));
+        let key = SIGNATURES.equip(&self.founded.identities[voter].0);
+        self.in_epoch(Message::Vote(statement.sign(index, &key, &context).into_inner()))
+    }
+
+    fn in_epoch(&self, message: Message) -> Packet {
+        let (_, context) = self.victim().node().validators();
+        Packet::of_agreement(context.epoch, Agreement::Consensus(message))
+    }
+
     /// Returns a recently proposed block.
     fn proposed(&self, choices: &mut Choices<'_>) -> Option<Hash> {
-        let proposals = self.said.iter().filter_map(|message| match Packet::decode(message) {
-            Ok(Packet::Consensus(Message::Proposal(proposal))) => Some(proposal.block.hash()),
+        let packets = self.said.iter().filter_map(|message| Packet::decode(message).ok());
+        let proposals = packets.filter_map(|packet| match packet.into_agreement() {
+            Ok((_, Agreement::Consensus(Message::Proposal(it)))) => Some(it.block.hash()),
             _ => None,
         });
         let proposals: Vec<Hash> = proposals.collect();
@@ -86,8 +97,7 @@ impl Net {
     /// Returns an operation of a player.
     pub(super) fn operation(&self, choices: &mut Choices<'_>) -> Operation {
         let table = TABLE;
-        let entry = self.victim().node().state().table(table);
-        let round = entry.map_or(Round(1), |entry| entry.table.round());
+        let round = self.round();
         match choices.below(8) {
             0 => open_table(Chips(choices.below(1 << 14))),
             1 => Operation::Sit { table },

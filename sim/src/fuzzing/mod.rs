@@ -1,14 +1,20 @@
 //! The bodies of the fuzz targets that need whole nodes or the oracle. [`bitcraps_protocol::fuzzing`] explains
 //! how fuzz targets are written and run.
+//!
+//! Except in `craps`, the first byte of an input also selects the rules: 0 to 23 select rules 1, 24
+//! to 41 rules 2, 42 to 59 rules 3, and all others the newest.
 
 mod craps;
 mod driver;
 mod hostile;
+mod later_steps;
 mod node;
 mod recovery;
+mod situations;
 mod transactions;
 mod world;
 
+use bitcraps_protocol::chain::rules;
 pub use bitcraps_protocol::fuzzing::Target;
 pub use craps::craps;
 pub use node::node;
@@ -28,6 +34,26 @@ pub const ORACLE_TARGETS: [Target; 2] = [
     Target { name: "craps", body: craps, seeds: craps::seeds },
     Target { name: "transactions", body: transactions, seeds: transactions::seeds },
 ];
+
+/// The lowest first byte that selects each version of the rules. Committed inputs depend on these
+/// values. Each is a multiple of 6, so that adding it does not change a choice among 2, 3 or 6.
+const FIRST_BYTES: [(u32, u8); 4] =
+    [(rules::FIRST, 0), (rules::COUNCIL, 24), (rules::HOSTED, 42), (rules::NEWEST, 60)];
+
+/// Returns the rules that an input selects. It consumes no byte, so that an input for rules 1 has the
+/// same format as the regressions that were found under them.
+fn rules_of(input: &[u8]) -> u32 {
+    let first = input.first().copied().unwrap_or(u8::MAX);
+    let selected = FIRST_BYTES.iter().rfind(|(_, lowest)| first >= *lowest);
+    selected.expect("the first range starts at 0").0
+}
+
+/// Makes a seed, whose first byte is a choice among at most 6, select these rules.
+fn with_rules(mut seed: Vec<u8>, version: u32) -> Vec<u8> {
+    let range = FIRST_BYTES.iter().find(|(of, _)| *of == version);
+    seed[0] += range.expect("each version has a range").1;
+    seed
+}
 
 /// Sixteen fixed pseudo-random inputs of this length.
 fn random_inputs(target: &str, length: usize) -> Vec<Vec<u8>> {
@@ -49,6 +75,28 @@ mod tests {
     #[test]
     fn chains_of_the_corpus_match_the_oracle() {
         assert!(ORACLE_TARGETS[1].replay() > 0);
+    }
+
+    #[test]
+    fn most_inputs_have_the_newest_rules_and_regressions_keep_theirs() {
+        let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus");
+        for name in ["node", "recovery", "world", "transactions"] {
+            let files = std::fs::read_dir(corpus.join(name)).unwrap();
+            let inputs = files.map(|file| std::fs::read(file.unwrap().path()).unwrap());
+            let versions: Vec<u32> = inputs.map(|input| rules_of(&input)).collect();
+            let count = |version| versions.iter().filter(|it| **it == version).count();
+            assert!((rules::FIRST..rules::NEWEST).all(|version| count(version) > 0), "{name}");
+            assert!(2 * count(rules::NEWEST) > versions.len(), "{name}");
+        }
+        for regression in [
+            "node/crash-own-line-comes-back",
+            "recovery/crash-block-of-another-height",
+            "recovery/crash-block-out-of-order",
+            "world/crash-alone-says-its-newest-again",
+        ] {
+            let input = std::fs::read(corpus.join(regression)).unwrap();
+            assert_eq!(rules_of(&input), rules::FIRST, "{regression}");
+        }
     }
 
     fn replay(name: &str) {

@@ -4,26 +4,29 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::chain::{Operation, TableId, rules};
 use bitcraps_protocol::chat::{Line, Room, Words};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::{Command, Direction, Endpoint, Event, LinkId};
+use bitcraps_protocol::event::{Command, CommandId, Direction, Endpoint, Event, LinkId, Refusal};
 use bitcraps_protocol::fuzzing::{Choices, Decisions};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::node::Node;
 use bitcraps_protocol::simulation::{Outgoing, To};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-use super::driver::{ALONE, Driver, FOUR, Founded, PRIVATE, START_MS, Seen};
+use super::driver::{Driver, Founded, START_MS, Seen, Shape};
 use super::hostile::{changed, open_table};
+use super::later_steps::{APPROVE, LATER_KINDS, RUN};
+use super::{random_inputs, rules_of, with_rules};
 
 /// Maximum number of steps. More make inputs slower without finding more.
 const STEPS: usize = 96;
 /// Number of messages that are kept, to change and repeat them.
 const REMEMBERED: usize = 32;
 /// The node under test.
-const VICTIM: usize = 0;
+pub(super) const VICTIM: usize = 0;
 /// The first table.
 pub(super) const TABLE: TableId = TableId(1);
 
@@ -35,7 +38,9 @@ const SECRET: &[u8] = b"between us: ";
 /// The input chooses the size of the network and whether it is private; the order in which frames,
 /// completions and times arrive, and which are lost; commands and chat of players; and what peers
 /// send that honest nodes would not: invalid frames, changed messages, and any votes with valid
-/// signatures. All other validators may be hostile.
+/// signatures. All other validators may be hostile. Under later rules than 1, it also chooses the
+/// situation to start from, such as a game night or a frozen roll, and operations on games, hosted
+/// tables and the validator set.
 ///
 /// The node must not panic. Each event causes a limited number of actions, and the next deadline is
 /// in the future. Nothing is sent on a link that is down, nor more than its window. Votes are sent
@@ -44,30 +49,76 @@ const SECRET: &[u8] = b"between us: ";
 /// in a private network no frame shows their text. A second node that gets the same events does the
 /// same.
 pub fn node(bytes: &[u8]) {
+    let net = run(bytes);
+    // A driver may ask for these in any state.
+    let node = net.victim().node();
+    _ = (node.standing(), node.waiting_for());
+}
+
+fn run(bytes: &[u8]) -> Net {
     let mut choices = Choices::new(bytes);
-    let founded: &'static Founded = match choices.below(3) {
-        0 => &FOUR,
-        1 => &PRIVATE,
-        _ => &ALONE,
+    let shape = choices.pick(&[Shape::Four, Shape::Private, Shape::Alone]);
+    let version = rules_of(bytes);
+    let (mut net, kinds) = match version {
+        rules::FIRST => (start_with_first_rules(shape, &mut choices), KINDS),
+        _ => (start_with_later_rules(shape, version, &mut choices), KINDS + LATER_KINDS),
     };
-    let mut net = Net::new(founded, START_MS);
-    net.ordinary(4);
-    if choices.rarely(2) {
-        net.sit_down();
-    }
     for _ in 0..STEPS {
         if choices.is_over() {
             break;
         }
-        net.step(&mut choices);
+        net.step(choices.below(kinds), &mut choices);
     }
     net.ordinary(2);
+    net
+}
+
+fn start_with_first_rules(shape: Shape, choices: &mut Choices<'_>) -> Net {
+    let mut net = Net::new(Founded::get(shape, rules::FIRST), START_MS);
+    net.ordinary(4);
+    if choices.rarely(2) {
+        net.sit_down();
+    }
+    net
+}
+
+/// Number of values that select a situation. Only one freezes a roll, which takes 256 views.
+const SITUATIONS: u64 = 32;
+const NIGHT: u64 = 0;
+const NO_DICE_KEY: u64 = 20;
+const BEFORE_UPGRADE: u64 = 25;
+const STRANDED: u64 = 28;
+const FROZEN: u64 = 31;
+
+fn start_with_later_rules(shape: Shape, version: u32, choices: &mut Choices<'_>) -> Net {
+    let situation = choices.below(SITUATIONS);
+    let founded = match situation {
+        NIGHT..BEFORE_UPGRADE => Founded::get(shape, version),
+        BEFORE_UPGRADE..STRANDED => Founded::get(shape, rules::FIRST),
+        STRANDED.. => Founded::get(Shape::FaultyDealer, version),
+    };
+    let mut net = Net::new(founded, START_MS);
+    match situation {
+        NO_DICE_KEY..BEFORE_UPGRADE => net.ordinary(4),
+        NIGHT..NO_DICE_KEY | BEFORE_UPGRADE..STRANDED => {
+            net.await_dice_key();
+            net.open_table_with_bet();
+            net.start_night();
+        }
+        STRANDED.. => net.strand_roll(),
+    }
+    match situation {
+        BEFORE_UPGRADE..STRANDED => net.request_upgrade(),
+        FROZEN => net.freeze_roll(),
+        _ => {}
+    }
+    net
 }
 
 /// The node under test and its peers.
 pub(super) struct Net {
     pub(super) founded: &'static Founded,
-    now: Time,
+    pub(super) now: Time,
     places: Vec<Driver>,
     /// The current link to each peer.
     links: Vec<LinkId>,
@@ -119,6 +170,11 @@ impl Net {
         &self.places[VICTIM]
     }
 
+    /// Returns any node.
+    pub(super) fn node(&self, index: usize) -> &Node {
+        self.places[index].node()
+    }
+
     fn give(&mut self, index: usize, event: Event) {
         let seen = self.places[index].give(self.now, event);
         self.note(index, seen);
@@ -151,9 +207,14 @@ impl Net {
                 self.said.pop_front();
             }
             self.said.push_back(outgoing.message.clone());
-            let seen = self.places[index].release(self.now, outgoing);
-            self.note(index, seen);
+            self.release(index, outgoing);
         }
+    }
+
+    /// Sends a message in the name of a peer.
+    pub(super) fn release(&mut self, index: usize, outgoing: Outgoing) {
+        let seen = self.places[index].release(self.now, outgoing);
+        self.note(index, seen);
     }
 
     /// Checks that a received chat line was sent, and arrives only once unless the node was
@@ -175,11 +236,11 @@ impl Net {
         assert!(*heard <= lives, "node {index} receives {line:?} again");
     }
 
-    fn peer(&self, index: usize) -> PeerId {
+    pub(super) fn peer(&self, index: usize) -> PeerId {
         self.founded.identities[index].0.peer()
     }
 
-    fn connect(&mut self, other: usize) {
+    pub(super) fn connect(&mut self, other: usize) {
         self.next_link += 1;
         let link = LinkId(self.next_link);
         self.links[other] = link;
@@ -189,6 +250,11 @@ impl Net {
         self.note(other, seen);
         let seen = self.places[VICTIM].link_up(self.now, link, Direction::Inbound);
         self.note(VICTIM, seen);
+    }
+
+    /// Takes the link to a peer down.
+    pub(super) fn unplug(&mut self, other: usize) {
+        self.disconnect(other, self.links[other]);
     }
 
     fn disconnect(&mut self, other: usize, link: LinkId) {
@@ -218,6 +284,17 @@ impl Net {
                 }
             }
             self.pass(Duration::from_millis(1));
+        }
+    }
+
+    /// Runs one round without faults. If nothing is in flight then, skips to the next deadline.
+    pub(super) fn advance(&mut self) {
+        self.ordinary(1);
+        let is_idle = self.inward.iter().chain(&self.outward).all(VecDeque::is_empty)
+            && self.places.iter().all(Driver::is_idle);
+        let deadline = self.places.iter().filter_map(|place| place.node().deadline()).min();
+        if let Some(deadline) = deadline.filter(|it| is_idle && *it > self.now) {
+            self.pass(deadline - self.now);
         }
     }
 
@@ -254,12 +331,14 @@ impl Net {
 
     /// Submits a command at the node under test.
     pub(super) fn submit(&mut self, command: Command) {
-        self.ask(VICTIM, command);
+        _ = self.ask(VICTIM, command);
     }
 
-    fn ask(&mut self, index: usize, command: Command) {
-        let (_, seen) = self.places[index].submit(self.now, command);
+    /// Submits a command at any node.
+    pub(super) fn ask(&mut self, index: usize, command: Command) -> Result<CommandId, Refusal> {
+        let (outcome, seen) = self.places[index].submit(self.now, command);
         self.note(index, seen);
+        outcome
     }
 
     /// Opens a table, at which all validators take a seat.
@@ -267,13 +346,12 @@ impl Net {
         self.submit(Command::Operate(open_table(Chips(5_000))));
         self.ordinary(8);
         for index in 1..self.places.len() {
-            self.ask(index, Command::Operate(Operation::Sit { table: TABLE }));
+            _ = self.ask(index, Command::Operate(Operation::Sit { table: TABLE }));
         }
         self.ordinary(8);
     }
 
-    fn step(&mut self, choices: &mut Choices<'_>) {
-        let kind = choices.below(KINDS);
+    fn step(&mut self, kind: u64, choices: &mut Choices<'_>) {
         let other = 1 + choices.index(self.places.len() - 1);
         match kind {
             0..=2 => self.ordinary(1 + choices.index(4)),
@@ -294,11 +372,10 @@ impl Net {
             12 => {
                 let who = if choices.rarely(2) { other } else { VICTIM };
                 let operation = self.operation(choices);
-                self.ask(who, Command::Operate(operation));
+                _ = self.ask(who, Command::Operate(operation));
             }
             13 => {
-                let link = self.links[other];
-                self.disconnect(other, link);
+                self.unplug(other);
                 if !choices.rarely(3) {
                     self.connect(other);
                 }
@@ -307,10 +384,11 @@ impl Net {
             15 => self.crash(),
             16 => self.talk(other, choices),
             17 => self.change_keys(choices),
-            _ => {
+            18 => {
                 let question = self.question(choices);
                 self.say(other, question.encode(), choices);
             }
+            KINDS.. => self.later_step(kind - KINDS, other, choices),
         }
     }
 
@@ -348,7 +426,7 @@ impl Net {
         self.say(other, message, choices);
     }
 
-    fn say(&mut self, other: usize, message: Bytes, choices: &mut Choices<'_>) {
+    pub(super) fn say(&mut self, other: usize, message: Bytes, choices: &mut Choices<'_>) {
         let link = self.links[other];
         if !self.places[other].has(link) {
             return;
@@ -358,8 +436,7 @@ impl Net {
         } else {
             To::Whisper { link, attempt: Attempt(choices.byte()) }
         };
-        let seen = self.places[other].release(self.now, Outgoing { to, message });
-        self.note(other, seen);
+        self.release(other, Outgoing { to, message });
     }
 
     /// Sends a forged message with a valid signature.
@@ -380,7 +457,7 @@ impl Net {
         let words = String::from_utf8(words).expect("letters and digits");
         let words = Words::new(&words).expect("a short line");
         self.lines.push((self.peer(who), room, words.clone()));
-        self.ask(who, Command::Say { room, words });
+        _ = self.ask(who, Command::Say { room, words });
         if choices.rarely(4)
             && let Some(message) = self.said.back()
         {
@@ -405,7 +482,7 @@ impl Net {
                 Command::Rotate { without: some(9), with: some(2) }
             }
         };
-        self.ask(who, command);
+        _ = self.ask(who, command);
     }
 
     /// Passes a rare event from the driver.
@@ -431,21 +508,53 @@ impl Net {
         let crashed = self.places.remove(VICTIM);
         let open = others.clone().filter(|other| crashed.has(self.links[*other]));
         let open: Vec<usize> = open.collect();
-        self.places.insert(VICTIM, crashed.restart(self.now));
+        self.places.insert(VICTIM, crashed.restart(self.now).expect("it accepts its own journal"));
         self.lives += 1;
-        for other in open {
-            let link = self.links[other];
-            self.disconnect(other, link);
-        }
+        open.into_iter().for_each(|other| self.unplug(other));
         others.for_each(|other| self.connect(other));
     }
 }
 
 const KINDS: u64 = 19;
 
+/// Inputs for all rules.
+pub(super) fn seeds() -> Vec<Vec<u8>> {
+    let mut seeds = seeds_for_first_rules();
+    for (version, situation) in [
+        (rules::NEWEST, NIGHT),
+        (rules::NEWEST, NO_DICE_KEY),
+        (rules::NEWEST, BEFORE_UPGRADE),
+        (rules::NEWEST, STRANDED),
+        (rules::NEWEST, FROZEN),
+        (rules::HOSTED, STRANDED),
+        (rules::COUNCIL, NIGHT),
+    ] {
+        seeds.push(with_rules(empty_change_in(situation), version));
+    }
+    for (mut input, shape) in random_inputs("node", 128).into_iter().zip([0, 1, 2, 0]) {
+        input[..2].copy_from_slice(&[shape, NIGHT as u8]);
+        seeds.push(with_rules(input, rules::NEWEST));
+    }
+    seeds
+}
+
+/// Returns an input in which four validators approve an empty change, and carry on.
+fn empty_change_in(situation: u64) -> Vec<u8> {
+    let mut decisions = Decisions::default();
+    decisions.put(0, 3).put(situation, SITUATIONS);
+    for kind in [RUN, RUN, APPROVE, RUN, RUN, RUN, RUN] {
+        decisions.put(KINDS + kind, KINDS + LATER_KINDS).put(0, 4);
+        match kind {
+            APPROVE => decisions.zeros(4),
+            _ => decisions.put(3, 4),
+        };
+    }
+    decisions.into_bytes()
+}
+
 /// Inputs for networks in which all goes well, players play, chat and change keys, or a peer
 /// misbehaves.
-pub(super) fn seeds() -> Vec<Vec<u8>> {
+fn seeds_for_first_rules() -> Vec<Vec<u8>> {
     const FOUR: u64 = 0;
     const PRIVATE: u64 = 1;
     const ALONE: u64 = 2;
@@ -503,4 +612,26 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         seeds.push(decisions.into_bytes());
     }
     seeds
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs the steps of a seed, and returns the network.
+    fn after_empty_change(situation: u64) -> Net {
+        run(&with_rules(empty_change_in(situation), rules::NEWEST))
+    }
+
+    #[test]
+    fn a_seed_carries_a_game_night_into_the_next_epoch() {
+        let net = after_empty_change(NIGHT);
+        assert_eq!((net.state().meta().epoch.0, net.state().games().count()), (2, 1));
+    }
+
+    #[test]
+    fn a_seed_redraws_a_frozen_roll() {
+        let net = after_empty_change(FROZEN);
+        assert_eq!((net.node(VICTIM).validators().0.len(), net.round().0), (3, 2));
+    }
 }

@@ -1,9 +1,10 @@
 //! The fuzz target `recovery`: a node that starts on a damaged or forged journal.
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::chain::{Invalid, rules};
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event, Label, Record};
@@ -14,24 +15,41 @@ use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Hash;
 use bytes::Bytes;
 
-use super::driver::{ALONE, Driver, FOUR, Founded, SIGNATURES, START_MS};
+use super::driver::{Driver, Founded, SIGNATURES, START_MS, Shape};
 use super::hostile::open_table;
 use super::node::Net;
+use super::{rules_of, with_rules};
 
 /// Maximum number of changes to a journal.
 const CHANGES: usize = 24;
 
-/// Genuine journals: of a single validator, and of one of four.
-static GENUINE: LazyLock<[Vec<Record>; 2]> = LazyLock::new(|| [written(&ALONE), written(&FOUR)]);
+/// The networks whose journals are changed. Rules 1 have only the first two.
+const SHAPES: [Shape; 3] = [Shape::Alone, Shape::Four, Shape::FaultyDealer];
 
-fn founded(which: usize) -> &'static Founded {
-    if which == 0 { &ALONE } else { &FOUR }
+/// Returns the genuine journal of the first validator, for an index into [`SHAPES`].
+fn genuine(which: usize, version: u32) -> &'static [Record] {
+    const VERSIONS: usize = rules::NEWEST as usize;
+    static JOURNALS: [[OnceLock<Vec<Record>>; SHAPES.len()]; VERSIONS] =
+        [const { [const { OnceLock::new() }; SHAPES.len()] }; VERSIONS];
+    let journal = &JOURNALS[(version - rules::FIRST) as usize][which];
+    journal.get_or_init(|| written(SHAPES[which], version))
 }
 
-fn written(founded: &'static Founded) -> Vec<Record> {
-    let mut net = Net::new(founded, START_MS);
-    net.ordinary(20);
-    net.submit(Command::Operate(open_table(Chips(5_000))));
+fn written(shape: Shape, version: u32) -> Vec<Record> {
+    let mut net = Net::new(Founded::get(shape, version), START_MS);
+    if version == rules::FIRST {
+        net.ordinary(20);
+        net.submit(Command::Operate(open_table(Chips(5_000))));
+    } else if shape == Shape::FaultyDealer {
+        net.strand_roll();
+        net.redraw_roll();
+    } else {
+        net.await_dice_key();
+        net.open_table_with_bet();
+        net.start_night();
+        net.roll();
+        net.change_epoch();
+    }
     net.ordinary(20);
     // A view that fails, and what follows.
     net.pass(Duration::from_secs(20));
@@ -44,18 +62,26 @@ fn written(founded: &'static Founded) -> Vec<Record> {
 /// The input chooses how a genuine journal is changed: records are removed, repeated, swapped, cut
 /// off, changed, taken from another node, or forged with a valid signature. The node must start or
 /// return an error. If it starts, it must obey its interface contract, and be able to start again
-/// on what it writes.
+/// on what it writes. Under later rules than 1, the journals have a game night, a new epoch, or a
+/// frozen roll and its redraw.
+///
+/// There is one exception. A node does not verify the signatures of its own journalled votes and
+/// certificates, which a driver protects with checksums. It may therefore put a forged one into the
+/// end of an epoch, and refuse that end when it starts again.
 pub fn recovery(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
-    let which = choices.index(2);
-    let mut records = GENUINE[which].clone();
+    let version = rules_of(bytes);
+    let which = choices.index(if version == rules::FIRST { 2 } else { SHAPES.len() });
+    let founded = Founded::get(SHAPES[which], version);
+    let foreign = genuine(usize::from(which == 0), version);
+    let mut records = genuine(which, version).to_vec();
     for _ in 0..CHANGES {
         if choices.is_over() {
             break;
         }
-        change(&mut records, which, &mut choices);
+        change(&mut records, founded, foreign, &mut choices);
     }
-    let started = Driver::start(founded(which), 0, true, Time::ZERO, records);
+    let started = Driver::start(founded, 0, true, Time::ZERO, records.clone());
     let Ok(mut driver) = started else { return };
     let mut now = Time::ZERO;
     driver.give(now, Event::WallClock { unix_ms: START_MS + 60_000 });
@@ -68,11 +94,19 @@ pub fn recovery(bytes: &[u8]) {
         driver.give(now, Event::Tick);
     }
     driver.persist(now, usize::MAX);
-    driver.restart(now);
+    if let Err(error) = driver.restart(now) {
+        let is_forged = records.iter().any(|record| !genuine(which, version).contains(record));
+        let is_bad_end = error.0.ends_with(&Invalid::BadEnd.to_string());
+        assert!(is_forged && is_bad_end, "its own journal is refused: {error}");
+    }
 }
 
-fn change(records: &mut Vec<Record>, which: usize, choices: &mut Choices<'_>) {
-    let other = &GENUINE[1 - which];
+fn change(
+    records: &mut Vec<Record>,
+    founded: &Founded,
+    other: &[Record],
+    choices: &mut Choices<'_>,
+) {
     let at = choices.below(1 << 16) as usize % (records.len() + 1);
     let kind = choices.below(KINDS);
     if at == records.len() && kind < 6 {
@@ -107,7 +141,7 @@ fn change(records: &mut Vec<Record>, which: usize, choices: &mut Choices<'_>) {
             records.insert(at, record);
         }
         7 => {
-            let entry = made_up(records, which, choices);
+            let entry = made_up(records, founded, choices);
             records.insert(at, entry.to_record());
         }
         _ => records
@@ -118,7 +152,7 @@ fn change(records: &mut Vec<Record>, which: usize, choices: &mut Choices<'_>) {
 const KINDS: u64 = 9;
 
 /// Returns a vote or another entry that this node never wrote.
-fn made_up(records: &[Record], which: usize, choices: &mut Choices<'_>) -> Entry {
+fn made_up(records: &[Record], founded: &Founded, choices: &mut Choices<'_>) -> Entry {
     let entries = records.iter().filter_map(|record| Entry::from_bytes(&record.bytes).ok());
     let blocks = entries.filter_map(|entry| match entry {
         Entry::Block(block) => Some(block.hash()),
@@ -137,21 +171,33 @@ fn made_up(records: &[Record], which: usize, choices: &mut Choices<'_>) -> Entry
         3 => return Entry::Barred { maximum: view },
         _ => return Entry::Overridden,
     };
-    let founded = founded(which);
+    let epoch = Epoch(if founded.rules == rules::FIRST { 0 } else { choices.below(3) });
     let key = SIGNATURES.equip(&founded.identities[0].0);
-    let context = Context { network: founded.genesis.network(), epoch: Epoch(0) };
+    let context = Context { network: founded.genesis.network(), epoch };
     Entry::Vote(statement.sign(ValidatorIndex(0), &key, &context).into_inner())
 }
 
-/// Inputs for unchanged journals, and for one change of each kind.
+/// Inputs for unchanged journals, for one change of each kind, and for journals that end early, so that
+/// the node starts from each of their checkpoints.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
-    for which in 0..2 {
-        seeds.push(vec![which as u8]);
+    for (which, version) in [(0, rules::FIRST), (1, rules::FIRST), (1, rules::NEWEST)] {
+        seeds.push(with_rules(vec![which as u8], version));
         for kind in 0..KINDS {
             let mut decisions = Decisions::default();
             decisions.put(which, 2).put(5 + 3 * kind, 1 << 16).put(kind, KINDS).put(7, 1 << 16);
-            seeds.push(decisions.into_bytes());
+            seeds.push(with_rules(decisions.into_bytes(), version));
+        }
+    }
+    for which in 0..SHAPES.len() {
+        let records = genuine(which, rules::NEWEST);
+        let checkpoints = (0..).zip(records).filter(|(_, record)| {
+            matches!(Entry::from_bytes(&record.bytes), Ok(Entry::BaseInEpoch { .. }))
+        });
+        for end in checkpoints.map(|(position, _)| position).chain([records.len() as u64]) {
+            let mut decisions = Decisions::default();
+            decisions.put(which as u64, 3).put(end, 1 << 16).put(1, KINDS);
+            seeds.push(with_rules(decisions.into_bytes(), rules::NEWEST));
         }
     }
     seeds

@@ -2,9 +2,10 @@
 
 use bitcraps_protocol::beacon::{SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{BlockHash, ValidatorIndex};
-use bitcraps_protocol::chain::{Genesis, State};
+use bitcraps_protocol::chain::{Genesis, State, rules};
 use bitcraps_protocol::fuzzing::Choices;
 
+use super::rules_of;
 use crate::checks::differential::{Actor, ChainPair, Draws};
 use crate::oracle::testing::Network;
 use crate::oracle::{Comparison, Model};
@@ -23,15 +24,24 @@ struct Start {
 }
 
 thread_local! {
-    static STARTS: [Start; 4] =
-        [Start::playing(), Start::governing(2), Start::hosting(), Start::governing(3)];
+    /// For each version of the rules, the states to choose from.
+    static STARTS: [Vec<Start>; rules::NEWEST as usize] = [
+        vec![Start::playing()],
+        vec![Start::governing(rules::COUNCIL)],
+        vec![Start::hosting(rules::HOSTED), Start::governing(rules::HOSTED)],
+        vec![Start::hosting(rules::NEWEST), Start::governing(rules::NEWEST)],
+    ];
 }
 
 /// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
 /// oracle must agree on what is legal, and on the effects, state and root of every block.
 pub fn transactions(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
-    if let Err(difference) = STARTS.with(|starts| play(&starts[choices.index(4)], &mut choices)) {
+    let outcome = STARTS.with(|starts| {
+        let starts = &starts[(rules_of(bytes) - rules::FIRST) as usize];
+        play(&starts[usize::from(choices.byte()) % starts.len()], &mut choices)
+    });
+    if let Err(difference) = outcome {
         panic!("{difference}");
     }
 }
@@ -59,10 +69,10 @@ impl Start {
         Self::of(network, vec![secret.expect("the dealer is honest")])
     }
 
-    /// The same under rules 3, with a game and an invitation.
-    fn hosting() -> Self {
+    /// The same under these rules, with a game and an invitation.
+    fn hosting(rules: u32) -> Self {
         let mut network = Network::new(1);
-        let secret = network.start_night();
+        let secret = network.start_night(rules);
         Self::of(network, vec![secret])
     }
 

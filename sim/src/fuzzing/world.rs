@@ -1,9 +1,11 @@
 //! The fuzz target `world`: a simulated network in which the input chooses the faults.
 
+use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::fuzzing::{Choices, Decisions};
 
+use super::{rules_of, with_rules};
 use crate::adversary;
-use crate::config::{Config, LinkConfig, Workload, root};
+use crate::config::{Config, DiceKeySource, LinkConfig, Workload, root};
 use crate::decision::{Decision, FrameFault, TimedFault};
 use crate::latency::Latency;
 use crate::plan::Roles;
@@ -24,7 +26,11 @@ const SEED: u64 = 1;
 /// during the faults and after them.
 pub fn world(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
-    let config = network(&mut choices);
+    let mut config = network(&mut choices);
+    if let version @ rules::COUNCIL.. = rules_of(bytes) {
+        config.rules = Some(version);
+        config.dice_key = DiceKeySource::Chain;
+    }
     let roles = Roles::drawn(&config, &root(config.seed));
     let mut list = Vec::new();
     while !choices.is_over() && list.len() < DECISIONS {
@@ -149,7 +155,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
             decisions.put(8, KINDS).put(step % places, places).put(2, 5).put(step * 10, 256);
             decisions.put(9, KINDS).put(step % places, places).put(step * 10 + 9, 256);
         }
-        seeds.push(decisions.into_bytes());
+        seeds.push(with_rules(decisions.into_bytes(), rules::NEWEST));
     }
     seeds
 }

@@ -51,10 +51,10 @@ impl Network {
         self.advance();
     }
 
-    /// Starts a chain of one validator under rules 3, with a game and an invitation at the table of
+    /// Starts a chain of one validator under these rules, with a game and an invitation at the table of
     /// [`open_table`](Self::open_table). Returns the validator's share of the dice key.
-    pub(crate) fn start_night(&mut self) -> ShareSecret {
-        self.upgrade(3);
+    pub(crate) fn start_night(&mut self, rules: u32) -> ShareSecret {
+        self.upgrade(rules);
         let share = self.generate_dice_key();
         self.open_table();
         let (key, buy_in, expires) = (link(0).peer(), Chips(600), BlockTime(u64::MAX));

@@ -20,7 +20,7 @@ struct Night {
 impl Night {
     fn new(actors: u8) -> Self {
         let mut network = Network::new(1);
-        let secrets = vec![network.start_night()];
+        let secrets = vec![network.start_night(3)];
         let actor = |seed| {
             let keypair = Keypair::from_seed([seed; 32]);
             Actor::new(&keypair, ProofOfWork::mine(keypair.peer(), 1))
