@@ -257,6 +257,7 @@ impl Checks {
             _ => self.reach("several views skipped at once"),
         }
         self.finals.entry(header.height).or_insert((now, 0)).1 = block.body.len();
+        crate::tested::counters(self.oracle.model()).for_each(|name| self.reach(name));
         self.clocks.decided(now, block)?;
         let body = Body::decode(&block.body).expect("the oracle has decoded it");
         self.pace.body(now, &body)?;

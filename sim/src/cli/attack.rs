@@ -5,8 +5,11 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use bitcraps_sim::adversary::{self, How, Round, STRATEGIES};
 use bitcraps_sim::checks::Check;
+use bitcraps_sim::config::Config;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::{self, Watch};
+use bitcraps_sim::scenario::Options;
+use bitcraps_sim::tested::Tested;
 
 use super::print_line;
 
@@ -16,13 +19,18 @@ pub(super) fn twins(
     rounds: u32,
     most: usize,
     seed: u64,
+    rules: Option<u32>,
     keep: Option<PathBuf>,
 ) -> anyhow::Result<u8> {
     let scenarios = scenarios(nodes, rounds, most)?;
     let (total, mut failed, mut code) = (scenarios.len(), 0, 0);
+    let Config { rules, dice_key, .. } =
+        Options { rules, ..Options::default() }.with_newest_rules().config(seed)?;
+    let mut tested = Tested::default();
     for (nth, rounds) in scenarios.into_iter().enumerate() {
-        let config = adversary::twins(nodes, seed, rounds);
+        let config = Config { rules, dice_key, ..adversary::twins(nodes, seed, rounds) };
         let outcome = run::run(&config, None, Watch::default());
+        tested.add(&outcome.report);
         let Some(violation) = &outcome.report.violation else { continue };
         failed += 1;
         print_line(&format!("scenario {nth}: {violation}"))?;
@@ -34,7 +42,7 @@ pub(super) fn twins(
         }
     }
     print_line(&format!(
-        "{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
+        "{tested}{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
     ))?;
     Ok(code)
 }

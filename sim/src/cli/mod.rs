@@ -106,6 +106,9 @@ enum Command {
         /// Random seed for links, disks and players
         #[arg(long, default_value_t = 1)]
         seed: u64,
+        /// Rules version with which the network starts [default: the newest]
+        #[arg(long, value_name = "VERSION", conflicts_with = "consensus")]
+        rules: Option<u32>,
         /// Run the consensus machines alone, without mesh and chain: ten times as fast
         #[arg(long, conflicts_with = "keep")]
         consensus: bool,
@@ -164,9 +167,9 @@ impl Cli {
             Command::Twins { nodes, rounds, max, seed, consensus: true, .. } => {
                 attack::bare_twins(nodes, rounds, max, seed)
             }
-            Command::Twins { nodes, rounds, max, seed, keep, .. } => {
+            Command::Twins { nodes, rounds, max, seed, rules, keep, .. } => {
                 files::check(None, &[keep.as_deref()])?;
-                attack::twins(nodes, rounds, max, seed, keep)
+                attack::twins(nodes, rounds, max, seed, rules, keep)
             }
             Command::Strategies => attack::strategies(),
             Command::Merge(command) => command.run(),

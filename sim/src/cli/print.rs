@@ -14,9 +14,11 @@ use bitcraps_sim::network::Traffic;
 use bitcraps_sim::owners::Changed;
 use bitcraps_sim::run::{Report, Views};
 use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::timing::Percentiles;
 use bitcraps_sim::topology::Topology;
 use bitcraps_sim::{sometimes, verdict};
+use serde::Serialize;
 
 use super::files::replay_command;
 use super::resources::Resources;
@@ -42,6 +44,7 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
     for warning in verdict::warnings(report) {
         let _ = writeln!(text, "WARNING: {warning}");
     }
+    text += &Tested::of([report]).to_string();
     text += &summary::attacks(report, caught);
     let _ = writeln!(
         text,
@@ -129,10 +132,21 @@ pub(super) fn vacuous(summary: &Summary) -> String {
     text
 }
 
+/// Formats a summary of several runs as JSON, with the added key `tested`.
+pub(super) fn json(summary: &impl Serialize, tested: &Tested) -> serde_json::Result<String> {
+    #[derive(Serialize)]
+    struct Json<'a, T> {
+        #[serde(flatten)]
+        summary: &'a T,
+        tested: &'a Tested,
+    }
+    serde_json::to_string(&Json { summary, tested })
+}
+
 /// Formats the summary of a swarm. `kept` returns the file of a failed seed.
-pub(super) fn summary(summary: &Summary, kept: impl Fn(u64) -> PathBuf) -> String {
+pub(super) fn summary(summary: &Summary, tested: &Tested, kept: impl Fn(u64) -> PathBuf) -> String {
     let mut text = format!(
-        "{} runs, {} events, {} simulated\n",
+        "{} runs, {} events, {} simulated\n{tested}",
         summary.runs,
         summary.events,
         seconds(summary.simulated_us)

@@ -7,6 +7,7 @@ use bitcraps_sim::determinism::NETWORK_ONLY;
 use bitcraps_sim::failure::SavedRun;
 use bitcraps_sim::run::{self, Report, Watch};
 use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::{show, verdict};
 use clap::Args;
 use serde::Serialize;
@@ -51,6 +52,7 @@ pub(super) struct Run {
 pub(super) struct Json<'a> {
     #[serde(flatten)]
     report: &'a Report,
+    tested: Tested,
     settled_rolls: u64,
     workload_happened: bool,
     warnings: Vec<String>,
@@ -66,6 +68,7 @@ impl<'a> Json<'a> {
     pub(super) fn of(report: &'a Report) -> Self {
         Self {
             report,
+            tested: Tested::of([report]),
             settled_rolls: verdict::settled_rolls(report),
             workload_happened: verdict::workload_happened(report),
             warnings: verdict::warnings(report),
@@ -80,7 +83,7 @@ impl Run {
     pub(super) fn run(mut self) -> anyhow::Result<u8> {
         self.flags.scenario = self.flags.scenario.or(self.file);
         self.flags.options.seed = self.seed;
-        let mut options = self.flags.resolve()?;
+        let mut options = self.flags.resolve()?.with_newest_rules();
         if self.flags.file().is_none() {
             options = options.with_default_workload()?;
         }

@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use bitcraps_sim::run::Report;
 use bitcraps_sim::scenario::units;
 use bitcraps_sim::swarm::{self, Summary};
+use bitcraps_sim::tested::Tested;
 use clap::Args;
 
 use super::flags::{RunFlags, seeds, shard};
@@ -59,6 +60,7 @@ impl Swarm {
         let swarm = swarm::Swarm { first, last, shard, jobs, budget };
         let mut options = self.flags.resolve()?;
         options.draw |= options.profile.is_none() && self.flags.file().is_none();
+        let options = options.with_newest_rules();
         let config = |seed| options.config(seed).with_context(|| format!("seed {seed}"));
         swarm.seeds().take(CHECKED_SEEDS).try_for_each(|seed| config(seed).map(drop))?;
         files::check(self.flags.file(), &[self.json.as_deref()])?;
@@ -74,7 +76,7 @@ impl Swarm {
         });
         progress.end();
         let summary = Summary::with(&reports, &options.requested());
-        print_line(&print::summary(&summary, kept))?;
+        print_line(&print::summary(&summary, &Tested::of(&reports), kept))?;
         result?;
         log.map(|log| log.sort(&reports)).transpose()?;
         Ok(summary.exit_code())
@@ -89,7 +91,8 @@ impl Merge {
             Ok(reports)
         });
         let reports = reports.collect::<anyhow::Result<Vec<_>>>()?.concat();
-        let summary = Summary::of(&swarm::merge(reports));
+        let reports = swarm::merge(reports);
+        let summary = Summary::of(&reports);
         // Shards usually keep their failures beside their reports.
         let kept = |seed| {
             let name = failure_name(seed);
@@ -97,8 +100,8 @@ impl Merge {
             beside.find(|path| path.exists()).unwrap_or_else(|| name.clone().into())
         };
         print_line(&match self.json {
-            true => serde_json::to_string(&summary)?,
-            false => print::summary(&summary, kept),
+            true => print::json(&summary, &Tested::of(&reports))?,
+            false => print::summary(&summary, &Tested::of(&reports), kept),
         })?;
         Ok(summary.exit_code())
     }

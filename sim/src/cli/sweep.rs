@@ -4,11 +4,13 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use anyhow::ensure;
+use bitcraps_protocol::chain::rules;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::{self, Report, Watch};
 use bitcraps_sim::scenario::Options;
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::{swarm, verdict};
 use clap::Args;
 
@@ -54,6 +56,7 @@ impl Sweep {
             "the sweep varies {name}: remove the option that sets it"
         );
         let varied = parameter.vary(&self.flags.resolve()?, self.values.as_deref())?;
+        let varied = with_common_rules(varied);
         files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg)])?;
         files::check_directory(self.keep.as_deref())?;
 
@@ -64,9 +67,12 @@ impl Sweep {
             Summary::with(reports, &options.requested())
         };
         let summaries: Vec<Summary> = varied.iter().zip(&reports).map(summary).collect();
+        let tested = Tested::of(reports.iter().flatten());
         print_line(&match self.json {
-            true => serde_json::to_string(&sweep)?,
-            false => table(&sweep) + &self.notes(&sweep, &reports, &summaries),
+            true => print::json(&sweep, &tested)?,
+            false => {
+                table(&sweep) + &tested.to_string() + &self.notes(&sweep, &reports, &summaries)
+            }
         })?;
         files::write(&self.csv, sweep.csv()?)?;
         files::write(&self.svg, sweep.svg())?;
@@ -137,6 +143,22 @@ impl Sweep {
     }
 }
 
+/// Selects the newest rules, unless one value needs rules 1. Then all values get those, so that the
+/// measurements are comparable.
+fn with_common_rules(mut varied: Vec<(f64, Options)>) -> Vec<(f64, Options)> {
+    let newest = |options: &Options| options.clone().with_newest_rules();
+    let has_choice = |options: &Options| newest(options).rules != options.rules;
+    let all_have_choice = varied.iter().all(|(_, options)| has_choice(options));
+    for (_, options) in &mut varied {
+        if all_have_choice {
+            *options = newest(options);
+        } else if has_choice(options) {
+            options.rules = Some(rules::FIRST);
+        }
+    }
+    varied
+}
+
 /// Formats the median and the range of each measurement.
 fn table(sweep: &sweep::Sweep) -> String {
     let row = |[value, runs, failed, to_final, to_dice, bytes]: [&str; 6]| {
@@ -159,4 +181,20 @@ fn table(sweep: &sweep::Sweep) -> String {
         ]);
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_values_of_a_sweep_have_the_same_rules() {
+        let rules_of = |values| {
+            let varied = Parameter::Nodes.vary(&Options::default(), Some(values)).unwrap();
+            let varied = with_common_rules(varied).into_iter();
+            varied.map(|(_, options)| options.config(1).unwrap().final_rules()).collect::<Vec<_>>()
+        };
+        assert_eq!(rules_of("4,128"), [rules::NEWEST; 2]);
+        assert_eq!(rules_of("4,129"), [rules::FIRST; 2]);
+    }
 }

@@ -56,7 +56,7 @@ pub(crate) struct Model {
     pub(crate) next_table: TableId,
     pub(crate) pending: Vec<PendingRoll>,
     /// The version and the hash of the dice key for new rolls.
-    pub(super) dice_key: Option<(u32, Hash)>,
+    pub(crate) dice_key: Option<(u32, Hash)>,
     pub(super) dice_keys: BTreeMap<(Epoch, u32), Arc<DiceKey>>,
     pub(super) deals: BTreeMap<(Epoch, u32, ValidatorIndex), Arc<Deal>>,
     /// The key generations of this epoch and the next.

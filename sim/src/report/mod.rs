@@ -4,5 +4,6 @@ pub mod compare;
 pub mod failure;
 pub mod recorder;
 pub mod show;
+pub mod tested;
 pub mod timing;
 pub mod verdict;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use bitcraps_protocol::chain::rules::NEWEST;
 use bitcraps_sim::config::Config;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -185,6 +186,75 @@ fn a_configuration_names_only_what_differs() {
     shell.write("short.json", r#"{"nodes": 7, "byzantine": 2, "link": {"clear": true}}"#);
     let ran = shell.expect(0, &format!("run --config short.json {SHORT}"));
     ran.says("7 validators, 2 of them hostile").says("links not encrypted");
+}
+
+#[test]
+fn every_command_tests_the_newest_rules_by_default_and_says_so() {
+    let shell = Shell::new();
+    let tested = format!("tested: rules {NEWEST}; a generated dice key\n");
+    let short = "--until 500ms --blocks 1 --stand-in --clear";
+    shell.write("empty.toml", "");
+    for line in [
+        &format!("run {short} --save run.sim --html run.html"),
+        &format!("run empty.toml {short}"),
+        "replay run.sim",
+        &format!("swarm --profile lan --seeds 1..1 {short} --json runs"),
+        &format!("swarm --scenario empty.toml --seeds 1..1 {short}"),
+        "merge runs",
+        &format!("sweep nodes 1,4 --seeds 1..1 {short}"),
+        "twins --rounds 1 --max 1",
+    ] {
+        assert!(!shell.run(line).says(&tested).stdout.contains("older rules"), "{line}");
+    }
+    assert!(
+        shell.read("run.html").contains(&format!(r#""rules {NEWEST}","a generated dice key"]"#))
+    );
+    for line in [
+        &format!("run {short} --json"),
+        "merge runs --json",
+        &format!("sweep nodes 4 --seeds 1..1 {short} --json"),
+    ] {
+        let tested = &shell.run(line).json()["tested"];
+        let versions: Vec<_> = tested["blocks_by_rules"].as_object().unwrap().keys().collect();
+        assert_eq!(versions, [&NEWEST.to_string()], "{line}");
+        assert_eq!(tested["blocks_with_dealt_key"], 0, "{line}");
+        assert!(tested["blocks_with_generated_key"].as_u64() > Some(0), "{line}");
+    }
+}
+
+#[test]
+fn a_report_explains_older_rules() {
+    let shell = Shell::new();
+    shell.write("config.json", r#"{"dice_key": "chain"}"#);
+    for (options, tested, reason) in [
+        ("--dice-key dealer", "rules 1; a dealt", "the configuration has a dealt dice key"),
+        ("--config config.json", "rules 1; a generated", "the configuration has no `rules`"),
+        ("--upgrade 100ms", "rules 1 (", "an upgrade has to start from them"),
+        // With this seed, the hostile validator leads the first view.
+        ("--strategy censor --seed 2", "rules 1 (", "a fault or a hostile validator"),
+    ] {
+        let ran = shell.run(&format!("run {options} {SHORT}"));
+        ran.says(&format!("tested: {tested}")).says(&format!("  older rules, because {reason}"));
+    }
+    let chosen = shell.run(&format!("run --rules 2 {SHORT}"));
+    assert!(!chosen.says("tested: rules 2; a generated dice key\n").stdout.contains("older rules"));
+}
+
+#[test]
+fn a_run_that_fails_before_its_first_block_names_its_rules() {
+    let ran = Shell::new().expect(10, "run --flaw votes-not-durable");
+    ran.says(&format!("tested: no recorded block under rules {NEWEST}; no dice key\n"));
+}
+
+#[test]
+fn a_forged_greeting_may_cost_the_view_of_the_first_change() {
+    Shell::new().expect(0, "run --strategy mutate --until 1s --blocks 1 --stand-in --clear");
+}
+
+#[test]
+fn a_flaw_of_the_dealer_is_still_caught() {
+    let ran = Shell::new().expect(10, "run --flaw threshold-too-low --strategy censor");
+    ran.says("older rules, because the flaw threshold-too-low is in a dealt dice key");
 }
 
 #[test]

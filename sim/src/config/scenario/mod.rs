@@ -7,6 +7,7 @@
 //! timeline = "at 2s partition 0,1 from 2,3; at 5s heal"
 //! ```
 
+mod newest;
 mod options;
 mod plain;
 mod timeline;
@@ -18,6 +19,7 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+pub(crate) use newest::dealer_flaw;
 pub use options::Options;
 pub use timeline::Timeline;
 

@@ -23,7 +23,7 @@ use crate::verdict::Requested;
 const SEALED_PLACES: usize = 64;
 
 /// Smallest network whose votes are gathered by default. A real one of this size gathers them from its
-/// first seconds on, whereas a simulated one stays in epoch 0.
+/// first seconds on, whereas a simulated one may stay in epoch 0.
 const GATHERING_NODES: u16 = 64;
 
 /// Largest network with the default duration of faults. The cost of a simulated second grows with
@@ -120,7 +120,8 @@ pub struct Options {
     /// Number of validator changes; players join and leave the validator set
     #[arg(long)]
     pub changes: Option<u16>,
-    /// Rules version with which the network starts: 1 to 4 [default: 1, or 2 for --changes]
+    /// Rules version with which the network starts: 1 to 4 [default: the newest; 1 with --upgrade, a
+    /// dealt dice key or more than 128 validators]
     #[arg(long, value_name = "VERSION")]
     pub rules: Option<u32>,
     /// Upgrade to the newest rules at this time, such as 2s
@@ -160,7 +161,8 @@ pub struct Options {
     /// Scripted faults, such as "at 2s partition 0,1 from 2,3; at 5s heal"
     #[arg(long, value_name = "EVENTS", value_parser = timeline)]
     pub timeline: Option<Timeline>,
-    /// Source of the dice key
+    /// Source of the dice key in epoch 0. Later rules than 1 generate their own, so `dealer` implies
+    /// rules 1 [default: chain, unless the rules are older or chosen]
     #[arg(long, value_enum)]
     pub dice_key: Option<DiceKeySource>,
     /// Number of craps tables

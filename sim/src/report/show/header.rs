@@ -7,6 +7,7 @@ use crate::failure::Failure;
 use crate::recorder::Timeline;
 use crate::run::Report;
 use crate::swarm::vacuous;
+use crate::tested::Tested;
 use crate::timing::Timing;
 
 /// Maximum number of decisions of a failed run that a page offers as a file.
@@ -57,7 +58,7 @@ impl Header {
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
-            setup: setup(config),
+            setup: setup(config, &Tested::of([report])),
             config: json(config),
             recorded: timeline.is_some(),
             clear: config.link.clear,
@@ -102,7 +103,7 @@ fn json(config: &Config) -> String {
     serde_json::to_string_pretty(config).expect("a configuration has only string keys")
 }
 
-fn setup(config: &Config) -> Vec<String> {
+fn setup(config: &Config, tested: &Tested) -> Vec<String> {
     let count = |count: u16, one: &str, many: &str| {
         (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }))
     };
@@ -140,7 +141,6 @@ fn setup(config: &Config) -> Vec<String> {
         count(faults.cuts, "partition", "partitions"),
         count(faults.crashes, "crash", "crashes"),
         count(config.changes, "validator change", "validator changes"),
-        config.rules.map(|rules| format!("rules {rules}")),
         config.upgrade_ms.map(|ms| format!("upgrade at {ms} ms")),
         (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
         config.private.then(|| "private network".to_owned()),
@@ -148,5 +148,6 @@ fn setup(config: &Config) -> Vec<String> {
         list("flaws", &flaws),
         list("scaled limits", &scaled),
     ];
-    phrases.into_iter().flatten().collect()
+    let reasons = tested.reasons.iter().map(|reason| format!("older rules, because {reason}"));
+    phrases.into_iter().flatten().chain(tested.phrases()).chain(reasons).collect()
 }

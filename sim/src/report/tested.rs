@@ -1,0 +1,134 @@
+//! The rules and the dice keys that runs have tested. They are counted in the final blocks, because
+//! a network may never reach the rules of its configuration.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use bitcraps_protocol::beacon::generation::MEMBERS;
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::identity::Epoch;
+use serde::Serialize;
+
+use crate::config::{Config, DiceKeySource};
+use crate::oracle::Model;
+use crate::run::Report;
+use crate::scenario::dealer_flaw;
+
+/// The counters of final blocks under each version of the rules, from the first on.
+const RULES_COUNTERS: [&str; rules::NEWEST as usize] =
+    ["block under rules 1", "block under rules 2", "block under rules 3", "block under rules 4"];
+
+/// The counter of final blocks with the dice key of epoch 0, whose source is configured.
+const FIRST_KEY_COUNTER: &str = "block with a dice key of epoch 0";
+
+/// The counter of final blocks with the dice key of a later epoch, which is always generated.
+const LATER_KEY_COUNTER: &str = "block with a dice key of a later epoch";
+
+/// The rules and the dice keys of the final blocks of one or more runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Tested {
+    /// Number of final blocks under each version of the rules.
+    pub blocks_by_rules: BTreeMap<u32, u64>,
+    /// Number of final blocks with a dealt dice key.
+    pub blocks_with_dealt_key: u64,
+    /// Number of final blocks with a dice key that the validators generated.
+    pub blocks_with_generated_key: u64,
+    /// The configured rules of runs that recorded no block: those that ended before the first one, and
+    /// those of releases before 0.5.0.
+    pub rules_without_blocks: BTreeSet<u32>,
+    /// The reasons for older rules that were neither requested by number nor drawn.
+    pub reasons: BTreeSet<String>,
+}
+
+impl Tested {
+    /// Adds up the reports of runs.
+    pub fn of<'a>(reports: impl IntoIterator<Item = &'a Report>) -> Self {
+        let mut tested = Self::default();
+        reports.into_iter().for_each(|report| tested.add(report));
+        tested
+    }
+
+    /// Adds the report of another run.
+    pub fn add(&mut self, report: &Report) {
+        let count = |name: &str| report.counters.get(name).copied().unwrap_or(0);
+        let counts = (rules::FIRST..).zip(RULES_COUNTERS.map(count));
+        let counts: Vec<_> = counts.filter(|(_, blocks)| *blocks > 0).collect();
+        for (version, blocks) in &counts {
+            *self.blocks_by_rules.entry(*version).or_default() += blocks;
+        }
+        match report.config.dice_key {
+            DiceKeySource::Dealer => self.blocks_with_dealt_key += count(FIRST_KEY_COUNTER),
+            DiceKeySource::Chain => self.blocks_with_generated_key += count(FIRST_KEY_COUNTER),
+        }
+        self.blocks_with_generated_key += count(LATER_KEY_COUNTER);
+        let first_rules = counts.first().map(|(version, _)| *version);
+        if first_rules.is_none() {
+            self.rules_without_blocks.insert(report.config.final_rules());
+        }
+        self.reasons.extend(reason(&report.config, first_rules));
+    }
+
+    /// Returns the rules and the dice keys as two short phrases.
+    pub(crate) fn phrases(&self) -> [String; 2] {
+        let versions =
+            self.blocks_by_rules.iter().map(|(it, blocks)| (format!("rules {it}"), *blocks));
+        let keys = [
+            ("a dealt dice key".to_owned(), self.blocks_with_dealt_key),
+            ("a generated dice key".to_owned(), self.blocks_with_generated_key),
+        ];
+        let configured = self.rules_without_blocks.iter().map(|it| format!(" under rules {it}"));
+        let no_block = format!("no recorded block{}", Vec::from_iter(configured).join(" or"));
+        [list(versions, &no_block), list(keys, "no dice key")]
+    }
+}
+
+/// One line for the rules and the dice keys, and one for each reason.
+impl fmt::Display for Tested {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(formatter, "tested: {}", self.phrases().join("; "))?;
+        self.reasons.iter().try_for_each(|it| writeln!(formatter, "  older rules, because {it}"))
+    }
+}
+
+/// Returns the counters to increment for the block that the oracle has just executed.
+pub(crate) fn counters(model: &Model) -> impl Iterator<Item = &'static str> + use<> {
+    let version = model.council.as_ref().map_or(rules::FIRST, |council| council.rules);
+    let key = if model.epoch == Epoch(0) { FIRST_KEY_COUNTER } else { LATER_KEY_COUNTER };
+    let version = RULES_COUNTERS.get((version - rules::FIRST) as usize).copied();
+    version.into_iter().chain(model.dice_key.map(|_| key))
+}
+
+/// Explains why a run started with older rules, unless its configuration names them. `first_rules` are
+/// those of its first block.
+fn reason(config: &Config, first_rules: Option<u32>) -> Option<String> {
+    if let Some(configured) = config.rules {
+        let reason =
+            "a fault or a hostile validator prevented the start under the configured rules";
+        return first_rules.filter(|it| *it < configured).map(|_| reason.to_owned());
+    }
+    Some(if usize::from(config.nodes) > MEMBERS {
+        format!("later rules generate a dice key, which at most {MEMBERS} validators can do")
+    } else if config.upgrade_ms.is_some() {
+        "an upgrade has to start from them".to_owned()
+    } else if let Some(flaw) = dealer_flaw(&config.flaws) {
+        format!("the flaw {flaw} is in a dealt dice key, which only rules 1 use")
+    } else if config.dice_key == DiceKeySource::Dealer {
+        "the configuration has a dealt dice key, which only rules 1 use, and no `rules`".to_owned()
+    } else {
+        "the configuration has no `rules`".to_owned()
+    })
+}
+
+/// Lists the items that have blocks. If there are several, each is followed by its number of blocks.
+fn list(items: impl IntoIterator<Item = (String, u64)>, if_empty: &str) -> String {
+    let items: Vec<_> = items.into_iter().filter(|(_, blocks)| *blocks > 0).collect();
+    let counted = |(name, blocks): &(String, u64)| {
+        format!("{name} ({blocks} block{})", if *blocks == 1 { "" } else { "s" })
+    };
+    match &items[..] {
+        [] => if_empty.to_owned(),
+        [(name, _)] => name.clone(),
+        several => several.iter().map(counted).collect::<Vec<_>>().join(", "),
+    }
+}
