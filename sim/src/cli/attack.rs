@@ -5,8 +5,11 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use bitcraps_sim::adversary::{self, How, Round, STRATEGIES};
 use bitcraps_sim::checks::Check;
+use bitcraps_sim::config::Config;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::{self, Watch};
+use bitcraps_sim::scenario::Options;
+use bitcraps_sim::tested::Tested;
 
 use super::junit::{Case, Junit};
 use super::print_line;
@@ -17,6 +20,7 @@ pub(super) fn twins(
     rounds: u32,
     most: usize,
     seed: u64,
+    rules: Option<u32>,
     keep: Option<PathBuf>,
     junit: &Junit,
 ) -> anyhow::Result<u8> {
@@ -24,9 +28,13 @@ pub(super) fn twins(
     junit.begin("twins")?;
     let mut cases = Vec::new();
     let (total, mut failed, mut code) = (scenarios.len(), 0, 0);
+    let Config { rules, dice_key, .. } =
+        Options { rules, ..Options::default() }.with_newest_rules().config(seed)?;
+    let mut tested = Tested::default();
     for (nth, rounds) in scenarios.into_iter().enumerate() {
-        let config = adversary::twins(nodes, seed, rounds);
+        let config = Config { rules, dice_key, ..adversary::twins(nodes, seed, rounds) };
         let outcome = run::run(&config, None, Watch::default());
+        tested.add(&outcome.report);
         let name = format!("scenario {nth}");
         let Some(violation) = &outcome.report.violation else {
             cases.push(Case::passed(name));
@@ -43,7 +51,7 @@ pub(super) fn twins(
         }
     }
     print_line(&format!(
-        "{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
+        "{tested}{total} scenarios of {rounds} views among {nodes} nodes: {failed} failed"
     ))?;
     conclude(code, cases, junit)
 }

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bitcraps_sim::run::Report;
 use bitcraps_sim::swarm::{self, Summary};
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
 use clap::Args;
 use serde::Serialize;
 
 use super::junit::Junit;
+use super::print;
 use super::record::{self, Context, Record};
 use super::results::{Results, failure_name};
 use super::shards::{self, Plans, Shard};
@@ -75,7 +77,10 @@ impl Merge {
         let suite = |swarm: &Judged<'_>| swarm.results.suite(&swarm.name, |seed| swarm.kept(seed));
         self.junit.write(|| swarms.iter().map(suite).collect())?;
         print_line(&match self.json {
-            true => serde_json::to_string(&Json { summary: &summary, verdict })?,
+            true => {
+                let tested = Tested::of(swarms.iter().flat_map(|swarm| &swarm.results.reports));
+                print::json(&Json { summary: &summary, verdict }, &tested)?
+            }
             false => text(&swarms, verdict),
         })?;
         Ok(summary.exit_code())

@@ -117,6 +117,9 @@ enum Command {
         /// Random seed for links, disks and players
         #[arg(long, default_value_t = 1)]
         seed: u64,
+        /// Rules version with which the network starts [default: the newest]
+        #[arg(long, value_name = "VERSION", conflicts_with = "consensus")]
+        rules: Option<u32>,
         /// Run the consensus machines alone, without mesh and chain: ten times as fast
         #[arg(long, conflicts_with = "keep")]
         consensus: bool,
@@ -186,9 +189,9 @@ impl Cli {
                 files::check(None, &[junit.path()])?;
                 attack::bare_twins(nodes, rounds, max, seed, &junit)
             }
-            Command::Twins { nodes, rounds, max, seed, keep, junit, .. } => {
+            Command::Twins { nodes, rounds, max, seed, rules, keep, junit, .. } => {
                 files::check(None, &[keep.as_deref(), junit.path()])?;
-                attack::twins(nodes, rounds, max, seed, keep, &junit)
+                attack::twins(nodes, rounds, max, seed, rules, keep, &junit)
             }
             Command::Strategies => attack::strategies(),
             Command::Merge(command) => command.run(),

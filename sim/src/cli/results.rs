@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use bitcraps_sim::run::Report;
 use bitcraps_sim::swarm::{self, Summary};
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
 
 use super::junit::{Case, Suite};
@@ -38,7 +39,7 @@ impl Results {
     pub(super) fn text(&self, kept: impl Fn(u64) -> PathBuf) -> String {
         let mut text = String::new();
         if !self.reports.is_empty() {
-            text += &print::summary(&self.summary, kept);
+            text += &print::summary(&self.summary, &Tested::of(&self.reports), kept);
         }
         text.extend(self.missing.iter().map(|missing| format!("MISSING: {missing}\n")));
         let verdict = self.judged().verdict();

@@ -79,6 +79,7 @@ impl Swarm {
         let swarm = shard.up_to(self.seeds.1);
         let mut options = self.flags.resolve()?;
         options.draw |= options.profile.is_none() && self.flags.file().is_none();
+        let options = options.with_newest_rules();
         let config = |seed| options.config(seed).with_context(|| format!("seed {seed}"));
         swarm.seeds().take(CHECKED_SEEDS).try_for_each(|seed| config(seed).map(drop))?;
         files::check(self.flags.file(), &[self.json.as_deref(), self.junit.path()])?;
