@@ -12,7 +12,7 @@ import { drawShape } from './paint.js';
 /** @param {Run} run */
 export function showHeader(run) {
   const { header, violation, end } = run.data;
-  const result = violation ? 'Failed' : 'Passed';
+  const result = { passed: 'Passed', incomplete: 'Incomplete', violated: 'Failed' }[header.verdict];
   document.title = `${result}: seed ${header.seed} · bitcraps-sim`;
   byId('result').textContent = result;
   byId('result').classList.add(result.toLowerCase());

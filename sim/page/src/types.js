@@ -33,7 +33,8 @@
  * @property {number} settled
  * @property {number} bets
  * @property {{ to_final: Percentiles, to_dice: Percentiles }} timing
- * @property {string[]} vacuous Enabled faults that never happened.
+ * @property {'passed' | 'incomplete' | 'violated'} verdict
+ * @property {string[]} vacuous Requested events that never happened.
  * @property {{ command: string, file: [name: string, text: string] | null }} repeat
  */
 

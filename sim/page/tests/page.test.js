@@ -70,6 +70,12 @@ test('a failed run shows its violation, that no roll settled, and that links are
   assert.match(await page.innerText('#details'), /The link is encrypted/);
 });
 
+test('a run without a settled roll is not shown as passed', async (t) => {
+  simulate('run --until 1ms --blocks 1 --html incomplete.html', 0);
+  await open(t, page, 'incomplete.html');
+  assert.equal(await page.innerText('#result'), 'Incomplete');
+});
+
 test('the wheel, dragging and the keys zoom and pan', async (t) => {
   await open(t, page, 'passed.html');
   assert.equal(await page.innerText('#result'), 'Passed');

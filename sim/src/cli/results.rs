@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use bitcraps_sim::aims;
 use bitcraps_sim::run::Report;
 use bitcraps_sim::swarm::{self, Summary};
 use bitcraps_sim::tested::Tested;
@@ -38,6 +39,9 @@ impl Results {
     /// Formats the summary, ending with the verdict. `kept` returns the file of a failed seed.
     pub(super) fn text(&self, kept: impl Fn(u64) -> PathBuf) -> String {
         let mut text = String::new();
+        for goal in aims::goals(&self.reports) {
+            text += &format!("aimed at {goal}\n");
+        }
         if !self.reports.is_empty() {
             text += &print::summary(&self.summary, &Tested::of(&self.reports), kept);
         }

@@ -147,7 +147,7 @@ impl Run {
         for path in failed.into_iter().chain(save) {
             SavedRun::of(&outcome).write_with_requested(path, &requested)?;
         }
-        html.map(|path| files::write(path, show::html(&outcome))).transpose()?;
+        html.map(|path| files::write(path, show::html_with(&outcome, &requested))).transpose()?;
         let kept = |_| out.to_owned();
         self.junit.write(|| vec![Suite::of_runs("run", reports, &requested, &summary, kept)])?;
         Ok(summary.exit_code())

@@ -71,11 +71,8 @@ impl Replay {
         self.junit.begin("replay")?;
         let outcome = saved.replay(watch(trace, html));
         let reports = std::slice::from_ref(&outcome.report);
-        // A failed run only has to stop failing: shrinking removes what was requested of it.
-        let is_guessed = recorded.is_none() && saved.check.is_none();
-        let binding = recorded.unwrap_or_else(Requested::nothing);
-        let judged = Summary::with(reports, &binding);
-        let requested = if is_guessed { enabled(&outcome.report) } else { binding };
+        let requested = requested_of(&saved, recorded.as_ref(), &outcome.report);
+        let judged = Summary::with(reports, &recorded.unwrap_or_else(Requested::nothing));
         let summary = Summary::with(reports, &requested);
         print_line(&print::report(&Printed {
             report: &outcome.report,
@@ -95,7 +92,7 @@ impl Replay {
                  change the exit code.",
             )?;
         }
-        html.map(|path| files::write(path, show::html(&outcome))).transpose()?;
+        html.map(|path| files::write(path, show::html_with(&outcome, &requested))).transpose()?;
         let kept = |_| self.file.clone();
         self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &judged, kept)])?;
         let differs = check.is_some() && check == saved.check && !is_same;
@@ -115,8 +112,16 @@ fn read(path: &Path) -> anyhow::Result<(SavedRun, Option<Requested>)> {
     Ok((saved, requested))
 }
 
-/// Returns everything that may have been requested of a run.
-fn enabled(report: &Report) -> Requested {
+/// Returns the events that a replay is judged by: the `recorded` ones, or else everything that may
+/// have been requested.
+fn requested_of(saved: &SavedRun, recorded: Option<&Requested>, report: &Report) -> Requested {
+    if let Some(recorded) = recorded {
+        return recorded.clone();
+    }
+    // A failed run only has to stop failing: shrinking removes what was requested of it.
+    if saved.check.is_some() {
+        return Requested::nothing();
+    }
     let mut requested = Requested::implied_by(std::slice::from_ref(report));
     if requested.among_drawn.is_none() {
         requested.strategies.clone_from(&report.config.strategies);
@@ -176,12 +181,15 @@ impl Shrink {
 
 impl Show {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let (saved, _) = read(&self.file)?;
+        let (saved, recorded) = read(&self.file)?;
         files::check(Some(&self.file), &[Some(&self.html)])?;
         rounding::warn(&self.file, &saved.config);
         let page = match (self.view, self.messages) {
-            (None, None) => show::html(&saved.replay(watch(None, Some(&self.html)))),
-            _ => self.enlarged(&saved)?,
+            (None, None) => {
+                let outcome = saved.replay(watch(None, Some(&self.html)));
+                show::html_with(&outcome, &requested_of(&saved, recorded.as_ref(), &outcome.report))
+            }
+            _ => self.enlarged(&saved, recorded.as_ref())?,
         };
         progress::finish();
         files::write(&self.html, page)?;
@@ -189,7 +197,7 @@ impl Show {
     }
 
     /// Returns a page with the messages of one view or span of time.
-    fn enlarged(&self, saved: &SavedRun) -> anyhow::Result<String> {
+    fn enlarged(&self, saved: &SavedRun, recorded: Option<&Requested>) -> anyhow::Result<String> {
         let replay = |span| {
             let outcome = saved.replay(Watch { timeline: Some(span), ..watch(None, None) });
             let timeline = outcome.timeline.context("the network could not be started")?;
@@ -201,6 +209,7 @@ impl Show {
         let micros = |ms: u64| ms.saturating_mul(1_000);
         let span = self.messages.map(|(from, to)| (micros(from), micros(to))).or(of_view);
         let (report, timeline) = replay(span.unwrap_or_default())?;
-        Ok(show::page(&report, &timeline, view.filter(|_| span.is_some())))
+        let requested = requested_of(saved, recorded, &report);
+        Ok(show::page_with(&report, &timeline, view.filter(|_| span.is_some()), &requested))
     }
 }

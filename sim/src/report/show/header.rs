@@ -2,13 +2,14 @@
 
 use serde::Serialize;
 
-use crate::config::{Config, Scaled};
+use crate::config::{Config, Scaled, is_setting};
 use crate::failure::Failure;
 use crate::recorder::Timeline;
 use crate::run::Report;
-use crate::swarm::vacuous;
+use crate::swarm::Summary;
 use crate::tested::Tested;
 use crate::timing::Timing;
+use crate::verdict::{Requested, Verdict};
 
 /// Maximum number of decisions of a failed run that a page offers as a file.
 const MAX_DECISIONS: usize = 20_000;
@@ -33,7 +34,8 @@ pub(super) struct Header {
     settled: u64,
     bets: u64,
     timing: Timing,
-    /// Enabled faults that never happened.
+    verdict: Verdict,
+    /// Requested events that never happened.
     vacuous: Vec<String>,
     repeat: Repeat,
 }
@@ -49,12 +51,12 @@ struct Repeat {
 impl Header {
     pub(super) fn new(
         report: &Report,
+        requested: &Requested,
         timeline: Option<&Timeline>,
         failure: Option<&Failure>,
     ) -> Self {
         let Report { config, tally, .. } = report;
-        let passed = std::slice::from_ref(report);
-        let vacuous = if report.violation.is_none() { vacuous(passed) } else { Vec::new() };
+        let summary = Summary::with(std::slice::from_ref(report), requested);
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
@@ -67,7 +69,8 @@ impl Header {
             settled: timeline.map_or_else(|| tally.rolls.iter().sum(), |it| it.overview.settled),
             bets: tally.bets.values().sum(),
             timing: report.timing,
-            vacuous,
+            verdict: summary.verdict(),
+            vacuous: if report.violation.is_none() { summary.vacuous } else { Vec::new() },
             repeat: Repeat::new(config, failure, timeline.is_some_and(|it| it.replayed)),
         }
     }
@@ -123,8 +126,10 @@ fn setup(config: &Config, tested: &Tested) -> Vec<String> {
     let (link, faults) = (&config.link, &config.faults);
     let topology = format!("{:?}", config.topology).to_lowercase();
     let full = config.players.saturating_sub(config.light);
-    let (scaled, flaws): (Vec<_>, Vec<_>) =
-        config.flaws.iter().cloned().partition(|name| Scaled::named(name).is_some());
+    let (settings, flaws): (Vec<_>, Vec<_>) =
+        config.flaws.iter().cloned().partition(|name| is_setting(name));
+    let (scaled, scripts): (Vec<_>, Vec<_>) =
+        settings.into_iter().partition(|name| Scaled::named(name).is_some());
     let phrases = [
         count(config.nodes, "validator", "validators").map(|it| hostile(it, config.byzantine)),
         count(full, "player", "players").map(|it| hostile(it, config.hostile_players)),
@@ -147,6 +152,7 @@ fn setup(config: &Config, tested: &Tested) -> Vec<String> {
         list("strategies", &config.strategies),
         list("flaws", &flaws),
         list("scaled limits", &scaled),
+        list("scripts", &scripts),
     ];
     let reasons = tested.reasons.iter().map(|reason| format!("older rules, because {reason}"));
     phrases.into_iter().flatten().chain(tested.phrases()).chain(reasons).collect()

@@ -11,6 +11,7 @@ mod tests;
 use crate::failure::Failure;
 use crate::recorder::{Happening, Kind, Timeline, is_window};
 use crate::run::{Outcome, Report};
+use crate::verdict::Requested;
 use data::Data;
 use header::Header;
 
@@ -33,8 +34,14 @@ const MODULES: [&str; 10] = [
 
 /// Returns the page of a run. Without a timeline, it shows only the report.
 pub fn html(outcome: &Outcome) -> String {
-    let (report, timeline) = (&outcome.report, outcome.timeline.as_ref());
-    let header = Header::new(report, timeline, Failure::of(outcome).as_ref());
+    html_with(outcome, &Requested::implied_by(std::slice::from_ref(&outcome.report)))
+}
+
+/// Like [`html`]. The verdict also requires that the `requested` events happened.
+pub fn html_with(outcome: &Outcome, requested: &Requested) -> String {
+    let report = &outcome.report;
+    let timeline = outcome.timeline.as_ref();
+    let header = Header::new(report, requested, timeline, Failure::of(outcome).as_ref());
     fill(&Data::new(header, report, timeline.unwrap_or(&Timeline::default())))
 }
 
@@ -42,7 +49,18 @@ pub fn html(outcome: &Outcome) -> String {
 ///
 /// Prefer [`html`]: without the decisions of the run, the page cannot offer a `.sim` file.
 pub fn page(report: &Report, timeline: &Timeline, view: Option<u64>) -> String {
-    let mut data = Data::new(Header::new(report, Some(timeline), None), report, timeline);
+    page_with(report, timeline, view, &Requested::implied_by(std::slice::from_ref(report)))
+}
+
+/// Like [`page`]. The verdict also requires that the `requested` events happened.
+pub fn page_with(
+    report: &Report,
+    timeline: &Timeline,
+    view: Option<u64>,
+    requested: &Requested,
+) -> String {
+    let mut data =
+        Data::new(Header::new(report, requested, Some(timeline), None), report, timeline);
     if !is_window(timeline.span) {
         data.focus = view.and_then(|view| span_of(timeline, view));
     }

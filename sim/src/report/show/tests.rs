@@ -30,7 +30,11 @@ fn data_in(page: &str) -> Value {
 /// Returns the summaries of all frames, with their topics.
 fn summaries(outcome: &Outcome) -> BTreeSet<(Topic, String)> {
     let (report, timeline) = (&outcome.report, outcome.timeline.as_ref().unwrap());
-    let data = Data::new(Header::new(report, Some(timeline), None), report, timeline);
+    let data = Data::new(
+        Header::new(report, &Requested::default(), Some(timeline), None),
+        report,
+        timeline,
+    );
     assert_eq!(data.messages.rows.len(), timeline.frames.list.len());
     data.messages.contents.into_iter().map(|it| (it.topic, it.summary)).collect()
 }
