@@ -100,7 +100,8 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
             config.dice_key = DiceKeySource::Chain;
             config.changes = config.changes.min(1);
-            Some(LATE_COMPLAINT)
+            // An illegal block may contain a valid deal, which leaves nothing to complain about.
+            Some(if config.strategies.len() == 1 { LATE_COMPLAINT } else { KEY_GENERATION })
         }
         3..7 => {
             let name = if rng.below(2) == 0 { "no-deal" } else { any(rng, Strategy::makes_keys) };

@@ -112,9 +112,7 @@ impl Hostile {
         let mutants: Vec<_> = mutants.collect();
         let replayed = pick(&seen, rng).cloned();
         // Creating deals is expensive, so only strategies that attack key generation try these.
-        // One of them is a valid deal, which would spare the victim of a stranding dealer.
-        let deals = self.makes_keys.is_some() && self.stranding.is_none();
-        let generation = self.inner[0].state().generation().filter(|_| deals);
+        let generation = self.inner[0].state().generation().filter(|_| self.makes_keys.is_some());
         let doubtful = generation.and_then(|it| self.forger.doubtful_records(it, rng));
         let old_coin = self.old_coin.clone();
         self.old_coin = honest.coins.first().cloned().or(old_coin.clone());

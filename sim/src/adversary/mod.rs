@@ -511,6 +511,10 @@ impl Hostile {
         matching: impl Fn(On) -> bool,
         decisions: &mut Decisions,
     ) -> Option<(Rule, Rng)> {
+        // Other attacks could replace its deal, or get it excluded.
+        if self.stranding.as_ref().is_some_and(|it| !it.has_key()) {
+            return None;
+        }
         let rules = &self.rules;
         // Until it is a validator, other nodes would ignore the messages of most strategies.
         let is_validator = self.forger.member.is_some();

@@ -10,6 +10,7 @@ use bitcraps_protocol::chain::{PendingRoll, rules};
 use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
@@ -41,15 +42,19 @@ enum Release {
     AtTheEnd,
 }
 
-/// The meaning of each choice. Most rolls must stay pending, or none would be redrawn.
-const RELEASES: [Release; 8] = {
-    use Release::{AtTheEnd, Never, ToOne, WhenStranded};
-    [Never, Never, Never, AtTheEnd, AtTheEnd, AtTheEnd, ToOne, WhenStranded]
-};
+/// The meaning of each choice. The first [`WITHHOLDING`] leave the roll pending.
+const RELEASES: [Release; 4] =
+    [Release::Never, Release::AtTheEnd, Release::ToOne, Release::WhenStranded];
+const WITHHOLDING: usize = 2;
 
 impl Stranding {
     pub(super) fn add_secret(&mut self, key: DiceKeyId, secret: ShareSecret) {
         self.secrets.insert(key, secret);
+    }
+
+    /// Whether a key that it has a share of has been generated.
+    pub(super) fn has_key(&self) -> bool {
+        !self.secrets.is_empty()
     }
 
     /// Returns the greeting to send instead of `packet`, if that is one.
@@ -78,12 +83,15 @@ impl Hostile {
     pub(super) fn release_shares(&mut self, now: Time, decisions: &mut Decisions) {
         let Some(mut stranding) = self.stranding.take() else { return };
         for roll in self.inner[0].state().meta().pending.to_vec() {
-            let choice = *stranding.choices.entry(roll.view).or_insert_with(|| {
-                decisions.choose(self.place, &mut self.rng, |rng| rng.below(1 << 16) as u32)
-            });
             let key = DiceKeyId { epoch: roll.epoch, version: roll.key_version };
-            if let Some(secret) = stranding.secrets.get(&key)
-                && let Some(to) = self.recipient(&roll, choice)
+            let Some(secret) = stranding.secrets.get(&key) else { continue };
+            // The first roll stays pending, so that there is one to redraw.
+            let kinds = if stranding.choices.is_empty() { WITHHOLDING } else { RELEASES.len() };
+            let choice = *stranding.choices.entry(roll.view).or_insert_with(|| {
+                let draw = |rng: &mut Rng| (rng.below(kinds as u64) | rng.below(256) << 8) as u32;
+                decisions.choose(self.place, &mut self.rng, draw)
+            });
+            if let Some(to) = self.recipient(&roll, choice)
                 && stranding.released.insert(roll.view)
             {
                 let PendingRoll { epoch, key_version, view, .. } = roll;

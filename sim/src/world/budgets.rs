@@ -26,7 +26,7 @@ const MAX_HOLD: Duration = Duration::from_secs(3);
 
 /// The budgets for the script `overload`. Each burst covers the largest message of such a run.
 const OVERLOAD_ALLOWANCE: Allowance = Allowance {
-    bytes: Rate { burst: 64 * 1024, per_second: 96 * 1024 },
+    bytes: Rate { burst: 48 * 1024, per_second: 96 * 1024 },
     frames: Rate { burst: 96, per_second: 1_000 },
     digests: Rate { burst: 96, per_second: 600 },
     work: Rate { burst: 10, per_second: 4 },

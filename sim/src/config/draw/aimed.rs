@@ -38,6 +38,7 @@ impl Aim {
 const STRANDED_ROLL: Aim = Aim::new("stranded roll", &["frozen roll carried over"]);
 const KEY_SYNC: Aim =
     Aim::new("key sync", &["key fetched through a relay", "epoch ends fetched through a relay"]);
+const MISSED_KEY: Aim = Aim::new("missed key", &["key verified with fetched epoch ends"]);
 const KEY_FORK: Aim = Aim::new("key fork", &["key fork repaired"]);
 const OVERLOADED_RING: Aim = Aim::new(
     "overloaded ring",
@@ -72,6 +73,7 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
         36 => (stranded_roll(drawn, rules::COUNCIL, rng), STRANDED_ROLL),
         48 => (stranded_roll(drawn, rules::FIRST, rng), STRANDED_ROLL),
         4 | 34 => (key_sync(drawn, rng), KEY_SYNC),
+        46 => (Config { relays: 0, ..key_sync(drawn, rng) }, MISSED_KEY),
         16 => (key_fork(drawn), KEY_FORK),
         8 => overload(seed, Topology::Ring),
         32 | 40 => overload(seed, Topology::Star),
@@ -149,14 +151,12 @@ fn key_sync(drawn: &Config, rng: &mut Rng) -> Config {
     config.add_script(Script::KeySync);
     config.private = true;
     config.relays = 1;
-    config.players = 2 + rng.below(2) as u16;
+    config.players = 3 + rng.below(2) as u16;
     config.changes = 1 + rng.below(2) as u16;
     config.absent_ms = HOUR_MS;
     config.snapshot_blocks = [0, 24][rng.below(2) as usize];
-    // Pages of epoch ends then hold only one end each.
-    if rng.below(2) == 0 {
-        config.scale(Scaled::Capacities);
-    }
+    // A page then holds only one epoch's end, and the other members fill its table of circuits.
+    config.scale(Scaled::Capacities);
     config
 }
 

@@ -17,8 +17,10 @@ use crate::world::rotation::{Rotation, key_version};
 /// A time after which every node rejects a superseded key, even with a slow clock.
 const EXPIRY_US: u64 = GRACE.as_secs() * 1_100_000;
 
-/// Half of the time for which a relay returns. A node begins key sync 250 ms after it connects.
-const FLAP_US: u64 = 100_000;
+/// A relay returns for this many steps, each followed by gossip. Together they end before a node
+/// begins key sync, 250 ms after it connects.
+const FLAP_STEPS: u32 = 5;
+const FLAP_STEP_US: u64 = 45_000;
 /// The time for which it is down again. A node suspects a fork 2 s after the first sign of it.
 const FLAP_PAUSE_US: u64 = 2_500_000;
 
@@ -52,12 +54,14 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
             relays.clone().for_each(|relay| world.stop(relay));
             world.run_for(pause_us)?;
             relays.clone().for_each(|relay| world.start(relay));
-            world.run_for(FLAP_US)?;
-            for place in running(world, 0..full) {
-                let to = world.address(place);
-                world.submit(place, Command::Operate(Operation::Transfer { to, amount: Chips(1) }));
+            for _ in 0..FLAP_STEPS {
+                world.run_for(FLAP_STEP_US)?;
+                for place in running(world, 0..full) {
+                    let transfer =
+                        Operation::Transfer { to: world.address(place), amount: Chips(1) };
+                    world.submit(place, Command::Operate(transfer));
+                }
             }
-            world.run_for(FLAP_US)?;
         }
         Ok(())
     })

@@ -55,9 +55,10 @@ fn strand_rolls(world: &mut World) -> Result<(), Violation> {
         return Ok(());
     }
     let has_rolls = |state: &State| !state.meta().pending.is_empty();
-    wait_for(world, |world| newest(world).is_some_and(has_rolls))?;
+    if !wait_for(world, |world| newest(world).is_some_and(has_rolls))? {
+        return Ok(());
+    }
     world.run_for(SPOILT_KEY_US)?;
-    wait_for(world, |world| newest(world).is_some_and(has_rolls))?;
     world.start(victim);
     let is_stranded = wait_for(world, |world| has_stranded_rolls(world))?;
     let restarts = is_stranded && root(world.config.seed).fork("script").below(2) == 0;

@@ -27,7 +27,7 @@ use crate::time::Time;
 /// The number of circuits that a node opens itself.
 const TARGET_CIRCUITS: usize = 3;
 /// The number of circuits that it accepts besides.
-const MAX_CIRCUITS: Limit<usize> = Limit::capacity(128, 4, "circuit limit reached");
+const MAX_CIRCUITS: Limit<usize> = Limit::capacity(128, 2, "circuit limit reached");
 /// The rate at which the peers of one relay may replace accepted circuits. A hostile relay can name
 /// any number of peers, and each starts with a full work budget.
 const REPLACEMENT_RATE: Rate = Rate { burst: 64, per_second: 16 };

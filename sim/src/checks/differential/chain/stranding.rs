@@ -219,9 +219,10 @@ impl<'a> ChainPair<'a> {
         self.execute_block(Epoch(self.model.epoch.0 + 1), Vec::new(), &mut Draws(&mut |_| 0))
     }
 
-    /// Requires that the house redraws every frozen roll at once (F4), and settles them.
+    /// Requires that the house redraws every frozen roll (F4), and settles them.
     fn redraw(mut self) -> Result<(), String> {
-        self.plain_block()?;
+        // A small block has room for only one.
+        (0..self.model.pending.len()).try_for_each(|_| self.plain_block())?;
         let carried = self.model.pending.iter().filter(|roll| roll.epoch < self.model.epoch);
         same("the number of frozen rolls that the house has not redrawn", &carried.count(), &0)?;
         let secrets = self.open_shares();
