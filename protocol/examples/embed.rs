@@ -90,7 +90,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let setup = Setup::new(genesis.clone(), key.clone(), proof, [index; 32]);
         Node::new(setup, Time::ZERO, [])
     });
-    let nodes = nodes.collect::<Result<_, _>>()?;
+    let mut nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+    // Otherwise a new network stays on rules 1.
+    nodes.iter_mut().for_each(Node::begin_with_newest_rules);
     let mut world = World { now: Time::ZERO, nodes, events: [].into(), done: Vec::new() };
     for one in 0..4 {
         world.events.push_back((one, Event::WallClock { unix_ms: start.0 }));
@@ -114,7 +116,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         tables.flatten().filter(|entry| entry.table.round() > round).count() == 4
     });
     for node in &world.nodes {
-        println!("height {}, state root {}", node.status().height, node.status().state_root);
+        let status = node.status();
+        let rules = node.state().rules();
+        println!("rules {rules}, height {}, state root {}", status.height, status.state_root);
     }
     Ok(())
 }

@@ -19,7 +19,7 @@
 //! time skips to the next deadline.
 //!
 //! ```
-//! use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+//! use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
 //! use bitcraps_protocol::event::{Action, Event};
 //! use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 //! use bitcraps_protocol::node::{Node, Setup};
@@ -35,6 +35,7 @@
 //!
 //! let mut now = Time::ZERO;
 //! let mut node = Node::new(Setup::new(genesis, keypair, proof, [2; 32]), now, [])?;
+//! node.begin_with_newest_rules(); // Otherwise a new network stays on rules 1.
 //! while node.status().height.0 < 3 {
 //!     if let Some(action) = node.poll() {
 //!         if let Action::Persist { position, .. } = action {
@@ -45,6 +46,7 @@
 //!         node.handle(now, Event::Tick);
 //!     }
 //! }
+//! assert_eq!(node.state().rules(), rules::NEWEST);
 //! # Ok(())
 //! # }
 //! ```

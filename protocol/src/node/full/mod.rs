@@ -88,6 +88,10 @@ impl Node {
     /// `records` is the journal, oldest first, from the beginning or from a checkpoint whose
     /// snapshot is complete. It is empty for a new node.
     ///
+    /// Call [`begin_with_newest_rules`](Self::begin_with_newest_rules) before the first event.
+    /// Otherwise a new network stays on rules 1 until it is upgraded: it has no validator changes,
+    /// names or hosted games, and a faulty dealer can freeze a roll.
+    ///
     /// # Errors
     ///
     /// Fails if the journal is corrupt or belongs to another node.
