@@ -3,36 +3,51 @@
 use alloc::vec::Vec;
 use std::sync::LazyLock;
 
+use crate::chain::Genesis;
 use crate::choices::{Choices, Decisions};
-use crate::receipt::model::{Net, one};
+use crate::receipt::model::one;
 use crate::receipt::{Asked, Receipt, Trust};
 
-/// A network and the bytes of the receipts of two of its rolls.
-static GENUINE: LazyLock<(Net, [Vec<u8>; 2])> = LazyLock::new(|| {
+/// The genesis and a receipt of a network under each of the rules 2, 3 and 4.
+const GOLDEN: [(&[u8], &[u8]); 3] = [
+    (include_bytes!("../receipt/golden/2.genesis"), include_bytes!("../receipt/golden/2.receipt")),
+    (include_bytes!("../receipt/golden/3.genesis"), include_bytes!("../receipt/golden/3.receipt")),
+    (include_bytes!("../receipt/golden/4.genesis"), include_bytes!("../receipt/golden/4.receipt")),
+];
+
+/// The receipt for each choice, as an index into [`GENUINE`]. Half of them select the newest rules.
+const CHOICES: [usize; 8] = [0, 1, 2, 3, 4, 4, 4, 4];
+
+/// Encoded receipts with their genesis: two of one network under rules 1, then the golden ones.
+static GENUINE: LazyLock<Vec<(Genesis, Vec<u8>)>> = LazyLock::new(|| {
     let (mut net, receipt) = one();
     let round = net.roll();
     let second = net.receipt(round, None);
-    (net, [receipt.encode(), second.encode()])
+    let first_rules = [receipt, second].map(|it| (net.ledger.genesis.clone(), it.encode()));
+    let golden = GOLDEN.map(|(genesis, receipt)| {
+        (Genesis::decode(genesis).expect("a golden genesis is valid"), receipt.to_vec())
+    });
+    first_rules.into_iter().chain(golden).collect()
 });
 
-/// The bytes say how one of two genuine receipts is changed: bytes set, taken out, put in, or
-/// taken from the other one. What is still accepted must be one of the two, bit for bit.
+/// The bytes say how a genuine receipt is changed: bytes set, taken out, put in, or taken from
+/// another one. What is still accepted must be a genuine receipt, bit for bit.
 pub fn receipts(bytes: &[u8]) {
-    let (net, genuine) = &*GENUINE;
     let mut choices = Choices::new(bytes);
-    let one = choices.index(2);
-    let mut changed = genuine[one].clone();
+    let which = choices.pick(&CHOICES);
+    let (genesis, mut changed) = GENUINE[which].clone();
+    let (_, other) = &GENUINE[which.checked_sub(1).unwrap_or(1)];
     for _ in 0..16 {
         if choices.is_over() {
             break;
         }
-        change(&mut changed, &genuine[1 - one], &mut choices);
+        change(&mut changed, other, &mut choices);
     }
     let Ok(receipt) = Receipt::decode(&changed) else { return };
     assert_eq!(receipt.encode(), changed, "a receipt has one form");
-    let verdict = receipt.verify(Trust::Genesis(&net.ledger.genesis), &Asked::default());
+    let verdict = receipt.verify(Trust::Genesis(&genesis), &Asked::default());
     if verdict.end.is_ok() {
-        assert!(genuine.contains(&changed), "a changed receipt is accepted");
+        assert!(GENUINE.iter().any(|(_, it)| *it == changed), "a changed receipt is accepted");
     }
 }
 
@@ -63,14 +78,13 @@ fn change(bytes: &mut Vec<u8>, other: &[u8], choices: &mut Choices<'_>) {
 /// The receipts as they are, and with a change of each kind.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
-    for (which, at) in [(0, 0), (0, 40), (1, 700), (0, 2500)] {
+    for (which, at) in [(0, 0), (0, 40), (1, 700), (0, 2500), (2, 900), (4, 40), (4, 2500)] {
         for kind in 0..6 {
             let mut decisions = Decisions::default();
-            decisions.put(which, 2).put(at, 1 << 16).put(kind, 6).put(1, 8);
+            decisions.put(which, CHOICES.len() as u64).put(at, 1 << 16).put(kind, 6).put(1, 8);
             seeds.push(decisions.into_bytes());
         }
     }
-    seeds.push([0].into());
-    seeds.push([1].into());
+    seeds.extend((0..5).map(|which| [which].into()));
     seeds
 }
