@@ -88,7 +88,6 @@ impl World {
     /// A table is open, and the ticket's chips are paid.
     fn new() -> Self {
         let mut net = Network::new(genesis(), 1).with_transport();
-        net.first_rules = bitcraps_protocol::chain::rules::NEWEST;
         net.start(0);
         net.wait_until(MINUTE, |net| net.node(0).status().dice.version.is_some());
         let page = Page::new(setup(&ticket(&net.genesis)), net.now).unwrap();

@@ -68,8 +68,9 @@ pub(crate) struct World {
 impl World {
     pub(crate) fn new() -> Self {
         let leader = TestChain::new(1, 4);
-        let follower = Chain::new(&leader.genesis);
-        let mut world = Self { leader, follower, branch: Vec::new(), view: View(0), settled: 0 };
+        let follower = leader.follower();
+        let view = leader.tip.slot.view;
+        let mut world = Self { leader, follower, branch: Vec::new(), view, settled: 0 };
         // A table and a shooter, so that most later operations are valid.
         world.ask(0, 0, &What::Open { bank: 6000 });
         world.block(1, false);

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::{Config, LightNode, NoProof, Node, NotTaken, Setup, SubmissionId};
 use crate::block::Height;
-use crate::chain::{Operation, Rejection, TableId};
+use crate::chain::{Operation, Rejection, TableId, rules};
 use crate::craps::{self, Chips, Dice, Round, Rules};
 use crate::event::{
     Action, CloseReason, Command, CommandId, Direction, Endpoint, Event, Label, LinkId, LinkKind,
@@ -336,7 +336,18 @@ mod simulated {
             node.release(now, outgoing);
         }
         assert!(votes > 0 && others > 0, "{votes} votes and {others} others");
-        net.perform_actions(3);
+        // It has missed the first epoch's end, and has to request it.
+        let height = net.node(0).status().height;
+        assert!(net.node(3).status().height < height);
+        while net.node(3).status().height < height {
+            let now = net.now;
+            assert!(now < Time::ZERO + 2 * MINUTE, "it does not catch up");
+            while let Some(outgoing) = net.node_mut(3).outgoing() {
+                net.node_mut(3).release(now, outgoing);
+            }
+            net.perform_actions(3);
+            net.run_for(Duration::from_millis(10));
+        }
         net.assert_equal_states();
     }
 

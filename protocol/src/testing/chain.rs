@@ -5,13 +5,16 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{CHIPS, GenesisBuilder, address, keypair, keypairs};
-use crate::beacon::{CoinId, CoinProof, SealingSecret};
+use crate::beacon::generation::{Participant, Step};
+use crate::beacon::{CoinId, CoinProof, SealingSecret, ShareSecret};
 use crate::block::{BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View};
 use crate::chain::{
     Chain, Finalized, Genesis, Nonce, Operation, Rejection, Slot, State, Transaction,
-    VerifiedTransaction,
+    VerifiedTransaction, rules,
 };
-use crate::consensus::{Finalization, Notarization, Statement, Vote};
+use crate::consensus::{
+    Block, Decided, Finalization, Justification, Notarization, Statement, Vote,
+};
 use crate::craps::Chips;
 use crate::identity::{Context, Epoch, Keypair};
 use crate::wire::{Hash, List};
@@ -30,22 +33,87 @@ pub struct TestChain {
     pub chain: Chain,
     /// The parent of the next block.
     pub tip: Tip,
+    /// The validators' shares of the dice key, if it was dealt or [`upgrade`](Self::upgrade) made it.
+    shares: Vec<ShareSecret>,
 }
 
 impl TestChain {
-    /// A chain with a dealt dice key, on which each player holds [`CHIPS`].
+    /// A chain with the newest rules and a dice key, on which each player holds [`CHIPS`].
     pub fn new(validators: usize, players: usize) -> Self {
+        Self::with_rules(rules::NEWEST, validators, players)
+    }
+
+    /// Like [`new`](Self::new), with these rules. Under rules 1, it has a dealt key and no blocks.
+    pub fn with_rules(version: u32, validators: usize, players: usize) -> Self {
         let validators: Vec<_> = (0..validators).map(Self::validator).collect();
         let players = keypairs(players);
         let genesis = GenesisBuilder::new(&validators).fund(&players, CHIPS);
-        Self::of(genesis.time(1_000_000).dealt(7).build(), validators, players)
+        let mut chain = Self::of(genesis.time(1_000_000).dealt(7).build(), validators, players);
+        if version > rules::FIRST {
+            chain.upgrade(version);
+        }
+        chain
     }
 
-    /// A chain with any genesis.
+    /// A chain at any genesis, and so under rules 1.
     pub fn of(genesis: Genesis, validators: Vec<Keypair>, players: Vec<Keypair>) -> Self {
         let chain = Chain::new(&genesis);
         let (hash, slot) = chain.finalized();
-        Self { genesis, validators, players, chain, tip: Tip { hash, slot } }
+        let share = |(index, key)| genesis.dealt()?.open_share(index, &SealingSecret::of(key)).ok();
+        let shares = (0..).map(ValidatorIndex).zip(&validators).map_while(share).collect();
+        Self { genesis, validators, players, chain, tip: Tip { hash, slot }, shares }
+    }
+
+    /// Leaves rules 1 for these rules, and generates the dice key of epoch 1.
+    pub fn upgrade(&mut self, version: u32) {
+        self.chain.want_upgrade_to(version);
+        let context = Context { network: self.chain.network(), epoch: Epoch(0) };
+        let justification = Justification::default();
+        let (header, body) = self.propose(self.tip, self.tip.next(1));
+        let header = Header { justification: justification.hash(), ..header };
+        let quorum = &self.validators[..usize::from(self.genesis.dice_threshold())];
+        self.chain.end_epoch(Decided {
+            block: Block { header, body, justification },
+            notarization: notarization(&header, &context, quorum),
+            finalization: Some(finalization(&header, &context, quorum)),
+        });
+        let (opening, body) = self.propose(self.tip, self.tip.next(1));
+        self.commit(&Header { epoch: Epoch(1), ..opening }, &body);
+        self.shares = self.generate_dice_key();
+    }
+
+    /// Runs the key generation with all validators, and returns their shares.
+    fn generate_dice_key(&mut self) -> Vec<ShareSecret> {
+        let network = self.chain.network();
+        let members = (0..).map(ValidatorIndex).zip(&self.validators);
+        let mut members: Vec<_> =
+            members.map(|(index, key)| (Participant::new(network, index, key), None)).collect();
+        loop {
+            let state = self.state().clone();
+            let generation = state.generation().unwrap();
+            let deals = |version, dealer| state.deal(version, dealer);
+            for (member, share) in &mut members {
+                loop {
+                    match member.step(generation, &deals, |_| false) {
+                        Step::Say(record) => break self.chain.submit_record(record).unwrap(),
+                        Step::Share(_, secret) => *share = Some(secret),
+                        Step::Opened => {}
+                        Step::Idle => break,
+                    }
+                }
+            }
+            if state.meta().dice_key.is_some() {
+                return members.into_iter().map(|(_, share)| share.unwrap()).collect();
+            }
+            self.advance(1);
+        }
+    }
+
+    /// Another node's chain at the same tip, without pending transactions.
+    pub fn follower(&self) -> Chain {
+        let mut follower = Chain::new(&self.genesis);
+        follower.adopt(self.tip.hash, self.tip.slot, self.state().clone());
+        follower
     }
 
     /// The key pair of a validator of [`new`](Self::new).
@@ -108,10 +176,10 @@ impl TestChain {
         self.commit(&header, &body)
     }
 
-    /// Builds the block that a leader would propose on `parent`, with all coins of a dealt key.
+    /// Builds the block that a leader would propose on `parent`, with all coins that it can make.
     pub fn propose(&mut self, parent: Tip, slot: Slot) -> (Header, Bytes) {
         let views = self.chain.unrecorded(&parent.hash).into_iter();
-        let views = views.filter(|_| self.genesis.is_insecure());
+        let views = views.filter(|_| !self.shares.is_empty());
         let coins = views.map(|view| self.coin(view)).collect();
         let (body, commitments) = self.chain.build(&parent.hash, slot, coins, false).unwrap();
         (Header { body: Header::body_hash(&body), ..self.header(parent, slot, commitments) }, body)
@@ -142,21 +210,20 @@ impl TestChain {
         }
     }
 
-    /// The coin of `view` under the dealt key.
+    /// The coin of `view` under the current dice key.
     pub fn coin(&self, view: View) -> CoinProof {
         self.coin_by(view, 0..self.genesis.dice_threshold())
     }
 
     /// Like [`coin`](Self::coin), from the shares of these validators.
     pub fn coin_by(&self, view: View, members: impl IntoIterator<Item = u16>) -> CoinProof {
-        let dealt = self.genesis.dealt().unwrap();
         let network = self.chain.network();
-        let key_version = dealt.key.version;
-        let input = CoinId { network, epoch: Epoch(0), key_version, view }.input();
-        let shares = members.into_iter().map(ValidatorIndex).map(|index| {
-            let secret = SealingSecret::of(&self.validators[usize::from(index.0)]);
-            (index, dealt.open_share(index, &secret).unwrap().coin_share(&input))
-        });
+        let meta = self.state().meta();
+        let key_version = meta.dice_key.unwrap();
+        let input = CoinId { network, epoch: meta.epoch, key_version, view }.input();
+        let share =
+            |index| (ValidatorIndex(index), self.shares[usize::from(index)].coin_share(&input));
+        let shares = members.into_iter().map(share);
         CoinProof { view, shares: List::new(shares.collect()).unwrap() }
     }
 }

@@ -7,6 +7,9 @@
 //! | anything else that needs keys or a genesis | [`keypair`], [`GenesisBuilder`] |
 //! | other state machines on simulated time | [`EventQueue`] |
 //!
+//! Networks and chains have the newest rules, and generate their dice key. A test about older rules
+//! asks for them with [`NetworkBuilder::rules`] or [`TestChain::with_rules`].
+//!
 //! Other crates enable the feature `testing` on a dev-dependency. For random faults, use the
 //! simulator instead.
 

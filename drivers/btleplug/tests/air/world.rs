@@ -46,9 +46,10 @@ impl World {
         Self::seeded(0, stations, faults, sizes)
     }
 
-    /// All validators, with chips, and a dealt dice key.
+    /// All validators, with chips. They have rules 1, so that the dice key is dealt.
     pub(crate) fn seeded(seed: u8, stations: usize, faults: Faults, sizes: &[u16]) -> Self {
-        let mut net = Network::validators(stations).links(|_, _| false).build().with_transport();
+        let net = Network::validators(stations).rules(bitcraps_protocol::chain::rules::FIRST);
+        let mut net = net.links(|_, _| false).build().with_transport();
         net.any_may_close = true;
         let rng = Rng::new([seed; 32]);
         let station = |index| {

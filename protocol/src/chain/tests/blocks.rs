@@ -73,10 +73,11 @@ fn rejected_transaction_invalidates_the_block() {
         let to = address(&net.players[1]);
         net.sign_as(&net.players[0], 1, expires, Operation::Transfer { to, amount: Chips(1) })
     };
-    assert_eq!(check(expiring(1)), None);
-    assert_eq!(check(expiring(0)), Some(Rejection::Expired { expires: Height(0) }));
-    assert_eq!(check(expiring(100_001)), None);
-    assert_eq!(check(expiring(100_002)), Some(Rejection::ExpiryTooFar));
+    let tip = net.tip.slot.height;
+    assert_eq!(check(expiring(tip.0 + 1)), None);
+    assert_eq!(check(expiring(tip.0)), Some(Rejection::Expired { expires: tip }));
+    assert_eq!(check(expiring(tip.0 + 100_001)), None);
+    assert_eq!(check(expiring(tip.0 + 100_002)), Some(Rejection::ExpiryTooFar));
 
     let unpaid = net.sign_as(&stranger, 1, 9, Operation::Sit { table: TABLE });
     assert_eq!(check(unpaid), Some(Rejection::NoAccount));
@@ -130,7 +131,7 @@ fn header_must_match_its_body() {
     let mut net = TestChain::new(1, 2);
     net.chain.submit(net.transfer(0, 1, 1, 5)).unwrap();
     let (header, body) = net.propose(net.tip, net.tip.next(1000));
-    let mut other = Chain::new(&net.genesis);
+    let mut other = net.follower();
     let mut check = |change: &dyn Fn(&mut Header)| {
         let mut header = header;
         change(&mut header);
@@ -146,10 +147,10 @@ fn header_must_match_its_body() {
     assert_eq!(transactions, Err(Invalid::WrongBody));
     assert_eq!(check(&|header| header.parent.hash = wrong), Err(Invalid::UnknownParent));
     assert_eq!(check(&|header| header.network = wrong), Err(Invalid::WrongNetwork));
-    assert_eq!(check(&|header| header.epoch = Epoch(1)), Err(Invalid::WrongNetwork));
-    assert_eq!(check(&|header| header.height = Height(2)), Err(Invalid::OutOfOrder));
-    assert_eq!(check(&|header| header.view = View(0)), Err(Invalid::OutOfOrder));
-    assert_eq!(check(&|header| header.parent.view = View(1)), Err(Invalid::OutOfOrder));
+    assert_eq!(check(&|header| header.epoch = Epoch(2)), Err(Invalid::WrongNetwork));
+    assert_eq!(check(&|header| header.height = header.height.next()), Err(Invalid::OutOfOrder));
+    assert_eq!(check(&|header| header.view = header.parent.view), Err(Invalid::OutOfOrder));
+    assert_eq!(check(&|header| header.parent.view = header.view), Err(Invalid::OutOfOrder));
     assert_eq!(check(&|header| header.time = net.tip.slot.time), Err(Invalid::OutOfOrder));
     assert_eq!(check(&|_| {}), Ok(()));
     assert_eq!(check(&|_| {}), Ok(()), "again");
@@ -185,7 +186,7 @@ fn of_two_children_one_becomes_final_and_the_other_is_forgotten() {
         // The proposer is a chain of its own, which knows of this transaction only.
         let mut proposer = TestChain::new(1, 3);
         proposer.chain.submit(transaction).unwrap();
-        let slot = Slot { view: View(view), ..net.tip.next(1000) };
+        let slot = Slot { view: View(net.tip.slot.view.0 + view), ..net.tip.next(1000) };
         let (header, body) = proposer.propose(net.tip, slot);
         assert_eq!(net.chain.check(&header, &body), Ok(()));
         Tip::of(&header)
@@ -221,7 +222,7 @@ fn abandoned_blocks_use_bounded_memory() {
     net.chain.submit(net.transfer(0, 1, 1, 5)).unwrap();
     let mut last = net.tip;
     for view in 1..=1000 {
-        let slot = Slot { view: View(view), ..net.tip.next(1000) };
+        let slot = Slot { view: View(net.tip.slot.view.0 + view), ..net.tip.next(1000) };
         let (header, body) = net.propose(net.tip, slot);
         assert_eq!(net.chain.check(&header, &body), Ok(()));
         last = Tip::of(&header);

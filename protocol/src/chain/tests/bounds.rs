@@ -17,7 +17,7 @@ const VALIDATOR: usize = 8;
 
 impl Bounded {
     fn new(rules: u32, kept: u64, throttled: u64) -> Self {
-        let mut net = TestChain::new(1, 2);
+        let mut net = TestChain::with_rules(rules::FIRST, 1, 2);
         net.players.extend((2..VALIDATOR as u8).map(|index| Keypair::from_seed([1 + index; 32])));
         net.players.push(validator(0));
         let genesis = net.genesis.state();

@@ -265,7 +265,7 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
     let false_complaint = bad(0, BadRecord::FalseComplaint(ValidatorIndex(1)));
     assert_eq!(making.check(&[&falsely]), false_complaint);
 
-    let net = TestChain::new(4, 2);
+    let net = TestChain::with_rules(rules::FIRST, 4, 2);
     let mut dealt = Chain::new(&net.genesis);
     let body =
         Body { key_generation: List::new(vec![deal.signed().clone()]).unwrap(), ..empty_body() };

@@ -114,7 +114,8 @@ fn invalidated_transactions_are_dropped() {
     let overspent = net.transfer(0, 1, 1, CHIPS + 1);
     let possible = net.transfer(0, 2, 1, 1);
     let transfer = Operation::Transfer { to: address(&net.players[0]), amount: Chips(2 * CHIPS) };
-    let expiring = net.sign_as(&net.players[1], 1, 2, transfer);
+    let expires = net.tip.slot.height.next().next();
+    let expiring = net.sign_as(&net.players[1], 1, expires.0, transfer);
     for transaction in [&overspent, &possible, &expiring] {
         net.chain.submit(transaction.clone()).unwrap();
     }
@@ -123,7 +124,7 @@ fn invalidated_transactions_are_dropped() {
         Rejection::InsufficientFunds { have: Chips(CHIPS - 1), need: Chips(CHIPS + 1) };
     assert_eq!(finalized.dropped, vec![(overspent.id(), insufficient)]);
     let finalized = net.advance(1000);
-    let expired = Rejection::Expired { expires: Height(2) };
+    let expired = Rejection::Expired { expires };
     assert_eq!(finalized.dropped, vec![(expiring.id(), expired)]);
     assert_eq!(net.chain.mempool_len(), 0);
 }
@@ -168,7 +169,7 @@ fn offers_go_round_everything_that_waits() {
 #[test]
 fn outline_is_filled_from_the_mempool() {
     let mut net = TestChain::new(1, 3);
-    let mut other = Chain::new(&net.genesis);
+    let mut other = net.follower();
     let (one, two) = (net.transfer(0, 1, 1, 5), net.transfer(1, 1, 2, 7));
     for transaction in [&one, &two] {
         net.chain.submit(transaction.clone()).unwrap();

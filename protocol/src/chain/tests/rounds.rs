@@ -11,7 +11,10 @@ fn roll(round: u64) -> Operation {
 
 /// Player 0 has opened table 1 with a bank of 5,000, player 1 sits there.
 fn seated(validators: usize) -> TestChain {
-    let mut net = TestChain::new(validators, 2);
+    seat(TestChain::new(validators, 2))
+}
+
+fn seat(mut net: TestChain) -> TestChain {
     let opening = net.sign(0, 1, open(5000));
     net.chain.submit(opening.clone()).unwrap();
     let finalized = net.advance(1000);
@@ -25,7 +28,10 @@ fn seated(validators: usize) -> TestChain {
 
 /// As before, and player 1 has 10 on pass and has thrown the dice of round 1.
 fn rolling(validators: usize) -> TestChain {
-    let mut net = seated(validators);
+    throw(seated(validators))
+}
+
+fn throw(mut net: TestChain) -> TestChain {
     net.chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
     net.advance(1000);
     net.advance(1000);
@@ -45,8 +51,8 @@ fn roll_settles_by_the_coin_of_its_view() {
     assert_eq!(net.balance(1), CHIPS - 10);
 
     let finalized = net.advance(1000);
-    let coin =
-        net.coin(view).verify(&net.genesis.dealt().unwrap().key, net.genesis.network(), Epoch(0));
+    let key = net.state().dice_key(Epoch(1), 0).unwrap();
+    let coin = net.coin(view).verify(key, net.genesis.network(), Epoch(1));
     let dice = Dice::from_bytes(coin.unwrap().dice_bytes(TABLE.0, 1));
     assert_eq!(finalized.effects.settled, vec![(TABLE, Round(1), dice)]);
     assert_eq!(net.chain.unrecorded(&net.tip.hash), vec![]);
@@ -64,6 +70,7 @@ fn roll_settles_by_the_coin_of_its_view() {
 #[test]
 fn table_is_frozen_during_a_roll() {
     let net = rolling(1);
+    let unhosted = throw(seat(TestChain::with_rules(rules::FIRST, 1, 2)));
     let frozen = Err(Rejection::Table(craps::Refusal::Rolling));
     for operation in [
         bet(1, Bet::Pass, 10),
@@ -76,10 +83,14 @@ fn table_is_frozen_during_a_roll() {
         roll(2),
     ] {
         let transaction = net.sign(1, 4, operation);
-        assert_eq!(net.trial(&transaction), frozen);
+        assert_eq!(
+            [net.trial(&transaction), unhosted.trial(&transaction)],
+            [frozen.clone(), frozen.clone()]
+        );
     }
+    // A hosted table closes after the roll.
     let closing = net.sign(0, 2, Operation::CloseTable { table: TABLE });
-    assert_eq!(net.trial(&closing), frozen);
+    assert_eq!([net.trial(&closing), unhosted.trial(&closing)], [Ok(()), frozen]);
 }
 
 #[test]

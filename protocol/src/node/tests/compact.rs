@@ -95,8 +95,9 @@ fn closes(actions: &[Action]) -> Option<Fault> {
     })
 }
 
+/// A network without blocks. It has rules 1, because [`proposal`] is for the first view of epoch 0.
 fn linked() -> Network {
-    let mut net = Network::validators(4).start();
+    let mut net = Network::validators(4).rules(rules::FIRST).start();
     net.run_for(Duration::from_millis(100));
     net
 }
@@ -206,8 +207,9 @@ fn hidden(linked: fn(usize, usize) -> bool, millis: u64) {
     let mut net = Network::validators(4).links(linked).start();
     net.run_for(Duration::from_millis(500));
     let leader = leader(&net);
+    let height = net.height();
     let id = hide(&mut net, leader);
-    let everywhere = |net: &Network| net.running().all(|node| node.status().height >= Height(1));
+    let everywhere = |net: &Network| net.running().all(|node| node.status().height.0 > height);
     let in_time = net.run_until(Duration::from_millis(millis), everywhere);
     assert!(in_time, "{}", net.node((leader + 1) % 4).waiting_for());
     assert!(net.done(leader, id).is_some());
@@ -227,16 +229,18 @@ fn unexpandable_block_crosses_a_line_topology() {
 
 #[test]
 fn transactions_of_a_voted_block_stay_available_for_the_next_proposal() {
-    let mut net = linked();
+    let mut net = Network::validators(4).start();
+    net.run_for(SECOND);
+    let before = net.node(0).status();
     let leader = leader(&net);
     let operation = transfer(&net);
     net.submit(leader, operation).unwrap();
     // Before anything is final, everybody has the transaction and has voted for its block.
     let voted = |net: &Network| {
-        net.running().all(|node| node.chain.mempool_len() == 1 && node.status().view.0 > 1)
+        net.running().all(|node| node.chain.mempool_len() == 1 && node.status().view > before.view)
     };
     net.wait_until(SECOND, voted);
-    assert!(net.running().all(|node| node.status().height == Height(0)));
+    assert!(net.running().all(|node| node.status().height == before.height));
 }
 
 #[test]

@@ -12,9 +12,9 @@ use crate::node::common::packet::{Agreement, Packet};
 use crate::node::{Leaving, SnapshotConfig};
 use crate::wire::List;
 
-/// Four validators and `players`, with a table at which the second validator plays.
-fn playing(players: usize) -> Network {
-    let mut net = Network::validators(4).players(players).start();
+/// Four validators and `players` under these rules, with a table at which the second validator plays.
+fn playing(version: u32, players: usize) -> Network {
+    let mut net = Network::validators(4).players(players).rules(version).start();
     net.open_table_with_pass_bet(100);
     net
 }
@@ -84,7 +84,7 @@ fn assert_one_state(net: &Network) {
 
 #[test]
 fn a_quorum_upgrades_the_rules_and_play_continues() {
-    let mut net = playing(1);
+    let mut net = playing(rules::FIRST, 1);
     net.roll(1);
     for index in 0..2 {
         net.command(index, Command::Upgrade).unwrap();
@@ -107,7 +107,6 @@ fn a_quorum_upgrades_the_rules_and_play_continues() {
 fn greetings_are_repeated_only_until_both_have_arrived() {
     use crate::node::full::epochs::tracker::Greeting;
     let mut net = Network::validators(4).start();
-    upgrade(&mut net);
     let are_over = |net: &Network| {
         let greetings = |node: &Node| {
             node.mesh.peers().map(|peer| node.epochs.greeting(peer.link)).collect::<Vec<_>>()
@@ -123,7 +122,7 @@ fn greetings_are_repeated_only_until_both_have_arrived() {
 
 #[test]
 fn state_sync_spans_epochs_and_survives_restart() {
-    let mut net = Network::validators(4).players(3).build();
+    let mut net = Network::validators(4).players(3).rules(rules::FIRST).build();
     net.config.snapshots =
         SnapshotConfig { interval: 8, threshold: 16, ..SnapshotConfig::default() };
     net.start_all(0..7);
@@ -171,7 +170,6 @@ fn a_node_offline_during_validator_and_key_changes_learns_both() {
     for player in [4, 5, 6] {
         net.pay(0, player, 100);
     }
-    upgrade(&mut net);
     net.crash(6);
     pass(&mut net, &[0, 1, 2, 3], &[0], &[4]);
     await_epoch(&mut net, 2);
@@ -206,7 +204,7 @@ pub(super) fn keep_playing(net: &mut Network) {
 
 #[test]
 fn operations_of_newer_rules_are_not_relayed_under_the_original_rules() {
-    let mut net = playing(0);
+    let mut net = playing(rules::FIRST, 0);
     let name = Text::new("anna").unwrap();
     let refused = net.submit(1, Operation::SetName { name: name.clone() });
     assert_eq!(refused, Err(Refusal::Rejected(Rejection::OldRules)));
@@ -238,7 +236,6 @@ fn nodes_begin_at_checkpoints_and_fetch_states_in_later_epochs() {
         SnapshotConfig { interval: 8, threshold: 16, ..SnapshotConfig::default() };
     net.start_all(0..5);
     net.open_table_with_pass_bet(100);
-    upgrade(&mut net);
     net.crash(4);
     let height = net.node(0).status().height.0 + 160;
     while net.node(0).status().height < Height(height) {
@@ -273,8 +270,7 @@ fn nodes_begin_at_checkpoints_and_fetch_states_in_later_epochs() {
 
 #[test]
 fn a_table_survives_the_replacement_of_all_validators() {
-    let mut net = playing(4);
-    upgrade(&mut net);
+    let mut net = playing(rules::NEWEST, 4);
     for index in 4..8 {
         net.pay(0, index, 10);
     }
@@ -349,8 +345,7 @@ fn is_marked(net: &mut Network) {
 
 #[test]
 fn an_equivocating_validator_is_marked_and_removed_without_a_vote() {
-    let mut net = playing(1);
-    upgrade(&mut net);
+    let mut net = playing(rules::NEWEST, 1);
     equivocate(&mut net);
     is_marked(&mut net);
     assert!(net.running().all(|node| node.standing().leaving.is_none()));
@@ -370,7 +365,7 @@ fn an_equivocating_validator_is_marked_and_removed_without_a_vote() {
 
 #[test]
 fn evidence_from_the_original_rules_counts_after_the_upgrade() {
-    let mut net = playing(0);
+    let mut net = playing(rules::FIRST, 0);
     equivocate(&mut net);
     net.run_for(MINUTE);
     assert!(net.running().all(|node| node.status().waiting_transactions == 0));
@@ -385,7 +380,7 @@ fn evidence_from_the_original_rules_counts_after_the_upgrade() {
 
 #[test]
 fn a_newcomer_halts_if_the_chain_contradicts_its_milestone() {
-    let mut net = playing(2);
+    let mut net = playing(rules::FIRST, 2);
     for index in [4, 5] {
         net.crash(index);
         net.hosts[index].journal.clear();
@@ -422,7 +417,7 @@ fn a_newcomer_halts_if_the_chain_contradicts_its_milestone() {
 #[test]
 #[ignore = "writes into the sources"]
 fn write_what_later_epochs_leave() {
-    let mut net = Network::validators(2).players(1).start();
+    let mut net = Network::validators(2).players(1).rules(rules::FIRST).start();
     net.open_table();
     net.execute(1, Operation::Sit { table: TABLE });
     net.pay(0, 2, 10);

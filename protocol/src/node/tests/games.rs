@@ -2,30 +2,20 @@
 
 use super::epochs::{await_epoch, change, pass};
 use super::*;
+use crate::chain::StateKey;
 use crate::chain::game::{Claim, GameOperation, GameRejection, InvitationTerms};
-use crate::chain::{Change, StateKey, rules};
 use crate::light::Subject;
 
 /// One validator, two other full nodes and `lights` light nodes, which link only to the first two.
-fn network(lights: usize) -> Network {
-    let mut net =
-        Network::validators(1).players(2 + lights).links(|one, other| one.min(other) < 2).build();
+fn network(version: u32, lights: usize) -> Network {
+    let net = Network::validators(1).players(2 + lights).rules(version);
+    let mut net = net.links(|one, other| one.min(other) < 2).build();
     net.start_all(0..3);
     for index in 3..3 + lights {
         net.start_light(index, [index as u8; 32]);
     }
     net.open_table();
     net
-}
-
-fn adopt_hosted_rules(net: &mut Network) {
-    net.command(0, Command::Upgrade).unwrap();
-    await_epoch(net, 1);
-    if net.node(0).state().rules() < rules::HOSTED {
-        let change = Change { rules: Some(rules::HOSTED), ..change(net, &[], &[]) };
-        net.execute(0, Operation::Propose { change: change.into() });
-        await_epoch(net, 2);
-    }
 }
 
 fn submit_light(net: &mut Network, index: usize, operation: Operation) -> SubmissionId {
@@ -57,8 +47,7 @@ fn result(host: &Host) -> Option<Result<(), Rejection>> {
 
 #[test]
 fn simultaneous_claims_need_no_retry_and_an_applicant_becomes_a_validator() {
-    let mut net = network(20);
-    adopt_hosted_rules(&mut net);
+    let mut net = network(rules::NEWEST, 20);
     let (link, host, buy_in) = (Keypair::from_seed([250; 32]), net.peer(0), Chips(100));
     let expires = BlockTime(START_MS + 3_600_000);
     let terms =
@@ -103,7 +92,7 @@ fn simultaneous_claims_need_no_retry_and_an_applicant_becomes_a_validator() {
 
 #[test]
 fn a_light_node_sends_nothing_of_later_rules() {
-    let mut net = network(1);
+    let mut net = network(rules::FIRST, 1);
     let (host, player) = (net.peer(0), net.peer(3));
     let claim = Claim::sign(&Keypair::from_seed([250; 32]), net.genesis.network(), host, player);
     // Without the peers' responses, only the light node itself can refuse the claim.

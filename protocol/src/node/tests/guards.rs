@@ -25,9 +25,9 @@ const NEWCOMER: usize = 4;
 
 /// Four running validators in epoch 1, under rules 2, where the guards are only voting policy.
 fn upgraded() -> Network {
-    let mut net = Network::validators(4).players(1).build();
+    let mut net = Network::validators(4).players(1).rules(rules::COUNCIL).build();
     net.start_all(0..4);
-    epochs::upgrade_to_council(&mut net);
+    net.await_dice_key();
     net
 }
 
@@ -139,7 +139,7 @@ struct Boundary {
 /// newcomer.
 fn after_first_epoch() -> (Network, Boundary) {
     let linked = |one: usize, other: usize| one.max(other) < NEWCOMER || one.min(other) == 0;
-    let mut net = Network::validators(4).players(1).links(linked).build();
+    let mut net = Network::validators(4).players(1).links(linked).rules(rules::FIRST).build();
     net.start_all(0..4);
     net.open_table();
     let state = net.node(0).state().clone();
@@ -299,7 +299,7 @@ fn a_leader_that_builds_an_invalid_block_reports_it_and_recovers() {
     let mut net = Network::validators(4).players(1).build();
     net.simulation.flaws = crate::hooks::Flaw::EarlyRecordsTrusted.into();
     net.start_all(0..4);
-    upgrade(&mut net);
+    net.await_dice_key();
     deal_early_and_change_members(&mut net);
     let failures = net.running().map(|node| node.standing().build_failures);
     assert_eq!(failures.max(), Some(1), "the record is dropped after the first failure");
@@ -312,7 +312,7 @@ fn deals_for_future_versions_are_dropped_and_throttle_the_link() {
     let mut net = Network::validators(4).build();
     net.config.mesh.allowance.work = Rate { burst: 100, per_second: 1 };
     net.start_all(0..4);
-    upgrade(&mut net);
+    net.await_dice_key();
     let generation = net.node(0).state().generation().unwrap().clone();
     for version in 2..50 {
         let packet = Packet::KeyGeneration(deal(&net, &generation, version));

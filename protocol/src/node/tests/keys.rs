@@ -11,10 +11,11 @@ use crate::identity::Epoch;
 use crate::wire::List;
 
 impl Network {
-    /// A network without a dealer.
+    /// A network that has begun to generate the dice key of its first epoch.
     fn generating_key(validators: usize, running: impl IntoIterator<Item = usize>) -> Self {
-        let mut net = Self::validators(validators).without_dealer().build();
+        let mut net = Self::validators(validators).build();
         net.start_all(running);
+        net.wait_until(MINUTE, |net| net.running().all(|node| node.state().council().is_some()));
         net
     }
 
@@ -39,7 +40,7 @@ impl Network {
     fn signed_by(&self, author: usize, statement: Statement) -> SignedRecord {
         let version = self.node(0).state().generation().unwrap().version;
         let author_index = ValidatorIndex(author as u16);
-        let record = Said { epoch: Epoch(0), version, author: author_index, statement };
+        let record = Said { epoch: Epoch(1), version, author: author_index, statement };
         record.sign(&self.hosts[author].keypair, self.genesis.network())
     }
 
@@ -167,13 +168,13 @@ fn a_late_complaint_triggers_a_new_key() {
     net.await_key(0, 5);
     net.open_table_with_pass_bet(10);
     net.roll(1);
-    let key = net.node(0).state().dice_key(Epoch(0), 0).unwrap().clone();
+    let key = net.node(0).state().dice_key(Epoch(1), 0).unwrap().clone();
 
     net.start(5);
     net.await_key(1, 6);
     assert_eq!(net.accused(0), [(6, "dealt a share that does not fit")]);
     let state = net.node(0).state();
-    assert_eq!(state.dice_key(Epoch(0), 0), Some(&key), "a key never changes");
+    assert_eq!(state.dice_key(Epoch(1), 0), Some(&key), "a key never changes");
     assert_eq!(state.deal(0, ValidatorIndex(6)), None, "and its deals are not needed any more");
     if state.table(TABLE).unwrap().table.bets().count() == 0 {
         net.bet(1, "pass", 10);

@@ -30,8 +30,14 @@ fn open(bank: u64) -> Operation {
 impl Network {
     /// Four validators and a funded light node.
     pub(super) fn with_light(chips: u64) -> Self {
-        let mut net = Self::validators(4).players(2).build();
+        Self::with_light_under(rules::NEWEST, chips)
+    }
+
+    /// Like [`with_light`](Self::with_light), under these rules.
+    fn with_light_under(version: u32, chips: u64) -> Self {
+        let mut net = Self::validators(4).players(2).rules(version).build();
         net.start_all(0..4);
+        net.await_dice_key();
         net.start_light(LIGHT, [7; 32]);
         net.pay(0, LIGHT, chips);
         net
@@ -449,7 +455,7 @@ fn spectator_receives_table_chat() {
 
 #[test]
 fn a_light_node_plays_on_after_the_validators_have_changed() {
-    let mut net = Network::with_light(1_000);
+    let mut net = Network::with_light_under(rules::FIRST, 1_000);
     net.open_table();
     let end = |net: &mut Network, epoch: u64| {
         let is_there = |net: &Network| {
@@ -507,7 +513,6 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
 fn query_waits_for_an_unknown_epoch() {
     let mut net = Network::with_light(100);
     net.crash(LIGHT);
-    epochs::upgrade(&mut net);
     // With one peer, the query has tried all of them before the epoch's end arrives.
     net.linked = |one, other| one.max(other) < LIGHT || one.min(other) == 0;
     net.start_light(LIGHT, [8; 32]);
@@ -523,7 +528,7 @@ fn query_waits_for_an_unknown_epoch() {
 
 #[test]
 fn stale_peer_does_not_stall_a_light_node() {
-    let mut net = Network::with_light(100);
+    let mut net = Network::with_light_under(rules::FIRST, 100);
     net.crash(LIGHT);
     for index in 1..4 {
         let link = net.hosts[0].links[&index];
@@ -544,7 +549,7 @@ fn stale_peer_does_not_stall_a_light_node() {
 
 #[test]
 fn a_light_node_trusts_no_epoch_before_that_of_its_ticket() {
-    let mut net = Network::with_light(100);
+    let mut net = Network::with_light_under(rules::FIRST, 100);
     net.crash(LIGHT);
     let invite = |net: &mut Network, closing: Hash| {
         net.crash(LIGHT);

@@ -1,6 +1,6 @@
 //! Floods of transactions must not lock others out, and a waiting bet must not keep a network busy.
 
-use super::epochs::{change, upgrade};
+use super::epochs::change;
 use super::guards::faults_seen_by;
 use super::*;
 use crate::chain::{Nonce, SignedTransaction, Transaction};
@@ -131,7 +131,6 @@ fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
 #[test]
 fn a_full_mempool_has_room_for_a_change_of_validators() {
     let mut net = Network::validators(4).players(1).start();
-    upgrade(&mut net);
     let keys = net.accounts(65, 500);
     // Without a quorum nothing leaves the mempool.
     (2..4).for_each(|index| net.crash(index));
@@ -150,7 +149,6 @@ fn a_full_mempool_has_room_for_a_change_of_validators() {
 #[test]
 fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
     let mut net = Network::validators(4).players(1).start();
-    upgrade(&mut net);
     net.pay(0, OUTSIDER, 1);
     let change = change(&net, &[], &[OUTSIDER]);
     let (proposer, hash) = (net.peer(0), change.hash());
@@ -169,7 +167,6 @@ fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
 #[test]
 fn unfunded_validator_has_a_proposal_quota_under_load() {
     let mut net = Network::validators(4).players(1).start();
-    upgrade(&mut net);
     let key = net.accounts(1, 1).remove(0);
     let balance = net.node(1).state().account(&net.peer(1)).unwrap().balance;
     net.execute(1, pay(&net, balance.0));

@@ -266,7 +266,8 @@ fn later_epoch_snapshot_crosses_a_relay() {
     net.start_all(0..4);
     net.start_relay(6);
     (0..4).for_each(|_| net.pay_players());
-    epochs::upgrade(&mut net);
+    epochs::pass(&mut net, &[0, 1, 2], &[], &[]);
+    epochs::await_epoch(&mut net, 2);
     (0..4).for_each(|_| net.pay_players());
     // Neither recent gossip nor a journal can supply the blocks of the first epoch.
     net.run_for(MINUTE);
@@ -274,7 +275,7 @@ fn later_epoch_snapshot_crosses_a_relay() {
     records.filter(|it| matches!(it.label, Label::Block(_))).for_each(|it| it.label = Label::Plain);
     net.start(4);
     let goal = net.node(0).status().height;
-    net.wait_until(MINUTE, |net| net.node(4).state().meta().epoch == Epoch(1));
+    net.wait_until(MINUTE, |net| net.node(4).state().meta().epoch == Epoch(2));
     assert!(net.node(4).status().height.0 + 8 > goal.0);
 }
 

@@ -6,6 +6,8 @@ use super::epochs::await_epoch;
 use super::*;
 use crate::block::View;
 use crate::consensus::Message;
+use crate::identity::Epoch;
+use crate::node::common::packet::Agreement;
 use crate::node::{Packet, Past, RESTORED_GAME};
 use crate::wire::List;
 
@@ -160,6 +162,8 @@ fn the_old_branch_halts_nobody_on_the_new_one() {
     grow(&mut net, 1);
     net.start(NEWCOMER);
     net.start_light(LIGHT, [7; 32]);
+    // The node on the old branch halts, and so stops responding.
+    net.closes = Some((LIGHT, CloseReason::TimedOut));
     for index in [LIGHT, NEWCOMER] {
         net.connect(index, HOST);
         wait(&mut net);
@@ -183,9 +187,14 @@ fn a_forged_branch_is_only_its_senders_fault() {
     let finalization = forged.finalization.as_mut().unwrap();
     finalization.view = forged.block.header.view;
     finalization.block = forged.block.hash();
-    let packet = Packet::Consensus(Message::Decided(List::new(vec![forged]).unwrap()));
-    let Host { node, links, .. } = &mut net.hosts[HOST];
-    links.values().for_each(|link| node.as_mut().unwrap().unicast(*link, &packet));
+    let epoch = forged.block.header.epoch;
+    let message = Message::Decided(List::new(vec![forged]).unwrap());
+    // A light node reads consensus messages only in the format of epoch 0.
+    for (index, epoch) in [(FULL, epoch), (LIGHT, Epoch(0))] {
+        let packet = Packet::of_agreement(epoch, Agreement::Consensus(message.clone()));
+        let link = net.hosts[HOST].links[&index];
+        net.node_mut(HOST).unicast(link, &packet);
+    }
     net.deliver(HOST, Event::Tick);
     net.run_for(Duration::from_millis(100));
     assert_eq!(halts(&net), [None, None, None]);
@@ -196,8 +205,8 @@ fn a_forged_branch_is_only_its_senders_fault() {
 fn a_lost_epoch_is_detected() {
     let mut net = game_with_light();
     let backup = back_up(&net);
-    net.command(HOST, Command::Upgrade).unwrap();
-    await_epoch(&mut net, 1);
+    epochs::pass(&mut net, &[HOST], &[], &[]);
+    await_epoch(&mut net, 2);
     wait(&mut net);
     restore(&mut net, &backup);
     grow(&mut net, 1);
@@ -235,13 +244,10 @@ fn repeated_restores_do_not_repeat_the_dice() {
 fn an_override_outlasts_an_epoch_and_a_restart() {
     let mut net = game();
     net.crash(FULL);
-    let node = net.hosts[HOST].node.as_mut().unwrap();
-    node.upgrade_to(net.now, crate::chain::rules::COUNCIL).unwrap();
-    net.deliver(HOST, Event::Tick);
     await_epoch(&mut net, 1);
     let backup = back_up(&net);
     restore(&mut net, &backup);
-    net.command(HOST, Command::Upgrade).unwrap();
+    epochs::pass(&mut net, &[HOST], &[], &[]);
     await_epoch(&mut net, 2);
     restart(&mut net);
     grow(&mut net, 1);

@@ -178,10 +178,11 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
     assert!(refused.to_string().contains("snapshot"), "{refused}");
 }
 
-/// Every vote of one validator, by view and kind.
+/// Every vote of one validator in epoch 1, by view and kind.
 fn votes(net: &Network, index: usize) -> BTreeMap<(View, u8), BTreeSet<Vec<u8>>> {
     let mut votes: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for entry in entries(net, index) {
+    // The views of closing blocks are used again in the next epoch.
+    for entry in entries(net, index).skip_while(|entry| !matches!(entry, Entry::Ended(_))) {
         let Entry::Vote(vote) = entry else { continue };
         let kind = match vote.statement {
             Statement::Notarize { .. } => 0,
@@ -238,11 +239,10 @@ fn a_stalled_download_looks_for_other_sources() {
     let mut net = old_network(1, 60);
     net.start(4);
     let due = |net: &Network| net.node(4).sync.deadline();
-    let minute = MINUTE;
-    net.wait_until(minute, |net| due(net).is_some());
+    net.wait_until(MINUTE, |net| net.node(4).status().epoch.0 == 1 && due(net).is_some());
     let asks_again = due(&net);
     // The request for a part times out later than the requests for offers.
-    net.wait_until(minute, |net| due(net) > asks_again);
+    net.wait_until(MINUTE, |net| due(net) > asks_again);
     net.queue.events.clear();
     net.now = due(&net).unwrap();
     net.deliver(4, Event::Tick);
@@ -253,7 +253,7 @@ fn a_stalled_download_looks_for_other_sources() {
 fn a_node_does_not_start_from_a_checkpoint_without_its_snapshot() {
     let mut net = old_network(0, 50);
     net.crash(0);
-    let base = entries(&net, 0).position(|it| matches!(it, Entry::Base { .. })).unwrap();
+    let base = entries(&net, 0).position(|it| matches!(it, Entry::BaseInEpoch { .. })).unwrap();
     let whole = entries(&net, 0).position(|it| matches!(it, Entry::Snapshot(_))).unwrap();
     let host = &net.hosts[0];
     let setup = Setup::new(net.genesis.clone(), host.keypair.clone(), host.proof, [0; 32]);

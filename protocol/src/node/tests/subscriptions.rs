@@ -4,7 +4,6 @@ use super::light::LIGHT;
 use super::*;
 use crate::chain::{StateEntry, StateKey};
 use crate::event::Fault;
-use crate::identity::Epoch;
 use crate::light::{EntryProof, Push, PushMessage, Subject, Subscription};
 use crate::mesh::Lane;
 use crate::wire::List;
@@ -19,6 +18,8 @@ impl Network {
         net.open_table();
         net.execute(0, Operation::Sit { table: TABLE });
         net.start_light(LIGHT, [7; 32]);
+        // It learns of the epoch first, so that its first subscription is the current one.
+        net.run_for(SECOND);
         let (now, keys) = (net.now, net.subscribed_keys());
         net.client().subscribe(now, keys, Some(TABLE));
         net.perform_actions(LIGHT);
@@ -90,12 +91,8 @@ fn subscription_survives_reconnect_and_epoch_change() {
     rolls.extend((0..6).map(|_| net.quick_roll()));
     net.link_up(LIGHT);
     net.run_for(SECOND);
-    net.command(0, Command::Upgrade).unwrap();
-    let has_new_key = |net: &Network| {
-        let meta = net.node(0).state().meta();
-        meta.epoch == Epoch(1) && meta.dice_key.is_some()
-    };
-    net.wait_until(60 * SECOND, has_new_key);
+    epochs::pass(&mut net, &[0], &[], &[]);
+    epochs::await_epoch(&mut net, 2);
     rolls.push(net.quick_roll());
     net.run_for(SECOND);
     assert_eq!(net.pushed_rolls(), rolls);

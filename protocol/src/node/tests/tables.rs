@@ -36,7 +36,6 @@ fn light_shooter_verifies_the_closing_roll() {
     let mut net = Network::with_light(500);
     net.open_table();
     net.play(Operation::Sit { table: TABLE });
-    host_tables(&mut net, 4);
     let mut last = Round(0);
     while let Some(entry) = net.node(0).state().table(TABLE).cloned() {
         let round = entry.table.round();
@@ -62,7 +61,6 @@ fn light_shooter_verifies_the_closing_roll() {
 fn muted_player_cannot_chat_until_unmuted() {
     let mut net = Network::with_light(500);
     net.deliver(LIGHT, Event::WallClock { unix_ms: START_MS });
-    host_tables(&mut net, 4);
     net.open_table();
     net.execute(1, Operation::Sit { table: TABLE });
     net.play(Operation::Sit { table: TABLE });
@@ -97,7 +95,6 @@ fn muted_player_cannot_chat_until_unmuted() {
 #[test]
 fn a_spectator_is_not_sent_the_lines_of_a_muted_player() {
     let mut net = Network::with_light(500);
-    host_tables(&mut net, 4);
     net.open_table();
     net.execute(1, Operation::Sit { table: TABLE });
     net.watch(TABLE);
@@ -121,7 +118,7 @@ fn a_spectator_is_not_sent_the_lines_of_a_muted_player() {
 #[test]
 #[ignore = "writes into the sources"]
 fn write_the_receipt_of_a_hosted_table() {
-    let mut net = Network::validators(2).players(1).start();
+    let mut net = Network::validators(2).players(1).rules(rules::FIRST).start();
     host_tables(&mut net, 2);
     net.open_table_with_pass_bet(10);
     net.bet(1, "place:6", 12);

@@ -9,7 +9,7 @@ use crate::node::full::epochs::greeting;
 
 /// Starts four validators that generate their dice key, each wanting its own rules.
 fn begin(wanted: [u32; 4]) -> Network {
-    let mut net = Network::validators(4).without_dealer().build();
+    let mut net = Network::validators(4).build();
     for (index, rules) in wanted.into_iter().enumerate() {
         net.first_rules = rules;
         net.start(index);
@@ -57,7 +57,7 @@ fn new_network_falls_back_to_rules_2() {
 #[test]
 fn the_newest_rules_wait_for_an_outdated_validator() {
     for supported in [rules::COUNCIL, rules::HOSTED] {
-        let mut net = Network::validators(4).start();
+        let mut net = Network::validators(4).rules(rules::FIRST).start();
         net.run_for(SECOND);
         greet(&mut net, 3, supported);
         net.crash(3);
@@ -76,7 +76,7 @@ fn the_newest_rules_wait_for_an_outdated_validator() {
 #[test]
 fn quorum_upgrades_from_rules_2_in_any_order() {
     for pause in [Duration::from_secs(5), Duration::ZERO] {
-        let mut net = Network::validators(4).players(1).start();
+        let mut net = Network::validators(4).players(1).rules(rules::FIRST).start();
         net.open_table_with_pass_bet(100);
         upgrade_to_council(&mut net);
         for index in 0..3 {

@@ -16,10 +16,10 @@ pub struct NetworkBuilder {
 }
 
 impl Network {
-    /// Starts building a full mesh of validators with [`CHIPS`] each and a dealt dice key.
+    /// Starts building a full mesh of validators with [`CHIPS`] each, under the newest rules.
     pub fn validators(validators: usize) -> NetworkBuilder {
         let linked = |_, _| true;
-        NetworkBuilder { validators, players: 0, linked, rules: rules::FIRST, is_dealt: true }
+        NetworkBuilder { validators, players: 0, linked, rules: rules::NEWEST, is_dealt: true }
     }
 }
 
@@ -34,12 +34,12 @@ impl NetworkBuilder {
         Self { linked, ..self }
     }
 
-    /// Sets the version of the rules with which the chain begins.
+    /// Sets the version of the rules with which the chain begins. Rules 1 get a dealt dice key.
     pub const fn rules(self, rules: u32) -> Self {
         Self { rules, ..self }
     }
 
-    /// Lets the validators generate the dice key.
+    /// Lets the validators generate the dice key under rules 1 too.
     pub const fn without_dealer(self) -> Self {
         Self { is_dealt: false, ..self }
     }
@@ -48,15 +48,17 @@ impl NetworkBuilder {
     pub fn build(self) -> Network {
         let keys = keypairs(self.validators);
         let genesis = GenesisBuilder::new(&keys).fund(&keys, CHIPS);
-        let genesis = if self.is_dealt { genesis.dealt(9) } else { genesis };
+        let is_dealt = self.is_dealt && self.rules == rules::FIRST;
+        let genesis = if is_dealt { genesis.dealt(9) } else { genesis };
         let network = Network::new(genesis.build(), self.validators + self.players);
         Network { linked: self.linked, first_rules: self.rules, ..network }
     }
 
-    /// Returns the network, with a full node on every host.
+    /// Returns the network, with a full node on every host, once it has a dice key.
     pub fn start(self) -> Network {
         let mut network = self.build();
         network.start_all(0..network.hosts.len());
+        network.await_dice_key();
         network
     }
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::Network;
 use crate::block::Height;
-use crate::chain::Operation;
+use crate::chain::{Operation, State};
 use crate::craps::{Chips, Dice, Round, Table};
 use crate::event::{Command, CommandId, Notice, Refusal};
 use crate::identity::{Address, PeerId};
@@ -51,6 +51,14 @@ impl Network {
     /// The round of [`TABLE`] on the first running full node.
     pub fn round(&self) -> Round {
         self.running().next().unwrap().state().table(TABLE).unwrap().table.round()
+    }
+
+    /// Waits until every running full node has [`first_rules`](Self::first_rules) and a dice key.
+    #[track_caller]
+    pub fn await_dice_key(&mut self) {
+        let rules = self.first_rules;
+        let is_ready = |state: &State| state.rules() >= rules && state.meta().dice_key.is_some();
+        self.wait_until(MINUTE, |net| net.running().map(Node::state).all(is_ready));
     }
 
     /// Submits a command to a full node.

@@ -49,7 +49,7 @@ pub struct Network {
     /// The simulation hooks of full nodes that start from now on.
     #[cfg(feature = "simulation")]
     pub simulation: crate::simulation::Simulation,
-    /// The rules with which nodes begin a new chain.
+    /// The rules with which nodes begin a new chain; by default the newest.
     pub first_rules: u32,
     /// Whether any node may close a link.
     pub any_may_close: bool,
@@ -87,7 +87,7 @@ impl Network {
             config: Config::default(),
             #[cfg(feature = "simulation")]
             simulation: Default::default(),
-            first_rules: rules::FIRST,
+            first_rules: rules::NEWEST,
             any_may_close: false,
             closes: None,
             linked: |_, _| true,

@@ -52,7 +52,7 @@ impl Night {
 
     /// A chain that keeps its dealt dice key under later rules.
     fn with_rules(rules: u32) -> Self {
-        let mut night = Self { net: TestChain::new(1, 4) };
+        let mut night = Self { net: TestChain::with_rules(rules::FIRST, 1, 4) };
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
         let council = Council { rules, cards, preparing: None, next_version: 0, marks };
         night.edit(|entries| {

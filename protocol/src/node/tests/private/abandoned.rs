@@ -1,6 +1,6 @@
 //! Key proposals of validator 0 that the faulty validator 3 completes much later.
 
-use super::super::epochs::{await_epoch, pass, upgrade};
+use super::super::epochs::{await_epoch, pass};
 use super::super::guards::send_from;
 use super::*;
 use crate::block::ValidatorIndex;
@@ -15,7 +15,7 @@ impl Network {
         let mut net = Self::private(linked);
         net.start_all(0..LATECOMER);
         net.pay(0, 4, 100);
-        upgrade(&mut net);
+        net.await_dice_key();
         net
     }
 

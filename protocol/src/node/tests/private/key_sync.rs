@@ -1,6 +1,5 @@
 //! A member that returns behind a relay after an epoch has ended and the key has changed.
 
-use super::super::epochs::upgrade;
 use super::*;
 use crate::keyring::KEYS;
 use crate::node::common::sealing::Scope;
@@ -14,7 +13,7 @@ fn after_absence(rotations: usize) -> Network {
     let mut net = Network::private(|one, other| one < 4 && other < 4 || star(one, other));
     net.start_all(0..4);
     net.pay_players();
-    upgrade(&mut net);
+    net.await_dice_key();
     for _ in 0..rotations {
         let rotation = net.rotate(0, &[EXCLUDED]).unwrap();
         net.run_for(10 * SECOND);

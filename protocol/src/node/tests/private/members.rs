@@ -19,6 +19,7 @@ impl Network {
             Self::validators(1).players(6).links(|one, other| one.min(other) == 0).build();
         net.hosts.iter_mut().for_each(|host| host.keys = key());
         net.start_all(0..NEWCOMER);
+        net.await_dice_key();
         net.fund(0, TICKET, 100);
         net.fund(TICKET, CHEAT, 100);
         net.fund(CHEAT, TICKET, 1);
@@ -166,11 +167,8 @@ const LATE: usize = 6;
 impl Network {
     /// Node 0 hosts a game that needs approval. All but `LATE` have claimed a place.
     fn game_night() -> Self {
-        let mut net = Self::validators(1)
-            .players(6)
-            .links(|one, other| one.min(other) == 0)
-            .rules(crate::chain::rules::HOSTED)
-            .build();
+        let mut net =
+            Self::validators(1).players(6).links(|one, other| one.min(other) == 0).build();
         net.hosts.iter_mut().for_each(|host| host.keys = key());
         net.start_all(0..=LATE);
         epochs::await_epoch(&mut net, 1);
