@@ -16,7 +16,8 @@ use std::io::Write as _;
 
 use bitcraps_benches::cpu_time;
 use bitcraps_benches::networks::{
-    DELTA, delays, final_blocks, final_blocks_checked_by_all, network, run_until,
+    DELTA, delays, final_blocks, final_blocks_checked_by_all, network, run_until, warm_up,
+    with_newest_rules,
 };
 use bitcraps_sim::adversary;
 use bitcraps_sim::recorder::Kind;
@@ -88,7 +89,7 @@ fn scenarios(stand_in: bool) -> f64 {
     let scenarios = adversary::scenarios(3, 5, 200);
     let (count, start) = (scenarios.len(), cpu_time());
     for rounds in scenarios {
-        let mut config = adversary::twins(4, 1, rounds);
+        let mut config = with_newest_rules(adversary::twins(4, 1, rounds));
         (config.stand_in, config.link.clear) = (stand_in, true);
         // Enough for five views, even if all of them time out.
         (config.faulty_ms, config.stabilises_ms) = (500, 500);
@@ -102,7 +103,8 @@ fn scenarios(stand_in: bool) -> f64 {
 fn dice(nodes: u16) -> Vec<f64> {
     let mut world = World::new(network(nodes, true, false), None);
     world.recorder.keep_timeline((0, 0));
-    run_until(&mut world, 5_000);
+    let start_ms = warm_up(&mut world);
+    run_until(&mut world, start_ms + 5_000);
     let happenings = world.recorder.take_timeline().expect("it was kept").happenings;
     let mut decided = BTreeMap::new();
     let mut delays = Vec::new();

@@ -18,6 +18,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_benches::cpu_time;
+use bitcraps_benches::networks::with_newest_rules;
 use bitcraps_host::journal::{self, Origin, Recovery};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
@@ -150,7 +151,9 @@ impl Network {
     /// Returns the validator.
     fn old_node(&self) -> Replica {
         let setup = self.setup(&self.validator, SnapshotConfig::default(), Position(0));
-        Replica::new(Node::new(setup, self.now, []).expect("a new node"))
+        let mut node = Node::new(setup, self.now, []).expect("a new node");
+        node.begin_with_newest_rules();
+        Replica::new(node)
     }
 
     /// Runs the validator until this many blocks are final.
@@ -281,7 +284,7 @@ fn journal_bytes() {
         faulty_ms: 60_000,
         ..Config::default()
     };
-    let mut world = World::new(config, Some(NOTHING));
+    let mut world = World::new(with_newest_rules(config), Some(NOTHING));
     world.run_until(Time::from_micros(30_000_000)).expect("nothing goes wrong");
     let replica = &world.places[0];
     let bytes: usize = replica.disk.records().iter().map(|record| record.bytes.len()).sum();

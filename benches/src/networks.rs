@@ -3,15 +3,16 @@
 
 use std::time::Duration;
 
+use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::time::Time;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::{Config, DiceKeySource};
 use bitcraps_sim::latency::Latency;
 use bitcraps_sim::recorder::Kind;
 use bitcraps_sim::world::World;
 
 use crate::cpu_time;
 
-/// Time for links to come up and timeouts to adapt to the network.
+/// Time for timeouts to adapt to the network, once it has a dice key.
 pub const WARM_UP_MS: u64 = 500;
 
 /// Latency of all links, in microseconds: δ.
@@ -20,13 +21,19 @@ pub const DELTA: u64 = 10_000;
 /// Returns a network with links of latency δ, disks that take no time, and busy players. `stand_in`
 /// replaces signatures by keyed hashes, and `gathers` lets the next leader gather the votes.
 pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> Config {
-    let gathers_from = gathers.then_some(1);
-    let mut config = Config { nodes, stand_in, gathers_from, ..Config::default() };
+    let gathers_from = Some(if gathers { 1 } else { u16::MAX });
+    let config = Config { nodes, stand_in, gathers_from, ..Config::default() };
+    let mut config = with_newest_rules(config);
     config.link.latency = Latency::Constant { micros: DELTA };
     config.link.clear = true;
     config.disk = Latency::Constant { micros: 0 };
     config.workload.every_ms = 10;
     config
+}
+
+/// Selects the newest rules and a generated dice key, as a real new network has them.
+pub fn with_newest_rules(config: Config) -> Config {
+    Config { rules: Some(rules::NEWEST), dice_key: DiceKeySource::Chain, ..config }
 }
 
 /// Measurements of a network over a period of simulated time.
@@ -58,15 +65,27 @@ pub fn final_blocks_checked_by_all(network: Config, ms: u64) -> Done {
 }
 
 fn measure(mut world: World, ms: u64) -> Done {
-    run_until(&mut world, WARM_UP_MS);
+    let start_ms = warm_up(&mut world);
     let (height, frames) = (world.checks.tally.height, world.network.traffic.delivered);
     let start = cpu_time();
-    run_until(&mut world, WARM_UP_MS + ms);
+    run_until(&mut world, start_ms + ms);
     Done {
         time: cpu_time() - start,
         blocks: world.checks.tally.height - height,
         frames: world.network.traffic.delivered - frames,
     }
+}
+
+/// Runs a network until it has a dice key, and then for [`WARM_UP_MS`]. Returns the simulated
+/// milliseconds since its start.
+pub fn warm_up(world: &mut World) -> u64 {
+    let mut ms = 0;
+    while world.node(0).is_none_or(|node| node.state().meta().dice_key.is_none()) {
+        ms += DELTA / 1_000;
+        run_until(world, ms);
+    }
+    run_until(world, ms + WARM_UP_MS);
+    ms + WARM_UP_MS
 }
 
 /// Runs a network until `ms` simulated milliseconds after its start.
@@ -89,9 +108,9 @@ pub struct Delays {
 pub fn delays(network: Config, ms: u64) -> Delays {
     let nodes = usize::from(network.nodes);
     let mut world = World::new(network, None);
-    run_until(&mut world, WARM_UP_MS);
+    let start_ms = warm_up(&mut world);
     world.recorder.keep_timeline((0, 0));
-    run_until(&mut world, WARM_UP_MS + ms);
+    run_until(&mut world, start_ms + ms);
     let happenings = world.recorder.take_timeline().expect("it was kept").happenings;
     let times = |kind: Kind, view: u64| {
         let of_view = happenings.iter().filter(move |it| it.kind == kind && it.what == view);

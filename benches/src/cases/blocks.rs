@@ -2,11 +2,11 @@
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, Parent};
 use bitcraps_protocol::chain::{
-    Chain, Genesis, Nonce, Operation, Slot, Transaction, ValidatorCard, VerifiedTransaction,
+    Chain, Genesis, Nonce, Operation, Slot, Transaction, ValidatorCard, VerifiedTransaction, rules,
 };
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::identity::{Epoch, Keypair};
-use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::testing::TestChain;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, Text, encode};
 use bytes::Bytes;
@@ -27,20 +27,22 @@ impl Bank {
     /// Creates a number of accounts, at most 1,024.
     pub fn new(accounts: u16) -> Self {
         let accounts: Vec<Keypair> = (0..accounts).map(|number| keypair(1_000 + number)).collect();
-        let genesis = Genesis::insecure(
+        let genesis = Genesis::new(
             Text::new("benchmark").expect("a short name"),
             (0..4).map(keypair).map(|it| ValidatorCard::new(&it, address(&it).proof)).collect(),
             accounts.iter().map(|it| (address(it), Chips(1_000_000))).collect(),
             BlockTime(1_000_000),
             0,
-            &mut Rng::new([7; 32]),
         );
         Self { genesis: genesis.expect("a good genesis"), accounts }
     }
 
-    /// Returns the chain before its first block.
+    /// Returns a chain that has the newest rules and a dice key, and no transfer yet.
     pub fn chain(&self) -> Chain {
-        Chain::new(&self.genesis)
+        let validators = (0..4).map(keypair).collect();
+        let mut start = TestChain::of(self.genesis.clone(), validators, Vec::new());
+        start.upgrade(rules::NEWEST);
+        start.chain
     }
 
     /// Returns `count` transfers of one chip, each from one account to the next. At most 64 per
@@ -86,7 +88,7 @@ impl Bank {
             chain.build(&parent, slot, Vec::new(), false).expect("its parent is final");
         let header = Header {
             network: chain.network(),
-            epoch: Epoch(0),
+            epoch: chain.state().meta().epoch,
             view: slot.view,
             height: slot.height,
             parent: Parent { view: at.view, hash: parent },

@@ -4,14 +4,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::chain::{Genesis, ValidatorCard, rules};
 use bitcraps_protocol::event::{
     Action, Direction, Endpoint, Event, Label, LinkId, LinkKind, Notice, Position, RecordKey,
 };
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup};
-use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 use bytes::Bytes;
@@ -31,13 +30,12 @@ pub struct Network {
 }
 
 impl Network {
-    /// Creates `n` validators, whose links are about to come up.
+    /// Creates `n` validators, and runs them until they have the newest rules and a dice key.
     pub fn new(n: u16) -> Self {
         let keypairs: Vec<Keypair> = (0..n).map(keypair).collect();
         let cards = keypairs.iter().map(|it| ValidatorCard::new(it, address(it).proof)).collect();
         let name = Text::new("benchmark").expect("a short name");
-        let (time, mut rng) = (BlockTime(1_000_000), Rng::new([7; 32]));
-        let genesis = Genesis::insecure(name, cards, Vec::new(), time, 0, &mut rng);
+        let genesis = Genesis::new(name, cards, Vec::new(), BlockTime(1_000_000), 0);
         let genesis = genesis.expect("a good genesis");
         let now = Time::from_micros(1);
         let node = |(index, keypair): (usize, Keypair)| {
@@ -51,7 +49,9 @@ impl Network {
                 begins: Position(0),
                 keys: StoredKeys::nothing(),
             };
-            Node::new(setup, now, []).expect("an empty journal is no obstacle")
+            let mut node = Node::new(setup, now, []).expect("an empty journal is no obstacle");
+            node.begin_with_newest_rules();
+            node
         };
         let nodes: Vec<Node> = keypairs.into_iter().enumerate().map(node).collect();
         let count = nodes.len();
@@ -70,6 +70,10 @@ impl Network {
                 network.queue.push_back((other, network.up(one, other, Direction::Inbound)));
             }
         }
+        while network.nodes.iter().any(|node| node.state().meta().dice_key.is_none()) {
+            network.run(1);
+        }
+        assert!(network.nodes.iter().all(|node| node.state().rules() == rules::NEWEST));
         network
     }
 

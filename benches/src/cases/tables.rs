@@ -3,6 +3,7 @@
 use bitcraps_protocol::craps::{
     Bet, Chips, Dice, Moment, Player, RollTicket, Rules, Settlement, Table,
 };
+use bitcraps_protocol::simulation::TableAccess;
 
 /// Bets and stakes of a player at a small table, besides a pass bet.
 pub const SMALL: [(&str, u64); 2] = [("odds:pass", 20), ("place:6", 12)];
@@ -35,12 +36,13 @@ pub const FULL: [(&str, u64); 24] = [
     ("next:6", 10),
 ];
 
-/// Returns a table with the point 4, at which each player has a pass bet and these bets.
+/// Returns a hosted table with the point 4, at which each player has a pass bet and these bets.
 pub fn table(players: u8, bets: &[(&str, u64)]) -> Table {
     let at = Moment::default();
     let rules = Rules { window_ms: 0, ..Rules::default() };
     let owner = Player([255; 32]);
     let mut table = Table::open(rules, owner, Chips(1 << 40), at).expect("the rules are good");
+    TableAccess(&mut table).host(at);
     let all = (1..=players).map(|index| Player([index; 32]));
     let bet = |table: &mut Table, player, key: &str, amount| {
         let key: Bet = key.parse().expect("the key of a bet");
