@@ -209,8 +209,11 @@ test('text from the run stays text, and the offered file can be downloaded', asy
   data.header.repeat = { command: markup, file: ['offered.sim', markup] };
   save('markup.html', data);
   await open(t, page, 'markup.html');
-  await page.keyboard.type('nnn');
-  await drawn(page);
+  // Steps to the first message.
+  for (let step = 0; step < 20 && await page.locator('#details pre').count() === 0; step++) {
+    await page.keyboard.press('n');
+    await drawn(page);
+  }
   for (const id of ['#violation', '#setup', '#warnings', '#command', '#details pre', '#list']) {
     assert.ok((await page.innerText(id)).includes(markup), id);
   }
