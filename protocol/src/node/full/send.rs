@@ -85,7 +85,7 @@ impl Node {
     /// Offers an earlier broadcast again to the peers that lack it.
     pub(super) fn reoffer(&mut self, packet: &Packet, author: Option<PeerId>) {
         // A relay forwards each message only once, to the peers connected at that time.
-        for link in self.circuits.preferred() {
+        for link in self.circuits.preferred(|peer| self.validator_peers().any(|it| it == peer)) {
             self.unicast(link, packet);
         }
         let (lane, message) = (packet.traits().lane, packet.encode());

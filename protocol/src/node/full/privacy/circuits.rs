@@ -119,11 +119,12 @@ impl Circuits {
         self.circuits.keys().copied()
     }
 
-    /// Returns up to [`TARGET_CIRCUITS`] circuits: its own, and then the newest accepted ones.
-    pub(crate) fn preferred(&self) -> Vec<LinkId> {
-        let mut links = self.select(|circuit| circuit.is_own);
-        links.extend(self.accepted().map(|(link, _)| link).take(TARGET_CIRCUITS - links.len()));
-        links
+    /// Returns up to [`TARGET_CIRCUITS`] circuits: those to validators before those to players, and
+    /// within each group its own before the newest accepted ones.
+    pub(crate) fn preferred(&self, is_validator: impl Fn(PeerId) -> bool) -> Vec<LinkId> {
+        let groups = [(true, true), (true, false), (false, true), (false, false)];
+        let members = |group| self.select(|it| (is_validator(it.peer), it.is_own) == group);
+        groups.into_iter().flat_map(members).take(TARGET_CIRCUITS).collect()
     }
 
     /// Charges a circuit's peer for work. Returns `false` if `link` is not a circuit.
@@ -233,5 +234,22 @@ impl Circuits {
 
     fn select(&self, predicate: impl Fn(&Circuit) -> bool) -> Vec<LinkId> {
         self.circuits.iter().filter(|(_, it)| predicate(it)).map(|(link, _)| *link).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_accepted_circuit_to_a_validator_is_preferred_to_own_circuits_to_players() {
+        let mut circuits = Circuits::new(PeerId([0; 32]), REPLACEMENT_RATE);
+        let links =
+            [(1, false), (2, true), (3, true), (4, true), (5, false)].map(|(id, is_own)| {
+                let peer = PeerId([id; 32]);
+                circuits.open(Circuit { relay: LinkId(1), peer, last_received: Time::ZERO, is_own })
+            });
+        let preferred = circuits.preferred(|peer| peer == PeerId([1; 32]));
+        assert_eq!(preferred, [links[0], links[3], links[2]]);
     }
 }
