@@ -261,6 +261,12 @@ impl Hooks {
         true
     }
 
+    /// Whether votes and transactions carry keyed hashes instead of signatures.
+    #[cfg(feature = "simulation")]
+    pub(crate) const fn has_stand_in_signatures(&self) -> bool {
+        matches!(self.signatures, Signatures::StandIn(_))
+    }
+
     /// Like [`verify`](Self::verify), with a cache of public keys.
     pub(crate) fn verify_cached(
         &self,

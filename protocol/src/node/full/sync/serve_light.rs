@@ -77,6 +77,14 @@ impl Node {
         self.sync.subscribers.note_height(link, query.above);
         let reads_slices = self.sync.snapshots.reads_slices(link);
         let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
+        #[cfg(feature = "simulation")]
+        let answer = match answer.found {
+            // Receipts are verified with real signatures only.
+            Found::Receipt(_) if self.hooks.has_stand_in_signatures() => {
+                LightAnswer { found: Found::Nothing(Lack::Unsigned), ..answer }
+            }
+            _ => answer,
+        };
         if matches!(answer.found, Found::Nothing(Lack::TooLarge)) {
             self.charge_bytes(link, WHOLE_BUCKET_BYTES);
         }
