@@ -46,7 +46,9 @@ pub(super) struct Budgets {
 
 /// Scales the budgets of links down, if the run asks for that.
 pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
-    if config.has_script(Script::Overload) {
+    // One request of a light node, or the reserve of a relay's link, exceeds this allowance.
+    let has_costly_links = config.light > 0 || config.private && config.relays > 0;
+    if config.has_script(Script::Overload) && !has_costly_links {
         mesh.allowance = OVERLOAD_ALLOWANCE;
     }
     if !config.is_scaled(Scaled::Budgets) {
