@@ -63,7 +63,8 @@ impl Parameter {
         });
         let (mut varied, mut is_clear) = (Vec::new(), false);
         for value in values.split(',').map(str::trim).filter(|value| !value.is_empty()) {
-            let is_group = matches!(value.as_bytes(), [b'0', b'0'..=b'9', ..]);
+            let digits = value.bytes().take_while(u8::is_ascii_digit).count();
+            let is_group = digits == 3 && value.starts_with('0') && !varied.is_empty();
             ensure!(!is_group, "commas separate the values: write 1000 instead of 1,000");
             let context = || format!("{} = {value}", self.name());
             let options = self.set(base.clone(), value).with_context(context)?;
@@ -246,6 +247,7 @@ mod tests {
         };
         assert_eq!(values(Parameter::Hostile, Some("33%, 1, 10%,0")), [0.0, 10.0, 30.0]);
         assert_eq!(values(Parameter::Latency, Some("1s,500us,7")), [0.5, 7.0, 1_000.0]);
+        assert_eq!(values(Parameter::Nodes, Some("04,07")), [4.0, 7.0]);
         assert_eq!(values(Parameter::Loss, None), [0.0, 1.0, 2.0, 5.0, 10.0]);
     }
 
