@@ -16,6 +16,7 @@ use bitcraps_protocol::time::Time;
 
 use super::{Hostile, details, pick};
 use crate::decision::Decisions;
+use crate::oracle::FREEZE_VIEWS;
 
 /// The state of such a dealer.
 #[derive(Debug)]
@@ -37,8 +38,8 @@ enum Release {
     ToOne,
     /// To all, once the roll is stranded.
     WhenStranded,
-    /// To one neighbour, once the next epoch is ready: too late for a block with the coin, if the
-    /// roll is frozen.
+    /// To one neighbour, once the roll is frozen and the next epoch is ready: too late for a block
+    /// with the coin.
     AtTheEnd,
 }
 
@@ -119,8 +120,12 @@ impl Hostile {
                 let is_stranded = state.stranded_rolls().any(|it| it == roll);
                 is_stranded.then_some(To::Everybody { attempt: Attempt::default() })
             }
-            Release::AtTheEnd => one
-                .filter(|_| state.council().is_some_and(|it| it.is_ready(state.next_generation()))),
+            Release::AtTheEnd => {
+                let is_frozen = self.inner[0].header().view.0 >= roll.view.0 + FREEZE_VIEWS;
+                let is_ready =
+                    state.council().is_some_and(|it| it.is_ready(state.next_generation()));
+                one.filter(|_| is_frozen && is_ready)
+            }
         }
     }
 }
