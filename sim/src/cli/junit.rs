@@ -1,12 +1,12 @@
-//! Results as JUnit XML, for CI systems. The file has a failure if and only if the command's exit
-//! code is not 0.
+//! Results as JUnit XML, for CI systems. The file has a failure unless the verdict is
+//! `PASSED`.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use bitcraps_sim::run::Report;
 use bitcraps_sim::swarm::Summary;
-use bitcraps_sim::verdict::{self, Requested};
+use bitcraps_sim::verdict::{self, Requested, Verdict};
 use clap::Args;
 use xml::EmitterConfig;
 use xml::writer::{EventWriter, XmlEvent};
@@ -84,6 +84,12 @@ impl Suite {
         }
         if !summary.vacuous.is_empty() {
             cases.push(Case::failed("coverage", "vacuous", print::vacuous(summary)));
+        } else if summary.runs > 0 && summary.verdict() == Verdict::Incomplete {
+            cases.push(Case::failed(
+                "coverage",
+                "incomplete",
+                "no run had a bet and a settled roll",
+            ));
         }
         Self { name: name.to_owned(), cases }
     }

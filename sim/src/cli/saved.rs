@@ -94,7 +94,7 @@ impl Replay {
         }
         html.map(|path| files::write(path, show::html_with(&outcome, &requested))).transpose()?;
         let kept = |_| self.file.clone();
-        self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &judged, kept)])?;
+        self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &summary, kept)])?;
         let differs = check.is_some() && check == saved.check && !is_same;
         Ok(if differs { Check::Determinism.exit_code() } else { judged.exit_code() })
     }

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_api::parse_error::describe;
 use bitcraps_api::user_file::TEXT_BYTES;
-use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::Config;
+use crate::verdict::Requested;
 
 /// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
 /// whole.
@@ -22,6 +23,7 @@ pub struct Partial {
     pub config: Config,
     given: Value,
     digest: Option<String>,
+    is_drawn: bool,
 }
 
 impl Partial {
@@ -30,6 +32,7 @@ impl Partial {
         let text = text.trim_start_matches('\u{feff}');
         let mut given = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
+        let is_drawn = digest.is_some() && may_be_drawn(&given);
         if let Some(config) = given.get_mut("config") {
             given = config.take();
         }
@@ -37,7 +40,7 @@ impl Partial {
         super::rounding::check_integers(&given)?;
         // A complete file from an earlier version must not get today's defaults for newer fields.
         if let Ok(config) = Config::deserialize(&given) {
-            return Ok(Self { config, given, digest });
+            return Ok(Self { config, given, digest, is_drawn });
         }
         let mut whole = serde_json::to_value(Config::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
@@ -53,12 +56,17 @@ impl Partial {
             anyhow!("{}: {}", error.path(), describe(error.inner()))
                 .context("invalid configuration")
         })?;
-        Ok(Self { config, given, digest })
+        Ok(Self { config, given, digest, is_drawn })
     }
 
     /// Returns the digest of the recorded run, if the file is a report or a saved run.
     pub fn digest(&self) -> Option<&str> {
         self.digest.as_deref()
+    }
+
+    /// Whether the configuration was drawn from its seed, by this release or possibly by another.
+    pub(super) fn is_drawn(&self) -> bool {
+        self.is_drawn || self.config == Config::drawn(self.config.seed)
     }
 
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
@@ -67,12 +75,25 @@ impl Partial {
     }
 }
 
+/// Whether a report or saved run may be of a drawn configuration. Files of 0.4.0 and earlier do not
+/// say so, but one that lists missing events has requested them.
+fn may_be_drawn(file: &Value) -> bool {
+    match &file["requested"] {
+        Value::Null => file["vacuous"].as_array().is_none_or(Vec::is_empty),
+        requested => !requested["among_drawn"].is_null(),
+    }
+}
+
 /// The parts of a report or saved run that matter here.
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Envelope<C> {
     config: C,
     #[serde(default)]
     digest: Value,
+    #[serde(default)]
+    requested: Option<Requested>,
+    #[serde(default)]
+    vacuous: Vec<String>,
 }
 
 /// Parses JSON. A [`Value`] takes dozens of times the size of its text, so of a large file only the
@@ -91,8 +112,8 @@ fn parse(text: &str) -> anyhow::Result<Value> {
             return Err(anyhow!("unknown field `{name}`").context(wrong));
         }
         if is_nested {
-            let Envelope::<Value> { config, digest } = serde_json::from_str(text).context(wrong)?;
-            return Ok(json!({"config": config, "digest": digest}));
+            let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
+            return Ok(serde_json::to_value(envelope)?);
         }
     }
     serde_json::from_str(text).context("this is not JSON")
@@ -100,6 +121,8 @@ fn parse(text: &str) -> anyhow::Result<Value> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::latency::Latency;
 
@@ -116,7 +139,8 @@ mod tests {
     fn a_large_file_is_parsed_only_if_it_has_a_configuration() {
         let items = format!("[{}0]", r#"{"a":1},"#.repeat(TEXT_BYTES / 8));
         let saved = format!(r#"{{"config": {{"nodes": 7}}, "digest": "d", "decisions": {items}}}"#);
-        assert_eq!(parse(&saved).unwrap(), json!({"config": {"nodes": 7}, "digest": "d"}));
+        let kept = json!({"config": {"nodes": 7}, "digest": "d", "requested": null, "vacuous": []});
+        assert_eq!(parse(&saved).unwrap(), kept);
         let padded = format!(r#"{{"nodes": 7{}}}"#, " ".repeat(TEXT_BYTES));
         assert_eq!(parse(&padded).unwrap(), json!({"nodes": 7}));
         let other = format!(r#"{{"items": {items}}}"#);

@@ -48,7 +48,7 @@ fn all_commands_agree_about_a_run() {
     let flawed = format!("{IDLE} --flaw quorum-2f");
     for (options, word, code, expected) in [
         (PLAYED, "PASSED", 0, &["seed 1"][..]),
-        (IDLE, "INCOMPLETE", 0, &["seed 1 skipped"]),
+        (IDLE, "INCOMPLETE", 0, &["seed 1 skipped", "coverage failure"]),
         (&vacuous, "INCOMPLETE", 14, &["seed 1 skipped", "coverage failure"]),
         (&flawed, "VIOLATED", 10, &["seed 1 failure"]),
     ] {
@@ -153,17 +153,38 @@ fn a_saved_run_that_records_no_request_keeps_its_exit_code() {
     shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --save run.sim"));
     let saved = serde_json::from_str::<bitcraps_sim::failure::SavedRun>(&shell.read("run.sim"));
     saved.unwrap().write(&shell.path("run.sim")).unwrap();
-    let replay = shell.expect(0, "replay run.sim");
+    let replay = shell.expect(0, "replay run.sim --junit junit.xml");
     assert!(replay.stdout.starts_with("INCOMPLETE: "), "{}", replay.stdout);
     replay.says("does not record which of these events were requested");
+    assert_eq!(cases(&shell, "junit.xml"), ["seed 1 skipped", "coverage failure"]);
+}
+
+#[test]
+fn a_report_used_as_a_configuration_requests_what_its_run_did() {
+    let shell = Shell::new();
+    let run = shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --json"));
+    shell.write("run.json", &run.stdout);
+    shell.expect(14, "run --config run.json");
+    downgrade(&shell, "run.json");
+    shell.expect(14, "run --config run.json");
+
+    // The same network, as another release may have drawn it from the seed.
+    let mut drawn = run.json();
+    drawn["vacuous"] = serde_json::json!([]);
+    drawn["requested"] = serde_json::to_value(bitcraps_sim::verdict::Requested::nothing()).unwrap();
+    shell.write("run.json", drawn.to_string());
+    shell.expect(0, "run --config run.json");
+    downgrade(&shell, "run.json");
+    shell.expect(0, "run --config run.json");
 }
 
 #[test]
 fn the_other_commands_write_their_runs_as_junit() {
     let shell = Shell::new();
     let short = "--until 200ms --blocks 1 --stand-in --clear";
+    let idle = ["seed 1 skipped", "coverage failure"].repeat(2);
     for (line, expected) in [
-        (format!("sweep nodes 4,5 --seeds 1..1 {IDLE}"), &["seed 1 skipped"; 2][..]),
+        (format!("sweep nodes 4,5 --seeds 1..1 {IDLE}"), &idle[..]),
         ("twins --rounds 1 --max 1".to_owned(), &["scenario 0"]),
         ("twins --rounds 1 --max 2 --consensus".to_owned(), &["scenario 0", "scenario 1"]),
         ("canary share-on-notarize".to_owned(), &["share-on-notarize"]),

@@ -84,7 +84,8 @@ pub struct Options {
     #[arg(long = "strategy", value_name = "NAME")]
     pub strategies: Vec<String>,
     /// Inject this flaw into the core of every node; see `canary`. Also takes limits to scale down:
-    /// small-budgets, small-capacities, short-timers or small-blocks
+    /// small-budgets, small-capacities, short-timers or small-blocks; and scripts that lead to a rare
+    /// state: stranded-roll, key-sync, key-fork, overload or first-roll
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
     /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or
@@ -201,9 +202,8 @@ impl Options {
 
     /// Returns the events that these options request, as opposed to those that the seed draws.
     pub fn requested(&self) -> Requested {
-        let base = self.base.as_ref().map(|base| &base.config);
-        let is_copy = base.is_some_and(|base| *base == Config::drawn(base.seed));
-        let base = base.filter(|_| !is_copy);
+        let is_copy = self.base.as_ref().is_some_and(Partial::is_drawn);
+        let base = self.base.as_ref().map(|base| &base.config).filter(|_| !is_copy);
         let faults = Faults {
             crashes: self.crashes.unwrap_or(0),
             cuts: self.cuts.unwrap_or(0),
