@@ -70,6 +70,12 @@ test('a failed run shows its violation, that no roll settled, and that links are
   assert.match(await page.innerText('#details'), /The link is encrypted/);
 });
 
+test('a run without a settled roll is not shown as passed', async (t) => {
+  simulate('run --until 1ms --blocks 1 --html incomplete.html', 0);
+  await open(t, page, 'incomplete.html');
+  assert.equal(await page.innerText('#result'), 'Incomplete');
+});
+
 test('the wheel, dragging and the keys zoom and pan', async (t) => {
   await open(t, page, 'passed.html');
   assert.equal(await page.innerText('#result'), 'Passed');
@@ -209,8 +215,11 @@ test('text from the run stays text, and the offered file can be downloaded', asy
   data.header.repeat = { command: markup, file: ['offered.sim', markup] };
   save('markup.html', data);
   await open(t, page, 'markup.html');
-  await page.keyboard.type('nnn');
-  await drawn(page);
+  // Steps to the first message.
+  for (let step = 0; step < 20 && await page.locator('#details pre').count() === 0; step++) {
+    await page.keyboard.press('n');
+    await drawn(page);
+  }
   for (const id of ['#violation', '#setup', '#warnings', '#command', '#details pre', '#list']) {
     assert.ok((await page.innerText(id)).includes(markup), id);
   }

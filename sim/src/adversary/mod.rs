@@ -20,11 +20,13 @@ mod flooding;
 mod forge;
 mod games;
 mod mutants;
+pub(crate) mod overload;
 mod player;
 mod pushes;
 mod rules;
 mod scheme;
 mod spending;
+mod stranding;
 mod strategies;
 mod tables;
 #[cfg(test)]
@@ -73,6 +75,7 @@ use player::KnownDice;
 pub(crate) use player::play;
 pub use rules::{Act, Attack, Audience, Mutation, On, Rule};
 pub use scheme::Scheme;
+use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, named, playable};
 pub use twins::{Round, Scenario, bare_twins, scenarios, twins};
 
@@ -162,6 +165,8 @@ pub struct Hostile {
     makes_keys: Option<Keypair>,
     /// Its key generation state, by epoch.
     participants: BTreeMap<Epoch, Participant>,
+    /// Set if it deals in order to strand rolls.
+    stranding: Option<Stranding>,
     /// Time of its next key generation step.
     works_at: Time,
     /// Number of transaction floods so far.
@@ -175,6 +180,8 @@ pub struct Hostile {
     accomplice: Actor,
     /// The last nonce that its player used.
     nonce: Nonce,
+    /// The last nonce of the account with which it overloads links.
+    overload_nonce: Nonce,
     dice: Option<KnownDice>,
     /// Messages to forge others from, if it has rules for the beginning of a view.
     samples: Samples,
@@ -199,6 +206,7 @@ pub struct Hostile {
     extensions: Extensions,
     /// The random stream of a custom strategy. Replays do not draw from `rng`.
     custom_rng: Rng,
+    custom_timers: custom::Timers,
     /// The strategy behind the current action.
     following: &'static str,
     /// Number of hostile actions, by strategy and kind.
@@ -265,6 +273,7 @@ impl Hostile {
             rounds: BTreeMap::new(),
             extensions: Extensions::default(),
             custom_rng: rng.fork("custom"),
+            custom_timers: custom::Timers::default(),
             game_flood: Flood::draw(simulation.account_limits, &mut rng.fork("game flood"))
                 .filter(|_| is_player && !is_private)
                 .map(|flood| (flood, 0)),
@@ -276,6 +285,7 @@ impl Hostile {
             attempt: Attempt(128),
             makes_keys: deals.then_some(parts.keypair),
             participants: BTreeMap::new(),
+            stranding: None,
             works_at: now + WORK_PAUSE,
             floods: 0,
             signatures: simulation.signatures,
@@ -283,6 +293,7 @@ impl Hostile {
             is_never_banned,
             accomplice: Actor::new(accomplice, parts.genesis.proof_of_work_bits),
             nonce: Nonce(0),
+            overload_nonce: Nonce(0),
             dice: None,
             samples: Samples::default(),
             view,
@@ -316,12 +327,14 @@ impl Hostile {
             let outgoing = entry.remove();
             self.inner[0].release(now, outgoing);
         }
+        self.run_custom_timers(now, decisions);
         if self.works_at <= now {
             self.works_at = now + WORK_PAUSE;
             if self.makes_keys.is_some() {
                 self.work_on_keys(now, decisions);
             }
         }
+        self.release_shares(now, decisions);
         loop {
             let mut quiet = true;
             while let Some(incoming) = self.inner[0].incoming() {
@@ -369,7 +382,7 @@ impl Hostile {
 
     /// Returns the process's next deadline.
     pub fn deadline(&self) -> Option<Time> {
-        let inner = self.inner.iter().filter_map(Node::deadline);
+        let inner = self.inner.iter().filter_map(Node::deadline).chain(self.custom_timers.next());
         let works = self.makes_keys.is_some().then_some(self.works_at);
         inner.chain(self.waiting.keys().next().map(|(at, _)| *at)).chain(works).min()
     }
@@ -432,6 +445,9 @@ impl Hostile {
             }
         }
         if let Some((link, packet)) = heard {
+            if self.custom_receive(now, link, &packet, decisions) == Original::Drop {
+                return;
+            }
             if let Some(part) = self.forged_part(&packet) {
                 return self.send_to(now, link, attacks::encode_in(&part, Epoch(0)), false);
             }
@@ -460,8 +476,11 @@ impl Hostile {
             return self.say_push(now, outgoing, &message, decisions);
         }
         let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
-        if self.ask_custom(now, &packet) == Original::Drop {
+        if self.custom_send(now, &packet, decisions) == Original::Drop {
             return;
+        }
+        if let Some(greeting) = self.stranding.as_ref().and_then(|it| it.greeting(&packet)) {
+            return self.inner[0].release(now, Outgoing::new(outgoing.to, &greeting));
         }
         let own = matches!(outgoing.to, To::Everybody { .. } | To::Reminder { .. });
         if own {
@@ -492,6 +511,10 @@ impl Hostile {
         matching: impl Fn(On) -> bool,
         decisions: &mut Decisions,
     ) -> Option<(Rule, Rng)> {
+        // Other attacks could replace its deal, or get it excluded.
+        if self.stranding.as_ref().is_some_and(|it| !it.has_key()) {
+            return None;
+        }
         let rules = &self.rules;
         // Until it is a validator, other nodes would ignore the messages of most strategies.
         let is_validator = self.forger.member.is_some();

@@ -28,15 +28,16 @@ impl Checks {
             Entry::Block(block) => {
                 self.evidences.justified(block.header.epoch, block.header.justification);
                 self.oracle.candidate(block);
+                self.saw_proposal(block);
                 self.clocks.stored(now, &block.header);
                 is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
             }
             Entry::Certificate(certificate) => self.certificate(epoch, certificate),
-            Entry::Vote(_)
-            | Entry::Barred { .. }
-            | Entry::Overridden
-            | Entry::Part { .. }
-            | Entry::Promises(_) => Ok(()),
+            Entry::Barred { .. } => {
+                self.reach("validator recovered from amnesia");
+                Ok(())
+            }
+            Entry::Vote(_) | Entry::Overridden | Entry::Part { .. } | Entry::Promises(_) => Ok(()),
             Entry::Ended(ended) => self.ended(place, ended),
             Entry::Base { header, .. } => self.agreement.decided(header),
             Entry::BaseInEpoch { header, ended, .. } => {
@@ -256,6 +257,7 @@ impl Checks {
             _ => self.reach("several views skipped at once"),
         }
         self.finals.entry(header.height).or_insert((now, 0)).1 = block.body.len();
+        crate::tested::counters(self.oracle.model()).for_each(|name| self.reach(name));
         self.clocks.decided(now, block)?;
         let body = Body::decode(&block.body).expect("the oracle has decoded it");
         self.pace.body(now, &body)?;

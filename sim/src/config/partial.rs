@@ -1,11 +1,16 @@
 //! Partial JSON configurations, which list only the differences from the defaults.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_api::parse_error::describe;
-use serde::Deserialize as _;
+use bitcraps_api::user_file::TEXT_BYTES;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::Config;
+use crate::verdict::Requested;
 
 /// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
 /// whole.
@@ -18,14 +23,16 @@ pub struct Partial {
     pub config: Config,
     given: Value,
     digest: Option<String>,
+    is_drawn: bool,
 }
 
 impl Partial {
     /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let mut given: Value = serde_json::from_str(text).context("this is not JSON")?;
+        let mut given = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
+        let is_drawn = digest.is_some() && may_be_drawn(&given);
         if let Some(config) = given.get_mut("config") {
             given = config.take();
         }
@@ -33,7 +40,7 @@ impl Partial {
         super::rounding::check_integers(&given)?;
         // A complete file from an earlier version must not get today's defaults for newer fields.
         if let Ok(config) = Config::deserialize(&given) {
-            return Ok(Self { config, given, digest });
+            return Ok(Self { config, given, digest, is_drawn });
         }
         let mut whole = serde_json::to_value(Config::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
@@ -49,12 +56,17 @@ impl Partial {
             anyhow!("{}: {}", error.path(), describe(error.inner()))
                 .context("invalid configuration")
         })?;
-        Ok(Self { config, given, digest })
+        Ok(Self { config, given, digest, is_drawn })
     }
 
     /// Returns the digest of the recorded run, if the file is a report or a saved run.
     pub fn digest(&self) -> Option<&str> {
         self.digest.as_deref()
+    }
+
+    /// Whether the configuration was drawn from its seed, by this release or possibly by another.
+    pub(super) fn is_drawn(&self) -> bool {
+        self.is_drawn || self.config == Config::drawn(self.config.seed)
     }
 
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
@@ -63,8 +75,54 @@ impl Partial {
     }
 }
 
+/// Whether a report or saved run may be of a drawn configuration. Files of 0.4.0 and earlier do not
+/// say so, but one that lists missing events has requested them.
+fn may_be_drawn(file: &Value) -> bool {
+    match &file["requested"] {
+        Value::Null => file["vacuous"].as_array().is_none_or(Vec::is_empty),
+        requested => !requested["among_drawn"].is_null(),
+    }
+}
+
+/// The parts of a report or saved run that matter here.
+#[derive(Serialize, Deserialize)]
+struct Envelope<C> {
+    config: C,
+    #[serde(default)]
+    digest: Value,
+    #[serde(default)]
+    requested: Option<Requested>,
+    #[serde(default)]
+    vacuous: Vec<String>,
+}
+
+/// Parses JSON. A [`Value`] takes dozens of times the size of its text, so of a large file only the
+/// configuration is kept, and only after its field names are checked.
+fn parse(text: &str) -> anyhow::Result<Value> {
+    type Fields = BTreeMap<String, IgnoredAny>;
+    if text.len() > TEXT_BYTES {
+        let wrong = "this is not a configuration, report or saved run: check the file name";
+        let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
+        let is_nested = fields.contains_key("config");
+        if is_nested {
+            fields = serde_json::from_str::<Envelope<Fields>>(text).context(wrong)?.config;
+        }
+        let known = serde_json::to_value(Config::default())?;
+        if let Some(name) = fields.keys().find(|name| known.get(name).is_none()) {
+            return Err(anyhow!("unknown field `{name}`").context(wrong));
+        }
+        if is_nested {
+            let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
+            return Ok(serde_json::to_value(envelope)?);
+        }
+    }
+    serde_json::from_str(text).context("this is not JSON")
+}
+
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::latency::Latency;
 
@@ -75,6 +133,20 @@ mod tests {
         let mut expected = Config { faulty_ms: 900, stabilises_ms: 900, ..Config::default() };
         (expected.link.latency, expected.workload.tables) = (Latency::Constant { micros: 7 }, 9);
         assert_eq!(Config::from_json(text).unwrap(), expected);
+    }
+
+    #[test]
+    fn a_large_file_is_parsed_only_if_it_has_a_configuration() {
+        let items = format!("[{}0]", r#"{"a":1},"#.repeat(TEXT_BYTES / 8));
+        let saved = format!(r#"{{"config": {{"nodes": 7}}, "digest": "d", "decisions": {items}}}"#);
+        let kept = json!({"config": {"nodes": 7}, "digest": "d", "requested": null, "vacuous": []});
+        assert_eq!(parse(&saved).unwrap(), kept);
+        let padded = format!(r#"{{"nodes": 7{}}}"#, " ".repeat(TEXT_BYTES));
+        assert_eq!(parse(&padded).unwrap(), json!({"nodes": 7}));
+        let other = format!(r#"{{"items": {items}}}"#);
+        for wrong in [format!(r#"{{"config": {other}}}"#), other, items] {
+            assert!(parse(&wrong).unwrap_err().to_string().ends_with("check the file name"));
+        }
     }
 
     #[test]

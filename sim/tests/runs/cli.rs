@@ -2,93 +2,15 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use bitcraps_protocol::chain::rules::NEWEST;
 use bitcraps_sim::config::Config;
 use serde_json::{Value, json};
-use tempfile::TempDir;
+
+use crate::shell::{Ran, Shell, wait_until};
 
 /// Options that make a run short.
 const SHORT: &str = "--until 200ms --blocks 1";
-
-/// A temporary directory in which the program runs.
-struct Shell(TempDir);
-
-struct Ran {
-    code: i32,
-    stdout: String,
-    stderr: String,
-}
-
-impl Shell {
-    fn new() -> Self {
-        Self(tempfile::tempdir().expect("there is a temporary directory"))
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
-        command.current_dir(&self.0).args(shlex::split(line).expect("the quotes match"));
-        command
-    }
-
-    fn run(&self, line: &str) -> Ran {
-        let output = self.command(line).output().expect("it runs");
-        let text = |bytes| String::from_utf8(bytes).expect("the output is UTF-8");
-        let code = output.status.code().expect("it exits");
-        Ran { code, stdout: text(output.stdout), stderr: text(output.stderr) }
-    }
-
-    #[track_caller]
-    fn expect(&self, code: i32, line: &str) -> Ran {
-        let ran = self.run(line);
-        assert_eq!(ran.code, code, "{line}\n{}{}", ran.stdout, ran.stderr);
-        ran
-    }
-
-    fn spawn(&self, line: &str) -> Background {
-        Background(self.command(line).stdout(Stdio::null()).spawn().expect("it starts"))
-    }
-
-    fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
-        fs::write(self.0.path().join(name), contents).expect("the file can be written");
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.0.path().join(name)).unwrap_or_default()
-    }
-}
-
-impl Ran {
-    fn json(&self) -> Value {
-        serde_json::from_str(&self.stdout).expect("the output is JSON")
-    }
-
-    #[track_caller]
-    fn says(&self, text: &str) -> &Self {
-        let Self { stdout, stderr, .. } = self;
-        assert!(stdout.contains(text) || stderr.contains(text), "no {text:?} in\n{stdout}{stderr}");
-        self
-    }
-}
-
-/// A process that is killed when the test ends.
-struct Background(Child);
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-fn wait_until(mut condition: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !condition() {
-        assert!(started.elapsed() < Duration::from_secs(60), "timeout");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
 
 #[test]
 fn a_swarm_with_a_budget_starts_at_once_whatever_its_range() {
@@ -105,7 +27,7 @@ fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
     let swarm = shell.spawn(&format!("swarm --profile lan {SHORT} --seeds 1..999999 --json runs"));
     wait_until(|| shell.read("runs").matches('\n').count() >= 2);
     drop(swarm);
-    let summary = shell.expect(0, "merge --json runs").json();
+    let summary = shell.expect(14, "merge --json runs").json();
     assert_eq!(summary["runs"], shell.read("runs").lines().count());
 }
 
@@ -176,7 +98,7 @@ fn a_seed_that_javascript_rounded_is_pointed_out() {
     // The same digits are valid if they are the seed of the recorded run.
     shell.write("config.json", format!(r#"{{"seed": {rounded}}}"#));
     shell.expect(0, &format!("run --config config.json {SHORT} --save own.sim")).says(&cause);
-    shell.expect(0, "replay own.sim").says("The run passes as recorded.");
+    shell.expect(0, "replay own.sim").says(" as recorded.");
 }
 
 #[test]
@@ -185,6 +107,75 @@ fn a_configuration_names_only_what_differs() {
     shell.write("short.json", r#"{"nodes": 7, "byzantine": 2, "link": {"clear": true}}"#);
     let ran = shell.expect(0, &format!("run --config short.json {SHORT}"));
     ran.says("7 validators, 2 of them hostile").says("links not encrypted");
+}
+
+#[test]
+fn every_command_tests_the_newest_rules_by_default_and_says_so() {
+    let shell = Shell::new();
+    let tested = format!("tested: rules {NEWEST}; a generated dice key\n");
+    let short = "--until 500ms --blocks 1 --stand-in --clear";
+    shell.write("empty.toml", "");
+    for line in [
+        &format!("run {short} --save run.sim --html run.html"),
+        &format!("run empty.toml {short}"),
+        "replay run.sim",
+        &format!("swarm --profile lan --seeds 1..1 {short} --json runs"),
+        &format!("swarm --scenario empty.toml --seeds 1..1 {short}"),
+        "merge runs",
+        &format!("sweep nodes 1,4 --seeds 1..1 {short}"),
+        "twins --rounds 1 --max 1",
+    ] {
+        assert!(!shell.run(line).says(&tested).stdout.contains("older rules"), "{line}");
+    }
+    assert!(
+        shell.read("run.html").contains(&format!(r#""rules {NEWEST}","a generated dice key"]"#))
+    );
+    for line in [
+        &format!("run {short} --json"),
+        "merge runs --json",
+        &format!("sweep nodes 4 --seeds 1..1 {short} --json"),
+    ] {
+        let tested = &shell.run(line).json()["tested"];
+        let versions: Vec<_> = tested["blocks_by_rules"].as_object().unwrap().keys().collect();
+        assert_eq!(versions, [&NEWEST.to_string()], "{line}");
+        assert_eq!(tested["blocks_with_dealt_key"], 0, "{line}");
+        assert!(tested["blocks_with_generated_key"].as_u64() > Some(0), "{line}");
+    }
+}
+
+#[test]
+fn a_report_explains_older_rules() {
+    let shell = Shell::new();
+    shell.write("config.json", r#"{"dice_key": "chain"}"#);
+    for (options, tested, reason) in [
+        ("--dice-key dealer", "rules 1; a dealt", "the configuration has a dealt dice key"),
+        ("--config config.json", "rules 1; a generated", "the configuration has no `rules`"),
+        ("--upgrade 100ms", "rules 1 (", "an upgrade has to start from them"),
+        // With this seed, the hostile validator leads the first view.
+        ("--strategy censor --seed 2", "rules 1 (", "a fault or a hostile validator"),
+    ] {
+        let ran = shell.run(&format!("run {options} {SHORT}"));
+        ran.says(&format!("tested: {tested}")).says(&format!("  older rules, because {reason}"));
+    }
+    let chosen = shell.run(&format!("run --rules 2 {SHORT}"));
+    assert!(!chosen.says("tested: rules 2; a generated dice key\n").stdout.contains("older rules"));
+}
+
+#[test]
+fn a_run_that_fails_before_its_first_block_names_its_rules() {
+    let ran = Shell::new().expect(10, "run --flaw votes-not-durable");
+    ran.says(&format!("tested: no recorded block under rules {NEWEST}; no dice key\n"));
+}
+
+#[test]
+fn a_forged_greeting_may_cost_the_view_of_the_first_change() {
+    Shell::new().expect(0, "run --strategy mutate --until 1s --blocks 1 --stand-in --clear");
+}
+
+#[test]
+fn a_flaw_of_the_dealer_is_still_caught() {
+    let ran = Shell::new().expect(10, "run --flaw threshold-too-low --strategy censor");
+    ran.says("older rules, because the flaw threshold-too-low is in a dealt dice key");
 }
 
 #[test]
@@ -236,6 +227,8 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("run --html same --save ./same", "same is used twice"),
         ("run file --html file", "file is used twice"),
         ("swarm --json file/runs", "cannot write file/runs"),
+        ("swarm --json same --junit same", "same is used twice"),
+        ("merge file --junit file", "file is used twice"),
         ("swarm --keep file", "cannot write to the directory file"),
         ("sweep nodes --svg file/plot", "cannot write file/plot"),
         ("sweep nodes --nodes 7", "the sweep varies nodes"),
@@ -249,7 +242,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     ] {
         assert_eq!(shell.expect(2, line).says(error).stdout, "", "{line}");
     }
-    assert_eq!(fs::read_dir(&shell.0).unwrap().count(), 3, "no file is left behind");
+    assert_eq!(fs::read_dir(shell.path(".")).unwrap().count(), 3, "no file is left behind");
 }
 
 #[test]
@@ -260,7 +253,7 @@ fn a_passed_run_is_saved_replayed_and_drawn() {
     let report = shell.expect(0, &run).json();
     assert!(!cfg!(target_os = "linux") || report["peak_memory_bytes"].as_u64() > Some(1_000_000));
     assert!(!cfg!(target_os = "linux") || report["cpu_us"].as_u64() > Some(0));
-    shell.expect(0, "replay runs/ok.sim --html replay.html").says("The run passes as recorded.");
+    shell.expect(0, "replay runs/ok.sim --html replay.html").says(" as recorded.");
     shell.expect(0, "show runs/ok.sim --html show.html");
     for page in ["run.html", "replay.html", "show.html"] {
         let html = shell.read(page);

@@ -16,6 +16,8 @@ use bitcraps_protocol::simulation::{MempoolAccess, Signatures};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, Text, decode, encode};
 use bytes::Bytes;
+use curve25519_dalek::MontgomeryPoint;
+use ed25519_dalek::SigningKey;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -27,9 +29,9 @@ pub(super) const RICH: u64 = 1_000_000;
 pub(super) const STAND_IN: Signatures = Signatures::StandIn([7; 32]);
 
 #[derive(Clone, Debug)]
-pub(super) struct Identity {
-    pub(super) keypair: Keypair,
-    pub(super) address: Address,
+pub(crate) struct Identity {
+    pub(crate) keypair: Keypair,
+    pub(crate) address: Address,
 }
 
 impl Identity {
@@ -51,6 +53,11 @@ impl Identity {
 
     pub(super) const fn peer(&self) -> PeerId {
         self.address.peer
+    }
+
+    /// The X25519 secret of this identity and `other`.
+    pub(super) fn agree(&self, other: MontgomeryPoint) -> [u8; 32] {
+        other.mul_clamped(SigningKey::from_bytes(&self.keypair.seed()).to_scalar_bytes()).0
     }
 
     /// Signs a transaction that does not expire during a test.
@@ -96,7 +103,7 @@ pub(super) fn finalization(header: &Header, signers: &[Identity]) -> Finalizatio
 }
 
 /// A block with both certificates of `signers`. The header must commit to an empty justification.
-pub(super) fn decided(header: Header, body: Bytes, signers: &[Identity]) -> Decided {
+pub(crate) fn decided(header: Header, body: Bytes, signers: &[Identity]) -> Decided {
     let (view, block, time) = (header.view, header.hash(), header.time);
     let votes = signatures(Statement::Notarize { view, block, time }, &header, signers);
     let votes: Vec<_> = votes.map(|(voter, signature)| (voter, time, signature)).collect();

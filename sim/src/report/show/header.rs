@@ -2,12 +2,14 @@
 
 use serde::Serialize;
 
-use crate::config::{Config, Scaled};
+use crate::config::{Config, Scaled, is_setting};
 use crate::failure::Failure;
 use crate::recorder::Timeline;
 use crate::run::Report;
-use crate::swarm::vacuous;
+use crate::swarm::Summary;
+use crate::tested::Tested;
 use crate::timing::Timing;
+use crate::verdict::{Requested, Verdict};
 
 /// Maximum number of decisions of a failed run that a page offers as a file.
 const MAX_DECISIONS: usize = 20_000;
@@ -32,7 +34,8 @@ pub(super) struct Header {
     settled: u64,
     bets: u64,
     timing: Timing,
-    /// Enabled faults that never happened.
+    verdict: Verdict,
+    /// Requested events that never happened.
     vacuous: Vec<String>,
     repeat: Repeat,
 }
@@ -48,16 +51,16 @@ struct Repeat {
 impl Header {
     pub(super) fn new(
         report: &Report,
+        requested: &Requested,
         timeline: Option<&Timeline>,
         failure: Option<&Failure>,
     ) -> Self {
         let Report { config, tally, .. } = report;
-        let passed = std::slice::from_ref(report);
-        let vacuous = if report.violation.is_none() { vacuous(passed) } else { Vec::new() };
+        let summary = Summary::with(std::slice::from_ref(report), requested);
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
-            setup: setup(config),
+            setup: setup(config, &Tested::of([report])),
             config: json(config),
             recorded: timeline.is_some(),
             clear: config.link.clear,
@@ -66,7 +69,8 @@ impl Header {
             settled: timeline.map_or_else(|| tally.rolls.iter().sum(), |it| it.overview.settled),
             bets: tally.bets.values().sum(),
             timing: report.timing,
-            vacuous,
+            verdict: summary.verdict(),
+            vacuous: if report.violation.is_none() { summary.vacuous } else { Vec::new() },
             repeat: Repeat::new(config, failure, timeline.is_some_and(|it| it.replayed)),
         }
     }
@@ -102,7 +106,7 @@ fn json(config: &Config) -> String {
     serde_json::to_string_pretty(config).expect("a configuration has only string keys")
 }
 
-fn setup(config: &Config) -> Vec<String> {
+fn setup(config: &Config, tested: &Tested) -> Vec<String> {
     let count = |count: u16, one: &str, many: &str| {
         (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }))
     };
@@ -122,8 +126,10 @@ fn setup(config: &Config) -> Vec<String> {
     let (link, faults) = (&config.link, &config.faults);
     let topology = format!("{:?}", config.topology).to_lowercase();
     let full = config.players.saturating_sub(config.light);
-    let (scaled, flaws): (Vec<_>, Vec<_>) =
-        config.flaws.iter().cloned().partition(|name| Scaled::named(name).is_some());
+    let (settings, flaws): (Vec<_>, Vec<_>) =
+        config.flaws.iter().cloned().partition(|name| is_setting(name));
+    let (scaled, scripts): (Vec<_>, Vec<_>) =
+        settings.into_iter().partition(|name| Scaled::named(name).is_some());
     let phrases = [
         count(config.nodes, "validator", "validators").map(|it| hostile(it, config.byzantine)),
         count(full, "player", "players").map(|it| hostile(it, config.hostile_players)),
@@ -140,13 +146,14 @@ fn setup(config: &Config) -> Vec<String> {
         count(faults.cuts, "partition", "partitions"),
         count(faults.crashes, "crash", "crashes"),
         count(config.changes, "validator change", "validator changes"),
-        config.rules.map(|rules| format!("rules {rules}")),
         config.upgrade_ms.map(|ms| format!("upgrade at {ms} ms")),
         (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
         config.private.then(|| "private network".to_owned()),
         list("strategies", &config.strategies),
         list("flaws", &flaws),
         list("scaled limits", &scaled),
+        list("scripts", &scripts),
     ];
-    phrases.into_iter().flatten().collect()
+    let reasons = tested.reasons.iter().map(|reason| format!("older rules, because {reason}"));
+    phrases.into_iter().flatten().chain(tested.phrases()).chain(reasons).collect()
 }

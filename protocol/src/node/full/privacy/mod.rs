@@ -23,6 +23,7 @@ use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
 use crate::wire::{Hash, List, encode};
+use circuits::Accepted;
 pub(super) use circuits::Circuits;
 use key_sync::KeySync;
 pub(crate) use keys::Privacy;
@@ -155,6 +156,9 @@ impl Node {
             return self.remind_of_rotation(key);
         };
         if let Some(heard) = self.privacy.on_late_rotation(self.now, key, &endorsed) {
+            if heard == Heard::Changed {
+                self.hooks.count("key fork repaired");
+            }
             self.report_rotation(endorsed.id(), heard);
         }
         let Some(packet) = self.privacy.take_reminder(self.now) else { return };
@@ -361,7 +365,10 @@ impl Node {
             return;
         }
         match self.privacy.learn_ends(self.now, ends, &self.hooks) {
-            Ok(Some((id, heard))) => self.report_rotation(id, heard),
+            Ok(Some((id, heard))) => {
+                self.hooks.count("key verified with fetched epoch ends");
+                self.report_rotation(id, heard);
+            }
             // There may be another page.
             Ok(None) => self.request_ends(link),
             Err(fault) => self.penalise(link, fault),
@@ -424,9 +431,9 @@ impl Node {
         // No penalty, because the relay cannot check the message.
         let Unsealed::Open { message, key: key @ Some(_) } = opened else { return };
         // Charged only now, so that a sender without the key cannot use up a member's budget.
-        let Some((link, is_new)) = self.circuits.accept(self.now, relay, peer, &self.hooks) else {
-            return;
-        };
+        let accepted = self.circuits.accept(self.now, relay, peer, &self.hooks);
+        let Some(Accepted { link, is_new, replaced }) = accepted else { return };
+        self.close_circuits(Vec::from_iter(replaced));
         if is_new {
             self.on_member_up(link, peer);
         }
