@@ -83,7 +83,8 @@ impl Hostile {
     /// Releases the shares of coins that are due.
     pub(super) fn release_shares(&mut self, now: Time, decisions: &mut Decisions) {
         let Some(mut stranding) = self.stranding.take() else { return };
-        for roll in self.inner[0].state().meta().pending.to_vec() {
+        let pending = self.inner[0].state().meta().pending.to_vec();
+        for roll in pending {
             let key = DiceKeyId { epoch: roll.epoch, version: roll.key_version };
             let Some(secret) = stranding.secrets.get(&key) else { continue };
             // The first roll stays pending, so that there is one to redraw.
