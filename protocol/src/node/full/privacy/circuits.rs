@@ -75,11 +75,13 @@ struct Circuit {
 
 /// The circuit of a received message.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Accepted {
-    pub(super) link: LinkId,
-    pub(super) is_new: bool,
-    /// The circuit that the caller must close to make room.
-    pub(super) replaced: Option<LinkId>,
+pub(super) enum Accepted {
+    Existing(LinkId),
+    /// The caller must close the `replaced` circuit to make room.
+    New {
+        link: LinkId,
+        replaced: Option<LinkId>,
+    },
 }
 
 impl Circuits {
@@ -158,8 +160,8 @@ impl Circuits {
         self.select(|circuit| circuit.relay == relay)
     }
 
-    /// If it has too few circuits of its own, opens one to the next of `candidates` that is connected to
-    /// one of `relays` but not to this node.
+    /// If it has too few circuits of its own, opens one to the next of `candidates` that is
+    /// connected to one of `relays` but not to this node.
     pub(super) fn open_next(
         &mut self,
         now: Time,
@@ -193,7 +195,7 @@ impl Circuits {
         }
         if let Some((link, circuit)) = self.circuits.iter_mut().find(|(_, it)| it.peer == peer) {
             circuit.last_received = now;
-            return Some(Accepted { link: *link, is_new: false, replaced: None });
+            return Some(Accepted::Existing(*link));
         }
         let is_full = hooks.exceeds(self.accepted().count() + 1, MAX_CIRCUITS);
         if is_full && !self.replacements.take(now, &relay, 1) {
@@ -201,7 +203,7 @@ impl Circuits {
         }
         let replaced = is_full.then(|| self.victim()).flatten();
         let link = self.open(Circuit { relay, peer, last_received: now, is_own: false });
-        Some(Accepted { link, is_new: true, replaced })
+        Some(Accepted::New { link, replaced })
     }
 
     pub(super) fn close(&mut self, link: LinkId) {

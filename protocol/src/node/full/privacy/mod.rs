@@ -431,12 +431,15 @@ impl Node {
         // No penalty, because the relay cannot check the message.
         let Unsealed::Open { message, key: key @ Some(_) } = opened else { return };
         // Charged only now, so that a sender without the key cannot use up a member's budget.
-        let accepted = self.circuits.accept(self.now, relay, peer, &self.hooks);
-        let Some(Accepted { link, is_new, replaced }) = accepted else { return };
-        self.close_circuits(Vec::from_iter(replaced));
-        if is_new {
-            self.on_member_up(link, peer);
-        }
+        let link = match self.circuits.accept(self.now, relay, peer, &self.hooks) {
+            Some(Accepted::Existing(link)) => link,
+            Some(Accepted::New { link, replaced }) => {
+                self.close_circuits(Vec::from_iter(replaced));
+                self.on_member_up(link, peer);
+                link
+            }
+            None => return,
+        };
         self.admit(FromPeer::Message(Delivery { link, peer, message, gossip: None, key }));
     }
 }
