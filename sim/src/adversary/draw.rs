@@ -38,21 +38,21 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
             follow_in_calm_network(config, &["unpayable-flood"], 4_000);
             Some(FLOOD)
         }
-        4..8 if is_short && !config.private => {
+        4..9 if is_short && !config.private => {
             follow_in_calm_network(config, &["payment-flood"], 7_000);
             Some(FLOOD)
         }
-        8..14 if is_short => {
+        // It has to lead the first view of an epoch, so many short runs are better than a few long
+        // ones.
+        9..16 if is_short => {
+            follow_in_calm_network(config, &["misplaced-body"], 2_000);
+            config.changes = config.changes.max(2);
+            Some(MISPLACED_BODY)
+        }
+        16..24 if is_short => {
             follow_in_calm_network(config, &["misplaced-body", "early-deal"], 4_000);
             config.players = config.players.max(config.light + config.hostile_players + 3);
             config.changes = config.changes.max(8);
-            Some(MISPLACED_BODY)
-        }
-        // It has to lead the first view of an epoch, so many short runs are better than a few long
-        // ones.
-        14..24 if is_short => {
-            follow_in_calm_network(config, &["misplaced-body"], 2_000);
-            config.changes = config.changes.max(2);
             Some(MISPLACED_BODY)
         }
         24..34 if is_short => {
