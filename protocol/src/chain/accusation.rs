@@ -7,13 +7,14 @@ use alloc::boxed::Box;
 
 use serde::{Deserialize, Serialize};
 
-use super::council::Council;
+use super::council::{Council, Revival};
 use super::execute::{Execution, Terms};
 use super::state::{StateEntry, StateKey};
 use super::{Offence, Rejection};
 use crate::beacon::generation::{Record, RunId, SignedRecord, Statement as Said};
 use crate::beacon::threshold;
-use crate::consensus::{self, Statement, Vote};
+use crate::consensus::branches::naming_epoch;
+use crate::consensus::{self, Decided, Statement, Vote};
 use crate::identity::{Context, Domain, Epoch, PeerId};
 use crate::wire::encode;
 
@@ -50,6 +51,29 @@ impl Accusation {
                 deal.read().ok().map(|record| record.epoch)
             }
         }
+    }
+
+    /// Whether honest validators can have signed it, before and after their network went back in time
+    /// (`docs/epochs.md`, V5). That can happen wherever no fault is tolerated. `end_of` looks up the
+    /// end of an epoch.
+    pub(super) fn may_stem_from_restore<'a>(
+        &self,
+        end_of: impl Fn(Epoch) -> Option<&'a Decided>,
+    ) -> bool {
+        let tolerates_none = |epoch: Epoch| {
+            let closing = end_of(naming_epoch(epoch)).and_then(Decided::as_end);
+            closing.is_some_and(|it| {
+                usize::from(threshold(it.validators.len())) == it.validators.len()
+            })
+        };
+        self.epoch().is_some_and(|epoch| match self {
+            Self::Votes { .. } => tolerates_none(epoch),
+            // The first key of an epoch is generated in the previous one.
+            Self::TwoDeals { .. } => {
+                tolerates_none(epoch) || tolerates_none(Epoch(epoch.0.saturating_sub(1)))
+            }
+            Self::BadDeal { .. } => false,
+        })
     }
 
     /// The offence that it proves against `accused`, if any.
@@ -159,6 +183,16 @@ impl Execution<'_> {
     ) -> Result<(), Rejection> {
         let council = self.writes.council().ok_or(Rejection::OldRules)?;
         let offence = council.judge(self.terms, self.writes.meta().epoch, &accused, accusation)?;
+        let end_of = |epoch| match self.writes.entry(&StateKey::End(epoch)) {
+            Some(StateEntry::End(end)) => Some(&**end),
+            _ => None,
+        };
+        if accusation.may_stem_from_restore(end_of) {
+            if self.revival == Revival::Refused {
+                return Err(Rejection::NothingToProve);
+            }
+            self.revival = Revival::Executed;
+        }
         self.mark(accused, offence);
         Ok(())
     }

@@ -17,6 +17,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::jump::Doubt;
 use super::{Consensus, Entry, Message, Output, Vote};
 use crate::block::{ValidatorIndex, View};
 use crate::identity::{Domain, Signature};
@@ -124,7 +125,7 @@ impl Consensus {
 
     fn override_loss(&mut self) {
         self.overridden = true;
-        self.must_jump = true;
+        self.jump.require(Doubt::Loss);
         self.is_unsure = false;
         self.memory = Memory::Intact;
         self.persist(Entry::Overridden);
@@ -137,11 +138,17 @@ impl Consensus {
     pub(super) fn check_own_vote(&mut self, vote: &Vote) {
         let mine = self.index() == Some(vote.voter);
         if mine && !self.overridden && self.may_vote_in(vote.view()) && !self.is_counted(vote) {
-            // A restart must not forget the loss: the journal looks complete to the host.
-            self.persist(Entry::Barred { maximum: UNKNOWN });
-            self.is_impersonated = true;
-            self.start_recovery();
+            self.on_impersonation();
         }
+    }
+
+    /// Starts recovery, because a vote with this node's key is missing from its journal.
+    pub(super) fn on_impersonation(&mut self) {
+        // A restart must not forget the loss: the journal looks complete to the host.
+        self.persist(Entry::Barred { maximum: UNKNOWN });
+        self.overridden = false;
+        self.is_impersonated = true;
+        self.start_recovery();
     }
 
     /// Stops voting, and asks the others for their views.

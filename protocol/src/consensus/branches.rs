@@ -1,9 +1,9 @@
-//! Branches of a chain whose only validator was restored from a backup (`docs/consensus.md`,
-//! "Restoring the only validator").
+//! Branches of a chain whose validators have gone back in time (`docs/consensus.md`, "Going back in
+//! time").
 //!
-//! That validator first fetches the blocks that its peers still have. Then it jumps past every view
-//! that it can have used, so that no coin repeats, and the branch with the higher views is the
-//! current one. A node halts on a finalized header of a newer branch, and ignores older branches.
+//! Those validators [jump](super::jump) past every view that they can have used, so the branch with
+//! the higher views is the current one. A node halts on a block of a newer branch, and ignores older
+//! branches.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +12,6 @@ use super::{Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
 use crate::block::{Header, Height, View};
 use crate::identity::{Context, Epoch};
 use crate::link::{Fault, LinkId};
-use crate::time::Time;
 
 /// The reason with which a node halts when the network's only validator has abandoned its blocks.
 pub const RESTORED_GAME: &str = "the game was probably restored from a backup: its host no longer \
@@ -20,9 +19,7 @@ pub const RESTORED_GAME: &str = "the game was probably restored from a backup: i
     continue with the restored game, run `bitcraps store reset` and start the node again";
 
 /// The minimum number of views in a jump. Timeouts never skip as many.
-const MIN_JUMP: u64 = 1 << 20;
-/// The highest view that a clock can select. JavaScript still reads the views above it exactly.
-const MAX_TARGET: u64 = 7 << 50;
+pub(super) const MIN_JUMP: u64 = 1 << 20;
 
 /// Whether there may be a jump between these views.
 pub(crate) const fn is_jump(from: View, to: View) -> bool {
@@ -36,57 +33,80 @@ pub(crate) fn conflicts(own: &Header, other: &Header) -> bool {
         || (other.height == own.height.next() && other.parent.hash != own.hash())
 }
 
-/// Explains why a node halts when `validators` have finalized two chains.
-pub(crate) fn conflict_reason(validators: &ValidatorSet, height: Height) -> String {
-    match validators.len() {
-        1 => RESTORED_GAME.into(),
-        n => format!(
-            "two conflicting chains were finalized at height {height}: at least {} of the {n} \
-             validators signed both, so this network cannot be trusted",
-            n - 2 * validators.faults()
-        ),
+/// Whether a block of view `other` that conflicts with one of view `own` is on an older branch.
+pub(crate) fn is_older(validators: &ValidatorSet, own: View, other: View) -> bool {
+    is_jump(other, own) || (validators.len() == 1 && other < own)
+}
+
+/// Explains why a node in view `own` halts on a conflicting block.
+pub(crate) fn conflict_reason(validators: &ValidatorSet, own: View, other: &Header) -> String {
+    let n = validators.len();
+    if n == 1 || is_jump(own, other.view) || is_jump(other.view, own) {
+        return RESTORED_GAME.into();
+    }
+    format!(
+        "two conflicting chains were finalized at height {}: at least {} of the {n} validators \
+         signed both, so this network cannot be trusted",
+        other.height,
+        n - 2 * validators.faults()
+    )
+}
+
+/// Whether `decided` claims to be on its validators' chain. A sole validator builds on every block
+/// that it notarizes, but may jump before it has finalized one.
+pub(crate) fn claims_finality(decided: &Decided, validators: &ValidatorSet) -> bool {
+    decided.finalization.is_some() || validators.len() == 1
+}
+
+/// Verifies the certificate with which `decided` [claims finality](claims_finality).
+pub(crate) fn is_certified(
+    decided: &Decided,
+    validators: &ValidatorSet,
+    context: &Context,
+) -> bool {
+    let Decided { block, notarization, finalization } = decided;
+    let own = (block.header.view, block.hash());
+    match finalization {
+        Some(it) => (it.view, it.block) == own && it.verify(validators, context, |_| false).is_ok(),
+        None => {
+            (notarization.view, notarization.block) == own
+                && notarization.verify(validators, context, |_| false).is_ok()
+        }
     }
 }
 
+/// The epoch whose end names the validators of `epoch`. The first end changes only the rules.
+pub(crate) const fn naming_epoch(epoch: Epoch) -> Epoch {
+    Epoch(epoch.0.saturating_sub(1))
+}
+
+/// The validators that `end` names, if their return to an earlier epoch stops the `current` ones.
+/// Where faults are tolerated, former validators must not be able to halt anybody.
+pub(crate) fn indispensable(
+    end: &Decided,
+    current: &ValidatorSet,
+    context: &Context,
+) -> Option<ValidatorSet> {
+    let members = end.as_end()?.validators.into_vec();
+    let overlaps = members.iter().any(|peer| current.index(peer).is_some());
+    let earlier = ValidatorSet::new(members, context).with_hooks(current.hooks().clone());
+    (overlaps && current.faults() == 0 && earlier.faults() == 0).then_some(earlier)
+}
+
 impl Consensus {
-    pub(super) fn is_only_validator(&self) -> bool {
-        self.signer.is_some() && self.validators.len() == 1
-    }
-
-    /// When the jump is due, if one is pending. Each fetched block postpones it.
-    pub(super) fn jump_at(&self) -> Option<Time> {
-        let is_pending = self.must_jump && self.overridden && self.is_only_validator();
-        is_pending.then(|| self.pacemaker.idle_until(false))
-    }
-
-    /// Nullifies all views up to the time in microseconds. Views advance more slowly than that, so
-    /// this also passes the views of earlier restores, which the backup may not show.
-    pub(super) fn try_jump(&mut self) {
-        if self.jump_at().is_some_and(|at| at <= self.now) {
-            let micros = self.clock(self.now).0.saturating_mul(1_000).min(MAX_TARGET);
-            self.restore_view(View(micros.max(self.view.0 + MIN_JUMP)), None);
-            self.nullify();
-        }
-    }
-
-    /// Whether this is a restored sole validator, to which peers can only send an abandoned branch.
-    pub(super) fn has_jumped(&self) -> bool {
-        self.overridden && self.is_only_validator() && !self.must_jump
-    }
-
-    /// Whether a restored sole validator drops this message. Its old votes would be evidence
-    /// against it, and its old certificates would make it wait for blocks that may never come.
-    pub(super) fn ignores(&self, message: &Message) -> bool {
-        if !self.overridden || !self.is_only_validator() {
-            return false;
-        }
+    /// Whether this message is dropped, because it may be of an abandoned branch.
+    ///
+    /// A sole validator's lost votes would be evidence against it, and their certificates would make
+    /// it wait for blocks that may never come.
+    pub(super) fn ignores(&self, link: LinkId, message: &Message) -> bool {
         match message {
-            Message::Decided(blocks) => self.has_jumped() || !self.is_extended_by(blocks),
-            Message::Proposal(_)
+            Message::Decided(blocks) if self.is_only_validator() => !self.may_fetch(blocks),
+            Message::Decided(_)
+            | Message::Proposal(_)
             | Message::Vote(_)
             | Message::Certificate(_)
             | Message::Block(_)
-            | Message::Gathered(_) => true,
+            | Message::Gathered(_) => self.is_only_validator() || self.distrusts(link),
             Message::Status(_)
             | Message::Request(_)
             | Message::Holdings(_)
@@ -96,18 +116,35 @@ impl Consensus {
         }
     }
 
-    fn is_extended_by(&self, blocks: &[Decided]) -> bool {
-        let mut previous = None;
-        blocks.iter().all(|Decided { block, .. }| {
-            let parent = block.closing().map_or(block.header.parent, |it| it.last).hash;
-            previous.replace(block.hash()) == Some(parent) || self.tree.header(&parent).is_some()
-        })
+    /// Whether blocks and snapshots from this link could lead the node onto an abandoned branch.
+    pub(crate) fn distrusts(&self, link: LinkId) -> bool {
+        self.has_jumped() || self.trusts_only_validators() && !self.is_validator_link(link)
+    }
+
+    /// Whether this node is below a jump, and can get the branch after it from its validators.
+    pub(super) fn trusts_only_validators(&self) -> bool {
+        if self.signer.is_some() {
+            return self.is_between_branches();
+        }
+        let root = self.tree.root().view;
+        let may_have_jumped =
+            |link| self.sync.announced_view(link).is_none_or(|it| is_jump(root, it));
+        let peers = self.validators.indexes().filter_map(|index| self.validators.peer(index));
+        self.validators.faults() == 0
+            && peers.filter_map(|it| self.sync.link_to(it)).any(may_have_jumped)
+    }
+
+    pub(super) fn is_validator_link(&self, link: LinkId) -> bool {
+        self.sync.peer(link).is_some_and(|peer| self.validators.index(&peer).is_some())
     }
 
     /// Returns a neighbour's status without the progress that it made on an older branch. If it
     /// claims a newer branch that block sync would not fetch, requests the proof.
     pub(super) fn compare_status(&mut self, link: LinkId, status: Status) -> Status {
         let Header { view, height, .. } = *self.tree.root();
+        if self.has_jumped() && status.view > self.view {
+            self.request_certificate(link);
+        }
         if self.has_jumped() || is_jump(status.view, view) {
             let finalized = status.finalized.min(height);
             return Status { view: status.view.min(self.view), finalized };
@@ -121,39 +158,56 @@ impl Consensus {
     /// Handles received blocks if they are of another branch. Returns whether they are.
     pub(super) fn on_other_branch(&mut self, link: LinkId, blocks: &[Decided]) -> bool {
         let root = *self.tree.root();
-        if self.signer.is_some() || root.height == Height(0) {
-            return false;
-        }
-        let other = blocks.iter().find_map(|Decided { block, finalization, .. }| {
-            let header = &block.header;
+        let is_other = |decided: &&Decided| {
+            let (block, header) = (&decided.block, &decided.block.header);
             let is_old_end = block.is_closing() && is_jump(header.view, root.view);
-            let is_other = header.epoch == self.epoch() && (is_old_end || conflicts(&root, header));
-            Some((header, finalization.as_ref().filter(|_| is_other)?))
-        });
-        let Some((header, finalization)) = other else { return false };
-        let is_final = (finalization.view, finalization.block) == (header.view, header.hash())
-            && finalization.verify(&self.validators, &self.context, |_| false).is_ok();
-        if !is_final {
+            header.epoch == self.epoch()
+                && (is_old_end || root.height > Height(0) && conflicts(&root, header))
+                && claims_finality(decided, &self.validators)
+        };
+        let Some(other) = blocks.iter().find(is_other) else { return false };
+        let header = &other.block.header;
+        let is_older = is_older(&self.validators, root.view, header.view);
+        if self.signer.is_some() {
+            return is_older;
+        }
+        // Validators may return to a branch that a later one had replaced.
+        let is_from_authority = self.validators.faults() == 0 && self.is_validator_link(link);
+        if !is_certified(other, &self.validators, &self.context) {
             self.blame(link, Fault::BadBlock);
-        } else if header.view >= root.view || self.validators.len() > 1 {
-            self.halt(conflict_reason(&self.validators, header.height));
+        } else if !is_older || is_from_authority {
+            self.halt(conflict_reason(&self.validators, root.view, header));
+        } else if self.sync.announced_view(link).is_some_and(|view| is_jump(root.view, view)) {
+            self.disputed = Some(root.height);
         }
         true
     }
 
-    /// Halts if the only validator has jumped in an earlier epoch, and so has lost this one.
+    /// Whether a neighbour claims that the validators have returned to an older branch. Only they can
+    /// confirm that.
+    pub(crate) fn is_branch_disputed(&self) -> bool {
+        self.disputed == Some(self.tree.root().height)
+    }
+
+    /// Halts if a validator has jumped in an earlier epoch, and so has lost this one.
     pub(super) fn check_earlier_vote(&mut self, link: LinkId, epoch: Epoch, vote: Vote) {
-        let root = self.tree.root();
-        let is_suspect = self.signer.is_none()
-            && self.validators.len() == 1
-            && root.epoch == self.epoch()
-            && is_jump(root.view, vote.view());
-        // The earlier epoch may have had other validators, so a bad signature is not a fault.
-        if is_suspect && self.sync.may_be_sent_votes(link, self.now, self.config.answer_timeout) {
-            let context = Context { epoch, ..self.context };
-            if vote.verify(&self.validators, &context).is_some() {
-                self.halt(RESTORED_GAME.into());
-            }
+        let Some((start, end)) = self.ends.get(&naming_epoch(epoch)).zip(self.ends.get(&epoch))
+        else {
+            return;
+        };
+        let newest = self.tree.root().view.max(end.block.header.view);
+        if !is_jump(newest, vote.view())
+            || !self.sync.may_be_sent_votes(link, self.now, self.config.answer_timeout)
+        {
+            return;
+        }
+        let context = Context { epoch, ..self.context };
+        let Some(earlier) = indispensable(start, &self.validators, &context) else { return };
+        let voter = earlier.peer(vote.voter).and_then(|peer| self.validators.index(&peer));
+        // That epoch may have had other validators on the sender's branch, so a bad signature is not
+        // a fault.
+        if voter.is_some() && voter != self.index() && vote.verify(&earlier, &context).is_some() {
+            self.halt(RESTORED_GAME.into());
         }
     }
 }

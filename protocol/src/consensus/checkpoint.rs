@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::amnesia::{Memory, UNKNOWN};
 use super::ballot::Cast;
+use super::jump::Doubt;
 use super::restore::Misplaced;
 use super::{Certificate, Consensus, Entry, Notarization, Vote};
 use crate::block::{BlockHash, Header, View};
@@ -124,7 +125,9 @@ impl Consensus {
         for vote in votes.into_vec() {
             self.restore_vote(vote)?;
         }
-        self.must_jump |= overridden && cast == Cast::default();
+        if overridden && cast == Cast::default() {
+            self.jump.require(Doubt::Loss);
+        }
         self.is_unsure &= !overridden;
         self.ballot.resume(cast);
         self.overridden = overridden;

@@ -10,6 +10,9 @@ use crate::time::{BlockTime, Time};
 /// While agreed time is ahead of the wall clock, it runs slower by one part in this many.
 const SLOWER_BY: u64 = 10;
 
+/// A wall clock that is further behind agreed time than this was set back.
+const MAX_SKEW_MS: u64 = 60_000;
+
 #[derive(Debug, Default)]
 pub(super) struct Clock {
     /// The last known wall clock, and when it was reported.
@@ -33,14 +36,29 @@ impl Clock {
 
     /// The timestamp for a vote; zero while the wall clock is unknown.
     pub(super) fn read(&self, now: Time) -> BlockTime {
-        let since = |at| u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX);
-        let Some((wall, at)) = self.wall else { return BlockTime::default() };
-        let wall = wall.plus_millis(since(at));
+        let Some(wall) = self.wall(now) else { return BlockTime::default() };
         self.ahead.map_or(wall, |(agreed, at)| {
-            let elapsed = since(at);
+            let elapsed = millis_between(at, now);
             wall.max(agreed.plus_millis(elapsed - elapsed / SLOWER_BY))
         })
     }
+
+    pub(super) const fn is_known(&self) -> bool {
+        self.wall.is_some()
+    }
+
+    /// Whether the wall clock is unknown, or was set back to long before `agreed`.
+    pub(super) fn is_far_behind(&self, now: Time, agreed: BlockTime) -> bool {
+        self.wall(now).is_none_or(|wall| wall.plus_millis(MAX_SKEW_MS) < agreed)
+    }
+
+    fn wall(&self, now: Time) -> Option<BlockTime> {
+        self.wall.map(|(wall, at)| wall.plus_millis(millis_between(at, now)))
+    }
+}
+
+fn millis_between(earlier: Time, later: Time) -> u64 {
+    u64::try_from(later.since(earlier).as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

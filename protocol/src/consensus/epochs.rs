@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::amnesia::{Memory, UNKNOWN};
 use super::branches::is_jump;
+use super::jump::Doubt;
 use super::restore::Misplaced;
 use super::{
     Block, Certificate, Consensus, Decided, Entry, Message, Output, Request, Status, ValidatorSet,
@@ -191,8 +192,11 @@ impl Consensus {
             self.observations = before.observations;
         }
         self.overridden = before.overridden && ended.remembers;
+        self.jump = before.jump.renewed();
         // Views continue from the last ordinary block, which undoes a jump among closing blocks.
-        self.must_jump = before.must_jump || is_jump(root.0.view, ended.end.block.header.view);
+        if is_jump(closing.last.view, ended.end.block.header.view) {
+            self.jump.require(Doubt::Restart);
+        }
         self.is_unsure = !ended.remembers;
         if self.is_unsure && self.signer.is_some() {
             self.memory = Memory::Barred { maximum: UNKNOWN };

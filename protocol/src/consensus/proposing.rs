@@ -460,7 +460,9 @@ impl Consensus {
     pub(super) fn settle(&mut self, view: View) {
         self.ballot.settle(view);
         self.settled = self.rounds.remove(&view);
-        self.rounds = self.rounds.split_off(&self.oldest_kept_view());
+        // Below a jump, no later finalization may come that covers the rest of a fetched batch.
+        let oldest = if is_jump(view, self.view) { view.next() } else { self.oldest_kept_view() };
+        self.rounds = self.rounds.split_off(&oldest);
         self.unfinalized = self.unfinalized.split_off(&view.next());
     }
 

@@ -7,6 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::amnesia::{Memory, Past};
+use super::jump::Doubt;
 use super::pacemaker::Pacemaker;
 use super::tree::Verdict;
 use super::{
@@ -96,7 +97,7 @@ impl Consensus {
             Entry::Overridden => {
                 self.memory = Memory::Intact;
                 self.overridden = true;
-                self.must_jump = true;
+                self.jump.require(Doubt::Loss);
                 self.is_unsure = false;
             }
         }
@@ -109,6 +110,10 @@ impl Consensus {
         self.skips = None;
         self.journal = Journal::holding(records);
         self.pacemaker = Pacemaker::new(self.config, now);
+        self.jump.resume(now);
+        if records > 0 {
+            self.jump.require(Doubt::Restart);
+        }
         self.apply_past(past);
         self.outputs.push_back(Output::Entered(self.view));
         // A sole validator finds its quorum in the journal, and receives no vote that would trigger
@@ -140,6 +145,10 @@ impl Consensus {
     }
 
     fn restore_notarization(&mut self, notarization: &Notarization) {
+        // A sole validator lacks only blocks of a lost branch, which nobody need ever send it.
+        if self.is_only_validator() && self.tree.header(&notarization.block).is_none() {
+            return;
+        }
         self.tree.certify(notarization);
         if notarization.view > self.highest_view() {
             self.highest = Some(notarization.clone());
@@ -156,7 +165,7 @@ impl Consensus {
             return Err(Misplaced::Vote);
         }
         self.ballot.record(&vote);
-        self.must_jump = false;
+        self.jump.on_vote();
         let view = vote.view();
         self.rounds.entry(view).or_default().keep(Verified::from_journal(vote));
         match vote.statement {

@@ -8,7 +8,10 @@ use alloc::vec::Vec;
 use super::{Found, Lack, LightAnswer, Subject, Trail};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
-use crate::consensus::branches::{conflict_reason, conflicts, is_jump};
+use crate::consensus::branches::{
+    RESTORED_GAME, claims_finality, conflict_reason, conflicts, indispensable, is_certified,
+    is_jump, is_older, naming_epoch,
+};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch};
@@ -234,7 +237,7 @@ impl Follower {
         let is_last = self.height() <= closing.height;
         let known = self.header(closing.height);
         if !is_last || known.is_some_and(|known| known.hash() != closing.last.hash) {
-            return Err(self.contradiction(closing.height));
+            return Err(self.contradiction(&Header { height: closing.height, ..end.block.header }));
         }
         if let Some(milestone) = self.milestone.filter(|it| it.contradicts(&closing)) {
             return Err(Lie::Contradiction(milestone.contradiction()));
@@ -320,18 +323,17 @@ impl Follower {
         let fits = self.header(header.height).is_none_or(|known| known == header)
             && parent.is_none_or(|parent| parent.hash() == header.parent.hash)
             && self.tip().is_none_or(|tip| !conflicts(tip, header));
-        if fits { Ok(()) } else { Err(self.contradiction(header.height)) }
+        if fits { Ok(()) } else { Err(self.contradiction(header)) }
     }
 
-    fn contradiction(&self, height: Height) -> Lie {
-        Lie::Contradiction(conflict_reason(&self.validators, height))
+    fn contradiction(&self, header: &Header) -> Lie {
+        let own = self.tip().map_or(header.view, |tip| tip.view);
+        Lie::Contradiction(conflict_reason(&self.validators, own, header))
     }
 
     /// Whether a header, if it conflicts with the tip, is of a branch that a restore has replaced.
     fn is_superseded(&self, header: &Header) -> bool {
-        self.tip().is_some_and(|tip| {
-            is_jump(header.view, tip.view) || (self.validators.len() == 1 && header.view < tip.view)
-        })
+        self.tip().is_some_and(|tip| is_older(&self.validators, tip.view, header.view))
     }
 
     /// Whether a header is of such a branch. Anybody may still have one, so it is ignored.
@@ -339,34 +341,40 @@ impl Follower {
         self.is_superseded(header) && self.compare(header).is_err()
     }
 
-    /// Checks that a block is not on a newer branch. It is verified only if it is, and never added.
-    pub(crate) fn check_branch(&self, decided: &Decided) -> Result<(), Lie> {
+    /// Checks that a block is not on a newer branch, or on any other if it `is_current`. It is verified
+    /// only if it is, and never added.
+    pub(crate) fn check_branch(&self, decided: &Decided, is_current: bool) -> Result<(), Lie> {
         let header = &decided.block.header;
-        let Some(finalization) = &decided.finalization else { return Ok(()) };
-        if header.epoch != self.epoch() || self.is_superseded(header) {
+        if header.epoch != self.epoch()
+            || !claims_finality(decided, &self.validators)
+            || !is_current && self.is_superseded(header)
+        {
             return Ok(());
         }
-        self.compare(header).map_err(|conflict| match self.is_signed(header, finalization) {
-            true => conflict,
-            false => Lie::Unproven(Fault::BadCertificate),
+        self.compare(header).map_err(|conflict| {
+            match is_certified(decided, &self.validators, &self.context) {
+                true => conflict,
+                false => Lie::Unproven(Fault::BadCertificate),
+            }
         })
     }
 
-    /// Fails if the only validator has jumped in an earlier epoch, and so has lost this one.
+    /// Fails if the validators have jumped in an earlier epoch, and so have lost this one.
     fn check_earlier(&self, trail: &Trail) -> Result<(), Lie> {
-        let Some((tip, last)) = self.tip().zip(trail.headers.last()) else { return Ok(()) };
-        let is_lost = self.validators.len() == 1
-            && tip.epoch == self.epoch()
-            && is_jump(tip.view, last.view)
-            && self.is_signed(last, &trail.finalization);
-        if is_lost { Err(self.contradiction(last.height)) } else { Ok(()) }
-    }
-
-    /// Whether the current validators finalized a header, in that header's epoch.
-    fn is_signed(&self, header: &Header, finalization: &Finalization) -> bool {
-        let context = Context { epoch: header.epoch, ..self.context };
-        (finalization.view, finalization.block) == (header.view, header.hash())
-            && finalization.verify(&self.validators, &context, |_: &_| false).is_ok()
+        let end_of = |epoch: Epoch| self.ends.get(usize::try_from(epoch.0).ok()?);
+        let is_lost = || {
+            let last = trail.headers.last()?;
+            let newest = end_of(last.epoch)?.block.header.view.max(self.tip()?.view);
+            let start = end_of(naming_epoch(last.epoch)).filter(|_| is_jump(newest, last.view))?;
+            let context = Context { epoch: last.epoch, ..self.context };
+            let earlier = indispensable(start, &self.validators, &context)?;
+            let is_signed = trail.finalization.verify(&earlier, &context, |_: &_| false).is_ok();
+            Some(is_signed && trail.is_linked())
+        };
+        match is_lost() {
+            Some(true) => Err(Lie::Contradiction(RESTORED_GAME.into())),
+            Some(false) | None => Ok(()),
+        }
     }
 
     /// Verifies the response to a request for `subject`, in which this node reported height

@@ -41,7 +41,11 @@ impl Consensus {
             self.sync.turns = Turns::new();
             return;
         }
-        let has_more = |link: &Link| link.has_reached(from) && !link.has_declined;
+        let trusts_all = !self.trusts_only_validators();
+        let has_more = |link: &Link| {
+            let is_trusted = trusts_all || self.validators.index(&link.peer).is_some();
+            link.has_reached(from) && !link.has_declined && is_trusted
+        };
         let ahead = self.sync.links.iter_mut().filter(|(_, link)| has_more(link));
         let Some((&link, known)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
         known.backoff = known.backoff.max(inherited_backoff);
@@ -88,10 +92,12 @@ impl Consensus {
     /// Whether a snapshot is needed because all neighbours that are ahead lack the next block.
     pub(crate) fn needs_state(&self) -> bool {
         let next = self.next_unknown_height();
-        let mut ahead = self.sync.links.values().filter(|link| link.has_reached(next));
+        let is_ahead =
+            |(id, link): &(&LinkId, &Link)| link.has_reached(next) && !self.distrusts(**id);
+        let mut ahead = self.sync.links.iter().filter(is_ahead);
         self.sync.lacked == Some(next)
             && self.sync.claimed >= Some(next)
-            && ahead.all(|link| link.lacks == Some(next))
+            && ahead.all(|(_, link)| link.lacks == Some(next))
     }
 
     /// Handles a response with finalized blocks. Each must be intact and have valid certificates.
@@ -127,6 +133,9 @@ impl Consensus {
             }
             if is_news && !follows {
                 return self.restart_gathering(link);
+            }
+            if is_news {
+                self.note_fetched_block(link);
             }
             self.sync.received = height;
             self.sync.received_from = Some(link);

@@ -15,7 +15,8 @@ use core::mem;
 use core::ops::Bound;
 use core::time::Duration;
 
-use super::{Block, Certificate, Consensus, Message, Output, Request, Status};
+use super::jump::OFFER;
+use super::{Block, Certificate, Consensus, Message, Output, Request, Status, ValidatorSet};
 use crate::block::{BlockHash, Height, View};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
@@ -74,6 +75,10 @@ struct Link {
     /// The view that it claims to be in; reset to 0 until its next status if it does not send the
     /// certificate.
     view: View,
+    /// The highest view in its statuses, of any epoch.
+    announced: Option<View>,
+    /// Whether it has offered to jump in this epoch.
+    offers_jump: bool,
     /// The height of a block that it reported as unavailable, after pruning or a snapshot download.
     lacks: Option<Height>,
     /// Whether it reported that since its last status. If so, no blocks are requested from it.
@@ -210,6 +215,7 @@ impl Sync {
     /// Resets the state for a new epoch, retaining the neighbours.
     pub(super) fn renewed(self, now: Time) -> Self {
         let renew = |link: Link| Link {
+            announced: link.announced,
             rank: link.rank,
             backoff: link.backoff,
             throttle: link.throttle,
@@ -253,6 +259,29 @@ impl Sync {
         }
     }
 
+    /// The neighbour on this link.
+    pub(super) fn peer(&self, link: LinkId) -> Option<PeerId> {
+        self.links.get(&link).map(|known| known.peer)
+    }
+
+    /// Records the view in a neighbour's status.
+    pub(super) fn announce(&mut self, link: LinkId, view: View) {
+        if let Some(known) = self.links.get_mut(&link) {
+            known.announced = known.announced.max(Some(view));
+        }
+    }
+
+    /// The highest view that a neighbour has announced, in any epoch.
+    pub(super) fn announced_view(&self, link: LinkId) -> Option<View> {
+        self.links.get(&link)?.announced
+    }
+
+    /// The number of `validators` that have offered to jump.
+    pub(super) fn offers_to_jump(&self, validators: &ValidatorSet) -> usize {
+        let offers = |peer| self.links.values().any(|link| link.peer == peer && link.offers_jump);
+        validators.indexes().filter(|index| validators.peer(*index).is_some_and(offers)).count()
+    }
+
     /// A direct link to this peer.
     pub(super) fn link_to(&self, peer: PeerId) -> Option<LinkId> {
         self.links.iter().find(|(_, link)| link.peer == peer).map(|(link, _)| *link)
@@ -287,6 +316,8 @@ impl Link {
             backoff: 0,
             status: None,
             view: View(0),
+            announced: None,
+            offers_jump: false,
             lacks: None,
             has_declined: false,
             rank: 0,
@@ -350,6 +381,7 @@ impl Consensus {
     }
 
     fn send_status(&mut self, link: LinkId) {
+        self.offer_jump(link);
         let message = Message::Status(self.status());
         self.outputs.push_back(Output::Send { link, message });
     }
@@ -561,6 +593,9 @@ impl Consensus {
     }
 
     fn on_request(&mut self, link: LinkId, request: Request) {
+        if let Some(known) = self.sync.links.get_mut(&link) {
+            known.offers_jump |= request == OFFER;
+        }
         if !self.sync.may_respond(link, self.now) {
             return;
         }

@@ -10,7 +10,13 @@ use crate::beacon::generation::{Generation, Stage};
 use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
+use crate::identity::PeerId;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
+
+const AWAITS_LOST_BLOCKS: &str = "the game went back to an earlier state, and waits about 20 s for \
+    nodes that have later blocks: friends should start their nodes now";
+const DISPUTED_BRANCH: &str = "a peer has other blocks than this node, and claims that they are \
+    current: the game may have been restored from a backup. Connect to its host to find out";
 
 impl Node {
     /// Returns the node's current status.
@@ -81,6 +87,12 @@ impl Node {
         if let Some(reason) = self.consensus.abstains() {
             return format!("this validator does not vote: {reason}");
         }
+        if self.consensus.awaits_lost_blocks() {
+            return AWAITS_LOST_BLOCKS.to_string();
+        }
+        if self.consensus.is_branch_disputed() {
+            return DISPUTED_BRANCH.to_string();
+        }
         let validators = self.consensus.validators();
         let reachable = self
             .mesh
@@ -98,6 +110,18 @@ impl Node {
             return describe_stranded(self.chain.state()).unwrap_or_default();
         }
         reason
+    }
+
+    /// Returns whether this is the only validator, and waits for peers to send the blocks that its
+    /// journal lacks.
+    pub fn awaits_lost_blocks(&self) -> bool {
+        self.consensus.awaits_lost_blocks()
+    }
+
+    /// Returns the peers that have sent this process such blocks, and how many each has sent. A peer
+    /// may have withheld later ones.
+    pub fn recovered_blocks(&self) -> impl Iterator<Item = (PeerId, u64)> {
+        self.consensus.fetched_blocks()
     }
 
     fn is_at_stranded_table(&self) -> bool {

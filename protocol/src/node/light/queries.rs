@@ -48,6 +48,8 @@ pub(super) struct Peer {
     sends_slices: bool,
     /// The outstanding header request: this node's height, and the time when it was sent.
     request: Option<(Height, Time)>,
+    /// Until when its first proof is awaited, if it has sent none.
+    awaited_until: Option<Time>,
 }
 
 /// A pending query.
@@ -199,6 +201,9 @@ impl LightNode {
         }
         // Ignore late responses.
         let Some(min_height) = min_height else { return };
+        if self.distrusts(link) {
+            return self.retry_elsewhere(&ids, NoProof::Lack(Lack::Behind));
+        }
         if self.request_slices(link, &answer.found) && !matches!(answer.found, Found::Absent(_)) {
             // Retry; the proof now fits.
             for (_, query) in self.queries.iter_mut().filter(|(id, _)| ids.contains(id)) {
@@ -221,6 +226,7 @@ impl LightNode {
         self.report_progress(before);
         match judged {
             Ok(Judged::Proven(proven)) => {
+                self.peers.entry(link).and_modify(|peer| peer.awaited_until = None);
                 self.mutes.note(&subject, &proven);
                 ids.into_iter().for_each(|id| self.complete(id, &proven));
             }
@@ -231,6 +237,21 @@ impl LightNode {
             }
             Err(Lie::Contradiction(reason)) => self.halt(reason),
         }
+    }
+
+    /// Whether headers from this link are ignored, because those of a trusted validator are on their
+    /// way. Another peer may be on a branch that the validators have abandoned.
+    pub(super) fn distrusts(&self, link: LinkId) -> bool {
+        let is_awaited = |(id, peer): (&LinkId, &Peer)| {
+            peer.awaited_until.is_some_and(|until| self.now < until) && self.is_validator_link(*id)
+        };
+        self.follower.validators().faults() == 0
+            && !self.is_validator_link(link)
+            && self.peers.iter().any(is_awaited)
+    }
+
+    pub(super) fn is_validator_link(&self, link: LinkId) -> bool {
+        self.mesh.peer(link).is_some_and(|peer| self.follower.validators().index(&peer).is_some())
     }
 
     /// Answers a query with the proven response to its request.
@@ -347,7 +368,9 @@ impl LightNode {
     /// Adds a peer behind all others.
     pub(super) fn add_peer(&mut self, link: LinkId) {
         let turn = self.next_turn();
-        self.peers.insert(link, Peer { query_turn: turn, poll_turn: turn, ..Peer::default() });
+        let awaited_until = Some(self.now + QUERY_TIMEOUT);
+        let peer = Peer { query_turn: turn, poll_turn: turn, awaited_until, ..Peer::default() };
+        self.peers.insert(link, peer);
     }
 
     /// Forgets a peer, so that its queries go to others.

@@ -89,7 +89,11 @@ impl LightNode {
                 }
             }
             Ok(Packet::Consensus(Message::Decided(blocks))) => {
-                match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it)) {
+                // Validators may return to a branch that a later one had replaced.
+                let is_current =
+                    self.is_validator_link(link) && self.follower.validators().faults() == 0;
+                match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it, is_current))
+                {
                     Ok(()) => {}
                     Err(Lie::Unproven(fault)) => self.penalise(link, fault),
                     Err(Lie::Contradiction(reason)) => self.halt(reason),

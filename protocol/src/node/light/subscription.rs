@@ -200,6 +200,7 @@ impl LightNode {
 
     pub(super) fn on_push_message(&mut self, link: LinkId, message: PushMessage) {
         let (now, is_empty) = (self.now, self.subscriber.is_empty());
+        let is_distrusted = self.distrusts(link);
         let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return };
         match message {
             PushMessage::Offer => {
@@ -221,7 +222,7 @@ impl LightNode {
             }
             // It was sent before the peer had the latest subscription.
             PushMessage::Push(push) if push.id < feed.id || feed.sequence.is_none() => {}
-            PushMessage::Push(push) if Some(push.sequence) != feed.sequence => {
+            PushMessage::Push(push) if Some(push.sequence) != feed.sequence || is_distrusted => {
                 feed.suspend(now + RETRY_DELAY);
             }
             // Other players decide how often the subscribed entries change.

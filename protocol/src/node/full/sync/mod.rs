@@ -239,7 +239,7 @@ impl Node {
     }
 
     pub(super) fn on_snapshot(&mut self, link: LinkId, certified: Certified) {
-        if !self.sync.fetcher.take_request(link) {
+        if !self.sync.fetcher.take_request(link) || self.consensus.distrusts(link) {
             return;
         }
         match certified.header.epoch.cmp(&self.consensus.epoch()) {
@@ -322,7 +322,10 @@ impl Node {
         let Some((certified, ends)) = proof else { return };
         let Header { epoch, height, view, time, .. } = certified.header;
         // A higher block of an earlier view is on an abandoned branch.
-        if height <= self.consensus.finalized().height || view <= self.consensus.finalized().view {
+        if height <= self.consensus.finalized().height
+            || view <= self.consensus.finalized().view
+            || self.consensus.has_jumped()
+        {
             return;
         }
         for end in ends.into_iter().take_while(|end| end.block.header.epoch < epoch) {
