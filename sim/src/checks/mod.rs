@@ -3,6 +3,7 @@
 //! run. The [`oracle`](crate::oracle) checks the effects of final blocks.
 
 mod agreement;
+mod branches;
 mod clocks;
 mod closing;
 mod dice;
@@ -37,6 +38,7 @@ use crate::plan::Roles;
 use crate::world::Place;
 
 use agreement::Agreement;
+pub(crate) use branches::Branches;
 use clocks::Clocks;
 use closing::ClosingTables;
 use dice::DiceTable;
@@ -83,6 +85,8 @@ pub struct Checks {
     /// The hostile nodes that sound ones have found out.
     pub caught: Caught,
     nullified: BTreeSet<(Epoch, View)>,
+    /// Whether there may be several chains, which these checks cannot follow.
+    has_ended: bool,
     violation: Option<Violation>,
 }
 
@@ -90,7 +94,7 @@ pub struct Checks {
 const AUDITED_ACCOUNTS: usize = 128;
 
 /// The result of a check.
-type Verdict = Result<(), (Check, String)>;
+pub(crate) type Verdict = Result<(), (Check, String)>;
 
 impl Checks {
     /// Creates the checks for a network.
@@ -140,6 +144,7 @@ impl Checks {
             reached: BTreeMap::new(),
             tally: Tally { faces: vec![0; 36], faces_of_hostile: vec![0; 36], ..Tally::default() },
             nullified: BTreeSet::new(),
+            has_ended: false,
             violation: None,
         }
     }
@@ -165,8 +170,13 @@ impl Checks {
         self.violation.get_or_insert(Violation { at, check, place, message });
     }
 
+    /// Ends the checks that assume one chain. Violations found elsewhere are still reported.
+    pub(crate) const fn end(&mut self) {
+        self.has_ended = true;
+    }
+
     fn judge(&mut self, now: Time, place: usize, verdict: Verdict) {
-        if let Err((check, message)) = verdict {
+        if let (Err((check, message)), false) = (verdict, self.has_ended) {
             self.violate(now, check, place, message);
         }
     }

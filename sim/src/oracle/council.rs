@@ -333,6 +333,20 @@ impl Model {
         };
         let is_recent = self.epoch.0.checked_sub(epoch.0).is_some_and(|age| age <= 1);
         require(is_recent, "the proof is not from this epoch or the last")?;
+        // V5.
+        let tolerates_none = |epoch: u64| {
+            let closing =
+                self.ends.get(epoch.saturating_sub(1) as usize).and_then(|it| closing_of(it));
+            closing.is_some_and(|it| it.validators.len() < 4)
+        };
+        let may_be_honest = match offence {
+            Offence::TwoVotes => tolerates_none(epoch.0),
+            Offence::TwoDeals => {
+                tolerates_none(epoch.0) || tolerates_none(epoch.0.saturating_sub(1))
+            }
+            _ => false,
+        };
+        require(!may_be_honest, "the validators may have gone back in time")?;
         self.mark(accused, offence);
         Ok(())
     }

@@ -155,6 +155,14 @@ impl Oracle {
         }
     }
 
+    /// Returns an oracle with the same limits that has executed no block.
+    pub(crate) fn renewed(&self, genesis: &Genesis) -> Self {
+        let mut oracle = Self::new(genesis, self.model.verifier.stand_in);
+        oracle.model.scaled.clone_from(&self.model.scaled);
+        oracle.model.account_limits = self.model.account_limits;
+        oracle
+    }
+
     pub(crate) fn scale_down(&mut self, group: LimitGroup) {
         self.model.scaled.push(group);
     }

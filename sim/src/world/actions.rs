@@ -75,6 +75,7 @@ impl World {
 
     /// Passes what a process did internally to the checks and the recorder.
     fn observe(&mut self, place: usize) {
+        let has_branches = self.has_branches();
         match &mut self.places[place].process {
             Some(Process::Hostile(hostile)) => {
                 for ((strategy, what), times) in hostile.take_followed() {
@@ -89,8 +90,8 @@ impl World {
                 }
             }
             Some(Process::Honest(node)) => {
-                let faulty = self.roles.is_faulty(place);
-                let liar = self.roles.liars.contains(&place);
+                let faulty = self.roles.is_faulty(place) || has_branches;
+                let liar = self.roles.liars.contains(&place) || has_branches;
                 while let Some(observation) = node.observation() {
                     match observation {
                         Observation::Share { view, with, .. } if !faulty => {
@@ -176,7 +177,9 @@ impl World {
         self.recorder.notified(self.now, place, &notice);
         let sound = self.is_sound(place);
         let is_light = self.config.node_kind(place) == NodeKind::Light;
-        if is_light {
+        if self.has_branches() {
+            self.note_on_branch(place, &notice);
+        } else if is_light {
             self.believe_notice(place, &notice);
         } else if sound {
             self.checks.notified(self.now, place, &notice);

@@ -88,6 +88,9 @@ impl Beliefs {
 impl World {
     /// Checks a belief of a light node, now or when the final chain reaches its height.
     pub(super) fn believe(&mut self, place: usize, height: Height, belief: Belief) {
+        if self.has_branches() {
+            return;
+        }
         if height > self.beliefs.height() {
             return self.beliefs.ahead.entry(height).or_default().push((place, belief));
         }

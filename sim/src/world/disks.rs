@@ -24,6 +24,7 @@ impl World {
     pub(super) fn persist(&mut self, place: usize, position: Position, mut record: Record) {
         self.digest.word(position.0);
         self.digest.bytes(&record.bytes);
+        self.note_record(place, &record);
         let mut vote = None;
         let mut is_milestone = matches!(record.label, Label::Base { follows: false, .. });
         let known = self.written.find(&record.bytes);

@@ -98,6 +98,7 @@ impl World {
         };
         let height = process.node().map(|node| node.status().height).unwrap_or_default();
         self.places[place].height = height;
+        self.places[place].overrides = false;
         let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
         if begins > Position(0) {
             self.count("restarted from a base");
@@ -122,7 +123,12 @@ impl World {
             proof: it.proof,
             seed,
             config: self.settings.clone(),
-            past: if it.lost { Past::Lost } else { Past::Known },
+            past: match (it.lost, it.overrides) {
+                (false, false) => Past::Known,
+                (false, true) => Past::Accepted,
+                (true, false) => Past::Lost,
+                (true, true) => Past::Overridden,
+            },
             begins,
             keys: it.keys.clone(),
         }

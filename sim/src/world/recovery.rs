@@ -14,7 +14,7 @@ use bitcraps_protocol::node::Node;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, require_containment};
-use super::{MANY_PLACES, World, exclusion, probes};
+use super::{MANY_PLACES, World, exclusion, probes, rollback};
 use crate::checks::{Check, Violation};
 use crate::config::Config;
 use crate::plan::{self, Roles};
@@ -59,7 +59,8 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     probes::require_first_roll(world, &core)?;
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
-    exclusion::run(world, &mut core)
+    exclusion::run(world, &mut core)?;
+    rollback::run(world)
 }
 
 /// Ends all faults, restarts the core, and stops the other honest validators permanently. Hostile

@@ -165,10 +165,14 @@ impl World {
             TimedFault::Heal { id } => self.heal(id),
             TimedFault::Jump { place, by_ms } => {
                 self.count("wall clock jumped");
-                self.places[usize::from(place)].clock.wall_error_ms += by_ms;
-                let unix_ms = self.places[usize::from(place)].clock.unix_ms(self.now);
-                self.give(usize::from(place), Event::WallClock { unix_ms });
+                self.jump_wall_clock(usize::from(place), by_ms);
             }
         }
+    }
+
+    pub(super) fn jump_wall_clock(&mut self, place: usize, by_ms: i64) {
+        self.places[place].clock.wall_error_ms += by_ms;
+        let unix_ms = self.places[place].clock.unix_ms(self.now);
+        self.give(place, Event::WallClock { unix_ms });
     }
 }

@@ -1,6 +1,7 @@
 //! Draws the configuration of a run from its seed, as a swarm does.
 
 mod aimed;
+mod small;
 
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
@@ -28,6 +29,7 @@ impl Config {
         let (config, aim) = Self::drawn_independently(seed);
         let (mut config, aim) = match aimed::draw(&config) {
             Some((aimed, aim)) => (aimed, Some(aim)),
+            None if aim.is_none() => small::draw(config),
             None => (config, aim),
         };
         config.offloading = root(seed).fork("drawn offloading").below(2) == 0;
