@@ -3,14 +3,19 @@
 //!
 //! It prints a link to a table. Then it reads lines: `lie` and `be honest`. At the end of the input it
 //! stops. What it answers truthfully is what a node without `lie` answers.
+//!
+//! With `--droppers`, two further nodes serve the page instead. After the line `drop`, they accept
+//! transactions but forward none, and the first validator starts to serve the page too.
 #![allow(clippy::print_stdout, reason = "this is what it shows")]
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bitcraps_api::gateway::PageEndpoint;
 use bitcraps_api::ticket::{Ticket, Voucher};
 use bitcraps_host::clock::{Clock, unix_ms};
 use bitcraps_host::inbox::{Inbox, Input, Taken};
@@ -30,14 +35,29 @@ use bitcraps_tokio::web::{Web, WebConfig};
 const CHIPS: Chips = Chips(500);
 /// How far the simulated time may lag behind the real time.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The nodes that drop transactions. They follow the four validators and the guest.
+const DROPPERS: [usize; 2] = [5, 6];
 
 struct World {
     clock: Clock,
     net: Network,
-    /// The pages of the first node.
+    /// The nodes that serve the page, by index.
+    servers: BTreeMap<usize, Server>,
+    /// The nodes whose messages are held, so that they can be changed or dropped.
+    dishonest: Vec<usize>,
+    faults: Arc<Faults>,
+}
+
+struct Server {
+    _web: Web,
     inbox: Inbox,
     pages: BTreeMap<LinkId, Box<dyn LinkSink>>,
-    lies: Arc<AtomicBool>,
+}
+
+#[derive(Default)]
+struct Faults {
+    lies: AtomicBool,
+    drops: AtomicBool,
 }
 
 impl World {
@@ -48,27 +68,84 @@ impl World {
             if self.net.step(self.clock.now()) {
                 continue;
             }
-            if let Taken::Inputs(inputs) = self.inbox.take(POLL_INTERVAL) {
-                inputs.into_iter().for_each(|input| self.take(input));
+            if self.servers.is_empty() {
+                std::thread::sleep(POLL_INTERVAL);
+            }
+            for (&index, server) in &mut self.servers {
+                if let Taken::Inputs(inputs) = server.inbox.take(POLL_INTERVAL) {
+                    for input in inputs {
+                        self.net.deliver(index, server.event(input));
+                    }
+                }
             }
         }
     }
 
-    /// Takes in what happens on the links to pages.
-    fn take(&mut self, input: Input) {
+    /// Makes a node serve the page, and list that address in its directory.
+    fn serve(&mut self, index: usize) -> Result<SocketAddr, Box<dyn std::error::Error>> {
+        let inbox = Inbox::new();
+        let limits = Limits::default();
+        let config =
+            WebConfig { at: "127.0.0.1:0".parse()?, url: String::new(), is_proxied: false, limits };
+        let web = Web::serve(Links::of(&inbox), &self.net.genesis, config)?;
+        let address = web.local_addr();
+        let endpoint = PageEndpoint::Local(address.to_string()).to_endpoint();
+        self.net.deliver(index, Event::Reachable { endpoint });
+        self.servers.insert(index, Server { _web: web, inbox, pages: BTreeMap::new() });
+        Ok(address)
+    }
+
+    /// Releases the held messages, unless they are forged or dropped, and serves the links to pages.
+    fn execute(&mut self) {
+        let now = self.net.now;
+        for &index in &self.dishonest {
+            let drops = DROPPERS.contains(&index) && self.faults.drops.load(Ordering::Relaxed);
+            while let Some(mut outgoing) = self.net.node_mut(index).outgoing() {
+                if drops && matches!(outgoing.packet(), Ok(Packet::Transaction(_))) {
+                    continue;
+                }
+                if self.faults.lies.load(Ordering::Relaxed) {
+                    enrich(&mut outgoing);
+                }
+                self.net.node_mut(index).release(now, outgoing);
+                self.net.perform_actions(index);
+            }
+        }
+        while let Some((index, action)) = self.net.poll_transport() {
+            let Some(Server { inbox, pages, .. }) = self.servers.get_mut(&index) else { continue };
+            match action {
+                Action::Send { link, frame } => {
+                    if let Some(page) = pages.get_mut(&link) {
+                        page.send(frame);
+                    }
+                }
+                Action::Close { link, reason } => {
+                    inbox.close_link(link);
+                    if let Some(mut page) = pages.remove(&link) {
+                        page.close(reason);
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+impl Server {
+    /// Converts what happens on the links to pages.
+    fn event(&mut self, input: Input) -> Event {
         match input {
             Input::LinkUp(up) => {
                 let (link, kind, mtu) = (up.link, up.kind, up.mtu);
                 let (direction, endpoint) = (up.direction, up.endpoint);
                 self.pages.insert(link, up.sink);
-                let up = Event::LinkUp { link, kind, mtu, direction, endpoint };
-                self.net.deliver(0, up);
+                Event::LinkUp { link, kind, mtu, direction, endpoint }
             }
             Input::Event(event) => {
                 if let Event::LinkDown { link } = event {
                     self.pages.remove(&link);
                 }
-                self.net.deliver(0, event);
+                event
             }
             Input::Submit(..)
             | Input::SubmitLight(..)
@@ -78,34 +155,6 @@ impl World {
             | Input::Prove(..)
             | Input::Subscribe(..)
             | Input::Dialer(..) => unreachable!("only the page's listener uses this inbox"),
-        }
-    }
-
-    /// Releases the first node's messages, forged if it lies, and serves the links to pages.
-    fn execute(&mut self) {
-        let now = self.net.now;
-        while let Some(mut outgoing) = self.net.node_mut(0).outgoing() {
-            if self.lies.load(Ordering::Relaxed) {
-                enrich(&mut outgoing);
-            }
-            self.net.node_mut(0).release(now, outgoing);
-            self.net.perform_actions(0);
-        }
-        while let Some((_, action)) = self.net.poll_transport() {
-            match action {
-                Action::Send { link, frame } => {
-                    if let Some(page) = self.pages.get_mut(&link) {
-                        page.send(frame);
-                    }
-                }
-                Action::Close { link, reason } => {
-                    self.inbox.close_link(link);
-                    if let Some(mut page) = self.pages.remove(&link) {
-                        page.close(reason);
-                    }
-                }
-                _ => {}
-            }
         }
     }
 }
@@ -134,12 +183,13 @@ fn enrich(outgoing: &mut Outgoing) {
 }
 
 /// Does what the lines of the input say, and ends the program with it.
-fn obey(lies: &AtomicBool) {
+fn obey(Faults { lies, drops }: &Faults) {
     for line in io::stdin().lines().map_while(Result::ok) {
         match line.trim() {
             "lie" => lies.store(true, Ordering::Relaxed),
             "be honest" => lies.store(false, Ordering::Relaxed),
-            other => println!("it knows `lie` and `be honest`, not {other:?}"),
+            "drop" => drops.store(true, Ordering::Relaxed),
+            other => println!("it knows `lie`, `be honest` and `drop`, not {other:?}"),
         }
     }
     std::process::exit(0);
@@ -153,26 +203,29 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let genesis = GenesisBuilder::new(&keys).fund(&keys[..1], 20_000).fund([&guest], CHIPS.0);
     let genesis = genesis.name("four friends").time(unix_ms()).build();
 
-    let mut net = Network::new(genesis.clone(), 4).with_transport();
+    let mut net = Network::new(genesis.clone(), 7).with_transport();
     net.any_may_close = true;
     net.start_all(1..4);
     net.simulation.holds_outgoing = true;
-    net.start(0);
-    let lies = Arc::new(AtomicBool::new(false));
-    let inbox = Inbox::new();
-    let links = Links::of(&inbox);
+    let has_droppers = std::env::args().any(|argument| argument == "--droppers");
+    let dishonest = if has_droppers { [&[0], &DROPPERS[..]].concat() } else { vec![0] };
+    net.start_all(dishonest.iter().copied());
+    let faults = Arc::new(Faults::default());
     let clock = Clock::start();
-    let mut world = World { clock, net, inbox, pages: BTreeMap::new(), lies: lies.clone() };
+    let mut world =
+        World { clock, net, servers: BTreeMap::new(), dishonest, faults: faults.clone() };
     world.run_until(|world| world.net.running().all(|node| node.status().dice.version.is_some()));
     let rules = Rules { window_ms: 0, shooter_ms: 3_600_000, ..Rules::default() };
     let open = Operation::OpenTable { name: Text::new("kitchen")?, rules, bank: Chips(20_000) };
     let id = world.net.submit(0, open)?;
     world.run_until(|world| world.net.done(0, id).is_some());
 
-    let limits = Limits::default();
-    let config =
-        WebConfig { at: "127.0.0.1:0".parse()?, url: String::new(), is_proxied: false, limits };
-    let web = Web::serve(links, &genesis, config)?;
+    let address = if has_droppers {
+        world.serve(DROPPERS[1])?;
+        world.serve(DROPPERS[0])?
+    } else {
+        world.serve(0)?
+    };
     let ticket = Ticket {
         network: genesis.network(),
         name: genesis.name.clone(),
@@ -182,8 +235,14 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         key: None,
         work_bits: WORK_BITS,
     };
-    println!("http://{}/#{ticket}", web.local_addr());
-    std::thread::spawn(move || obey(&lies));
-    tokio::task::block_in_place(|| world.run_until(|_| false));
-    Ok(())
+    println!("http://{address}/#{ticket}");
+    std::thread::spawn(move || obey(&faults));
+    tokio::task::block_in_place(|| {
+        if has_droppers {
+            world.run_until(|world| world.faults.drops.load(Ordering::Relaxed));
+            println!("the honest node is at {}", world.serve(0)?);
+        }
+        world.run_until(|_| false);
+        Ok(())
+    })
 }

@@ -1,5 +1,5 @@
 // @ts-check
-/** A node that serves the page and lies to it: the player is told, and nothing of it is believed. */
+/** Nodes that serve the page, and lie to it or drop its bets. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -58,4 +58,40 @@ test('a player learns that the node lies, and what to do', async () => {
   assert.equal(await page.getByText(/1.000.000/).count(), 0);
   await page.context().close();
   assert.deepEqual(wrong, []);
+});
+
+test('a bet that both linked nodes drop is placed once, through a third', { timeout: 120_000 }, async (t) => {
+  const droppers = await start([example('dishonest'), '--droppers'], '#ticket');
+  t.after(() => droppers.stop());
+  const link = new URL(droppers.line);
+  if (front) {
+    const own = await fromSource(Number(link.port));
+    t.after(own.close);
+    link.port = String(own.port);
+  }
+  const page = await browser.newPage();
+  // A document of the page's origin that starts no node of its own.
+  await page.goto(new URL('/network.json', link).href);
+  const player = await page.evaluateHandle(async (ticket) => {
+    const { PageNode } = await import(new URL('node/node.js', location.href).href);
+    const node = await PageNode.open({ ticket });
+    await node.claim();
+    await node.submit({ type: 'sit', table: 1 }).outcome;
+    return node;
+  }, link.href);
+  await page.waitForFunction((node) => node.condition.peers.length === 2, player);
+
+  droppers.tell('drop');
+  await droppers.lineWith('the honest node');
+  const result = await player.evaluate(async (node) => {
+    const peers = () => node.condition.peers.map((/** @type {{peer: string}} */ { peer }) => peer);
+    const before = peers();
+    const { state } = await node.submit({ type: 'bet', table: 1, round: 1, bet: 'pass', amount: 5 }).outcome;
+    const added = peers().filter((/** @type {string} */ peer) => !before.includes(peer)).length;
+    // A repeat of the bet would have taken effect before a later transaction.
+    await node.submit({ type: 'set_name', name: 'Maya' }).outcome;
+    const { balance, on_table: onTable } = await node.seat(1);
+    return { state, added, balance, onTable };
+  });
+  assert.deepEqual(result, { state: 'final', added: 1, balance: 495, onTable: 5 });
 });

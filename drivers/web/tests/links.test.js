@@ -6,6 +6,7 @@ import { test } from 'node:test';
 
 import { Links } from '../page/node/links.js';
 import { Routes } from '../page/node/routes.js';
+import { STALL_MS } from '../page/node/stall.js';
 
 const STEP_MS = 100;
 
@@ -14,8 +15,9 @@ const STEP_MS = 100;
  *
  * @param {import('node:test').TestContext} context
  * @param {((now: number) => number)[]} nodes The time of the newest block that each delivers.
+ * @param {(now: number, linked: number[]) => number} [pendingSince] When the oldest pending bet was made.
  */
-function run(context, nodes) {
+function run(context, nodes, pendingSince = () => Infinity) {
   let now = 0;
   let blockTime = 0;
   let dials = 0;
@@ -40,7 +42,11 @@ function run(context, nodes) {
   context.mock.timers.enable({ apis: ['setTimeout'] });
   context.mock.method(performance, 'now', () => now);
   const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
-  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime, lacksKey: () => false });
+  const linked = () => [...sockets].map(({ node }) => node);
+  const links = new Links(routes, {
+    opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime,
+    pendingSince: () => pendingSince(now, linked()), lacksKey: () => false,
+  });
   const directory = nodes.map((_, node) => ({ peer: `node ${node}`, address: `127.0.0.1:${node + 1}` }));
   routes.addDirectory(directory.slice(0, 2));
   links.want(true);
@@ -51,9 +57,9 @@ function run(context, nodes) {
       socket.onmessage?.({ data: [] });
       blockTime = Math.max(blockTime, nodes[socket.node]?.(now) ?? 0);
     }
-    if (now >= 5000) assert.equal(sockets.size, 2);
+    if (now >= 5000) assert.equal(sockets.size, Math.min(nodes.length, 2));
   }
-  return { linked: [...sockets].map(({ node }) => node), dials };
+  return { linked: linked(), dials };
 }
 
 const idle = (/** @type {number} */ now) => now - (now % 16_000);
@@ -74,6 +80,31 @@ test('links to an idle network stay', (context) => {
 
 test('stalled links stay if there is no other node', (context) => {
   assert.deepEqual(run(context, [stalled, stalled]), { linked: [0, 1], dials: 2 });
+});
+
+/** A bet after 10 seconds, which is pending until this node is linked. @param {number} [honest] */
+const betThrough = (honest = -1) => (/** @type {number} */ now, /** @type {number[]} */ linked) => (now < 10_000 || linked.includes(honest) ? Infinity : 10_000);
+
+test('links that drop a bet are replaced until one does not', (context) => {
+  assert.deepEqual(run(context, [idle, idle, idle, idle, idle], betThrough(4)).linked, [0, 4]);
+});
+
+test('bets that become final in time replace no link', (context) => {
+  assert.deepEqual(run(context, [idle, idle, idle], (now) => now - (now % 4000)), { linked: [0, 1], dials: 2 });
+});
+
+test('a pending bet leaves the only link alone', (context) => {
+  assert.deepEqual(run(context, [idle], betThrough()), { linked: [0], dials: 1 });
+});
+
+test('a bet that no node gets into a block replaces links ever more slowly', (context) => {
+  // After 5, 10, 20, 40 and 80 seconds, and then once a minute.
+  assert.equal(run(context, [idle, idle, idle], betThrough()).dials, 2 + 5 + 3);
+});
+
+test('a pending bet adds only a few dials to those of a stalled network', (context) => {
+  const { dials } = run(context, [stalled, stalled, stalled], betThrough());
+  assert.ok(dials <= 2 + 300_000 / STALL_MS + 3, `${dials} dials`);
 });
 
 test('a gateway’s reason decides whether its refusal is final, and how often it is dialled', (context) => {
@@ -97,7 +128,7 @@ test('a gateway’s reason decides whether its refusal is final, and how often i
   const outcome = (/** @type {string} */ reason) => {
     const routes = new Routes({ read: () => null, write() {} }, null);
     routes.addTicket({ gateways: [{ url: 'https://gateway.test/', token: 'T' }], nodes: [{ link: '00', door: '00' }] });
-    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, lacksKey: () => false });
+    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => false });
     links.want(true);
     let dials = 0;
     for (const end = now + 300_000; now < end; now += STEP_MS) {
@@ -146,7 +177,7 @@ function runShutOut(context, lacksKey) {
   context.mock.method(performance, 'now', () => now);
   const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
   routes.addDirectory([{ peer: 'node 1', address: '127.0.0.1:2' }, { peer: 'node 0', address: '127.0.0.1:3' }]);
-  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => 'node 0', prove: () => '', blockTime: () => 0, lacksKey: () => lacksKey(now) });
+  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => 'node 0', prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => lacksKey(now) });
   links.want(true);
   for (; now < 400_000; now += STEP_MS) {
     context.mock.timers.tick(STEP_MS);
@@ -185,7 +216,7 @@ test('a server whose address opens no WebSocket is dialled by name, on a local n
   context.mock.timers.enable({ apis: ['setTimeout'] });
   context.mock.method(performance, 'now', () => now);
   for (const server of ['http://192.168.1.20:7713/', 'https://craps.example/']) {
-    const owner = { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, lacksKey: () => false };
+    const owner = { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => false };
     const links = new Links(new Routes({ read: () => null, write() {} }, new URL(server)), owner);
     links.want(true);
     context.mock.timers.tick(STEP_MS);

@@ -1,8 +1,8 @@
 // @ts-check
 /**
  * Keeps the page linked to two nodes, and to the one that serves it: chooses routes, dials, and retries. The core
- * runs the handshakes and notices links that have gone silent. Links that stay alive without delivering new blocks are
- * replaced here, one at a time.
+ * runs the handshakes and notices links that have gone silent. Links that stay alive without delivering new blocks, or
+ * without getting the page's transactions into one, are replaced here, one at a time.
  *
  * @module
  */
@@ -23,6 +23,7 @@ import { STALL_MS } from './stall.js';
  * @property {(link: number) => string | null} peerAt The node at a link, once the handshake is done.
  * @property {(seed: string, challenge: string) => string} prove
  * @property {() => number} blockTime The time of the newest verified block, in milliseconds.
+ * @property {() => number} pendingSince When the oldest transaction without an outcome was submitted, or `Infinity`.
  * @property {() => boolean} lacksKey Whether the page seems to lack a private network's key. Any node can claim that.
  */
 
@@ -52,6 +53,8 @@ export const KEYLESS_RETRY_MS = 150_000;
 const PROGRESS_CHECK_MS = 5000;
 /** How much further the newest block may fall behind the clock. A node could deliver old blocks slowly. */
 const MAX_EXTRA_LAG_MS = 60_000;
+/** The time after which a pending transaction starts a search for another node. It doubles up to a limit, as the network may be at fault. */
+const [PENDING_MS, MAX_PENDING_MS] = [5000, 60_000];
 
 const isHearsay = (/** @type {Route} */ route) => !route.isProved && !route.link;
 
@@ -78,6 +81,8 @@ export class Links {
   #stalls = new WeakMap();
   /** Whether another link is wanted, to replace the oldest. */
   #isSearching = false;
+  /** When the last search began. */
+  #searchedAt = -Infinity;
 
   /** @param {import('./routes.js').Routes} routes @param {Owner} owner */
   constructor(routes, owner) {
@@ -155,7 +160,7 @@ export class Links {
 
   #check() {
     const now = performance.now();
-    this.#checkProgress(now);
+    if (this.#hasStalled(now) || now >= this.#pendingDeadline()) this.#search(now);
     const links = [...this.#links.values()];
     const late = [...this.#links].find(([, { isUp, since }]) => !isUp && now >= since + DIAL_TIMEOUT_MS);
     if (late) return this.#drop(late[0]);
@@ -178,7 +183,7 @@ export class Links {
     };
     const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
-    const times = [...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
+    const times = [this.#pendingDeadline(), ...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
     this.review(Math.min(now + PROGRESS_CHECK_MS, ...times.filter((time) => time > now)) - now);
   }
 
@@ -187,17 +192,29 @@ export class Links {
     return Math.max(...this.#routes.all.filter((other) => isSameNode(route, other)).map((other) => this.#disconnects.get(other) ?? -Infinity));
   }
 
-  /** Starts a search for another node if the links deliver no new blocks. @param {number} now */
-  #checkProgress(now) {
-    const up = [...this.#links.values()].filter(({ isUp }) => isUp);
+  /** Returns whether the links have delivered no new blocks for too long, and then restarts that timeout. @param {number} now */
+  #hasStalled(now) {
     const time = this.#owner.blockTime();
     const current = { time, at: now, lag: now - time };
     const last = (this.#progress ??= current);
     if (time !== last.time) this.#progress = { ...current, lag: Math.min(last.lag, current.lag) };
     const isStalled = now >= this.#progress.at + STALL_MS || current.lag >= last.lag + MAX_EXTRA_LAG_MS;
-    if (!isStalled) return;
-    this.#progress = current;
+    if (isStalled) this.#progress = current;
+    return isStalled;
+  }
+
+  /** Returns when a pending transaction justifies the next search. */
+  #pendingDeadline() {
+    const since = this.#owner.pendingSince();
+    const waited = Math.min(Math.max(this.#searchedAt - since, PENDING_MS), MAX_PENDING_MS);
+    return Math.max(since, this.#searchedAt) + waited;
+  }
+
+  /** Starts a search for another node. The core sends it the pending transactions as they were signed, so each counts once. @param {number} now */
+  #search(now) {
+    const up = [...this.#links.values()].filter(({ isUp }) => isUp);
     if (!up.length) return;
+    this.#searchedAt = now;
     this.#isSearching = true;
     for (const { route } of up) this.#stalls.set(route, (this.#stalls.get(route) ?? 0) + 1);
     this.#dropSurplus();

@@ -33,6 +33,8 @@ export { Refused };
 
 /** How many claimed tickets are remembered. */
 const CLAIMS = 32;
+/** The requests that wait for a transaction. */
+const SUBMITTING = ['submit', 'claim'];
 /** @type {(EventTarget & {type?: string}) | undefined} */
 const connection = /** @type {any} */ (globalThis.navigator)?.connection;
 
@@ -68,7 +70,7 @@ export class PageNode extends EventTarget {
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
 
   #questions = 0;
-  /** @type {Map<number, {resolve: (answer: any) => void, reject: (why: Refused) => void}>} */
+  /** `since` is `Infinity` unless the request submits a transaction. @type {Map<number, {resolve: (answer: any) => void, reject: (why: Refused) => void, since: number}>} */
   #waiting = new Map();
   /** Until something happens again. @type {Condition | null} */ #condition = null;
   /** @type {BroadcastChannel | null} */ #tabs = null;
@@ -93,6 +95,7 @@ export class PageNode extends EventTarget {
       peerAt: (link) => this.#core.call('peer', [link]),
       prove: (seed, challenge) => this.tool({ tool: 'relay_proof', seed, challenge }),
       blockTime: () => this.condition.time_ms,
+      pendingSince: () => Math.min(...[...this.#waiting.values()].map(({ since }) => since)),
       // A response disproves the claim, which the core never withdraws in a public network.
       lacksKey: () => this.condition.lacks_network_key && !this.#hasResponse,
     });
@@ -409,11 +412,12 @@ export class PageNode extends EventTarget {
     this.#halt('the page was closed');
   }
 
-  /** @param {object} question @returns {Promise<any>} */
+  /** @param {{ask: string} & Record<string, unknown>} question @returns {Promise<any>} */
   #ask(question) {
     if (this.#halted) throw new Refused('halted', this.#halted);
     const number = ++this.#questions;
-    const asked = new Promise((resolve, reject) => this.#waiting.set(number, { resolve, reject }));
+    const since = SUBMITTING.includes(question.ask) ? performance.now() : Infinity;
+    const asked = new Promise((resolve, reject) => this.#waiting.set(number, { resolve, reject, since }));
     try {
       const input = encode(JSON.stringify(question));
       this.#core.call('ask', [performance.now(), number], input);
