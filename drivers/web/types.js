@@ -175,7 +175,8 @@
  * @typedef {{state: 'none'} | {state: 'received' | 'received_before', amount: number}
  *   | {state: 'taken_before'} | {state: 'joined', amount: number, table: number}
  *   | {state: 'member', table: number} | {state: 'waiting'}
- *   | {state: 'declined' | 'expired' | 'full' | 'too_many_waiting' | 'revoked' | 'replaced'}} Claim
+ *   | {state: 'full', at_member_limit?: true}
+ *   | {state: 'declined' | 'expired' | 'too_many_waiting' | 'revoked' | 'replaced'}} Claim
  */
 
 /**

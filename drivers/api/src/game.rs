@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::chain::game::{Game, Invitation, Period, Standing};
+use bitcraps_protocol::chain::game::{Game, Invitation, MEMBERS, Period, Standing};
 use bitcraps_protocol::chain::{State, TableEntry, rules};
 use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::identity::PeerId;
@@ -86,6 +86,10 @@ pub struct GameView {
     pub buy_in: u64,
     /// The latest group invitation, even if it has expired or was revoked.
     pub invitation: Option<GameInvitationView>,
+    /// Whether the game has its maximum of 128 members, not counting guests. Nobody else can join
+    /// until the host forgets one, even if the invitation has free places.
+    #[serde(default)]
+    pub is_full: bool,
     /// The players who wait for the host to admit them, oldest first.
     pub waiting: Vec<PersonView>,
     /// The members who have requested a re-buy.
@@ -156,6 +160,10 @@ pub struct RankView {
     pub net: i128,
     /// Whether the player only bet at the table, without an invitation or a buy-in.
     pub is_guest: bool,
+    /// The last night on which the member joined, bought in or had a bet decided. Nodes before
+    /// release 0.5 do not report it.
+    #[serde(default)]
+    pub last_night: Option<u32>,
 }
 
 /// The state from which a [`GameView`] is built.
@@ -182,6 +190,40 @@ impl GameSummary {
     }
 }
 
+impl GameView {
+    /// The room below which a host is advised to forget members, and the number that is suggested.
+    pub const MIN_ROOM: usize = 8;
+
+    /// Returns the number of further members that the game can have.
+    pub fn room(&self) -> usize {
+        MEMBERS.saturating_sub(self.overall.players.iter().filter(|row| !row.is_guest).count())
+    }
+
+    /// Whether the game is full, or is nearly full and has less room than its link has places.
+    pub fn is_short_of_room(&self) -> bool {
+        let open = self.invitation.as_ref().filter(|link| !link.revoked && !link.expired);
+        let places = open.map_or(0, |link| link.places.saturating_sub(link.taken));
+        self.room() < usize::from(places).clamp(1, Self::MIN_ROOM)
+    }
+
+    /// Returns the members who take up room and have not taken part tonight, longest absent first.
+    /// Among equals, those who have won or lost least come first.
+    pub fn absent(&self) -> Vec<&RankView> {
+        let is_absent = |row: &&RankView| {
+            let is_active = row.on_table > 0 || self.rebuys.contains(&row.player);
+            !row.is_guest && !is_active && row.last_night.is_some_and(|last| last < self.night)
+        };
+        let mut absent = Vec::from_iter(self.overall.players.iter().filter(is_absent));
+        absent.sort_by_key(|row| (row.last_night, row.net.unsigned_abs()));
+        absent
+    }
+}
+
+/// Whether a game has its maximum of invited members.
+pub(crate) fn is_full(game: &Game) -> bool {
+    game.members.values().filter(|member| !member.is_guest).count() >= MEMBERS
+}
+
 impl Source<'_> {
     pub(crate) fn view(&self) -> GameView {
         let (game, table) = (self.game, self.table.map(|entry| &entry.table));
@@ -202,6 +244,7 @@ impl Source<'_> {
             started_ms: game.started.as_millis(),
             buy_in: game.buy_in.0,
             invitation: game.invitation.as_ref().map(|invitation| self.invitation(invitation)),
+            is_full: is_full(game),
             waiting: game.waiting().iter().map(|peer| self.person(*peer)).collect(),
             rebuys: rebuys.map(|(peer, _)| self.person(*peer)).collect(),
             tonight: self.standings(Period::Tonight),
@@ -235,6 +278,7 @@ impl Source<'_> {
             on_table: row.staked.0,
             net: row.net,
             is_guest: row.is_guest,
+            last_night: self.game.members.get(&row.player).map(|member| member.last_night),
         };
         StandingsView {
             players: standings.rows.iter().map(row).collect(),

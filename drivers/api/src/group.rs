@@ -6,10 +6,13 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use bitcraps_protocol::block::{Header, Height};
-use bitcraps_protocol::chain::game::{Game, GameRejection, InvitationTerms, claim_outcome};
+use bitcraps_protocol::chain::game::{
+    Game, GameRejection, InvitationTerms, MEMBERS, claim_outcome,
+};
 use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
 
+use crate::game::is_full;
 use crate::request::optional_amount;
 use crate::ticket::GroupPass;
 
@@ -126,7 +129,7 @@ pub enum ClaimState {
     Declined,
     /// The invitation has expired.
     Expired,
-    /// The invitation or the game has no place left.
+    /// The invitation or the game has no place left. A [`ClaimReport`] says which.
     Full,
     /// Too many players are waiting for approval.
     TooManyWaiting,
@@ -162,6 +165,32 @@ impl fmt::Display for ClaimState {
     }
 }
 
+/// A [`ClaimState`] with the details that decide the player's next step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ClaimReport {
+    /// The state.
+    #[serde(flatten)]
+    pub state: ClaimState,
+    /// Whether the state is `Full` because of the game's member limit, which more places do not
+    /// raise.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub at_member_limit: bool,
+}
+
+impl fmt::Display for ClaimReport {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.at_member_limit {
+            return self.state.fmt(formatter);
+        }
+        write!(
+            formatter,
+            "this game is full, at its limit of {MEMBERS} members: ask the host to make room with \
+             `game forget --absent`, then join with the link again"
+        )
+    }
+}
+
 /// Decides a player's next step from successive states of the host's game.
 #[derive(Clone, Debug)]
 pub struct Claimant {
@@ -173,6 +202,8 @@ pub struct Claimant {
     claimed: Option<InvitationTerms>,
     /// States below this height are outdated.
     height: Height,
+    /// Whether the game was at its member limit in the last step.
+    is_game_full: bool,
 }
 
 /// The next step of a [`Claimant`].
@@ -190,13 +221,25 @@ impl Claimant {
     /// Starts the claim of `player`, or resumes one from an earlier run.
     pub fn new(pass: &GroupPass, player: PeerId) -> Self {
         let key = pass.keypair().peer();
-        Self { key, player, accepted_by: None, claimed: None, height: Height(0) }
+        Self {
+            key,
+            player,
+            accepted_by: None,
+            claimed: None,
+            height: Height(0),
+            is_game_full: false,
+        }
     }
 
     /// Records that the claim was executed in the block at `height`.
     pub fn finalized(&mut self, height: Height) {
         self.accepted_by = self.claimed;
         self.height = self.height.max(height);
+    }
+
+    /// Adds the details to the state that the last step reported.
+    pub fn report(&self, state: ClaimState) -> ClaimReport {
+        ClaimReport { state, at_member_limit: state == ClaimState::Full && self.is_game_full }
     }
 
     /// Returns the next step, given the host's game after the block with this header.
@@ -206,6 +249,7 @@ impl Claimant {
         }
         self.height = header.height;
         let Some(game) = game else { return Step::Report(ClaimState::Replaced) };
+        self.is_game_full = is_full(game);
         let (table, terms) = (game.table.0, game.invitation.as_ref().map(|it| it.terms));
         // A player who waits under a newer link must not be turned away for opening an older one.
         if game.waiting().contains(&self.player) {

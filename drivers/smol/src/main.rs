@@ -153,7 +153,7 @@ async fn join_game(running: &Running) -> anyhow::Result<()> {
         Timer::after(duration).await;
     };
     while let Some(state) = claim.next(sleep).await? {
-        if let Err(error) = print(&state.to_string()) {
+        if let Err(error) = print(&claim.report(state).to_string()) {
             tracing::debug!(%error, "cannot write to standard output");
         }
     }

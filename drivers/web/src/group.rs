@@ -4,7 +4,7 @@ use alloc::string::{String, ToString as _};
 use core::cell::RefCell;
 use core::time::Duration;
 
-use bitcraps_api::group::{ClaimState, Claimant, MAX_REFUSALS, Step};
+use bitcraps_api::group::{ClaimReport, Claimant, MAX_REFUSALS, Step};
 use bitcraps_api::ticket::{GroupPass, GroupTicket};
 use bitcraps_api::{Code, Failure, Outcome, proved};
 use bitcraps_protocol::chain::{Operation, TableId};
@@ -43,7 +43,7 @@ pub(crate) struct Offer {
     chips: u64,
     needs_approval: bool,
     /// The player's state, or `None` if it can claim a place.
-    claim: Option<ClaimState>,
+    claim: Option<ClaimReport>,
 }
 
 impl GroupClaim {
@@ -55,8 +55,9 @@ impl GroupClaim {
     /// Returns the invitation's terms without claiming it.
     pub(crate) async fn offer(&self, bridge: &Bridge) -> Result<Offer, Failure> {
         let (header, game) = proved::game_entry(|it| bridge.prove(it), self.host).await?;
-        let claim = match self.claimant.borrow().clone().step(&header, game.as_ref()) {
-            Step::Report(state) => Some(state),
+        let mut claimant = self.claimant.borrow().clone();
+        let claim = match claimant.step(&header, game.as_ref()) {
+            Step::Report(state) => Some(claimant.report(state)),
             Step::Claim => None,
             Step::Retry => return Err(Failure::new(Code::Busy, "the proof is outdated; retry")),
         };
@@ -71,7 +72,7 @@ impl GroupClaim {
     }
 
     /// Submits the claim if necessary, and returns its current state.
-    pub(crate) async fn advance(&self, bridge: &Bridge) -> Result<ClaimState, Failure> {
+    pub(crate) async fn advance(&self, bridge: &Bridge) -> Result<ClaimReport, Failure> {
         let mut refusals = 0;
         loop {
             let step = match proved::game_entry(|it| bridge.prove(it), self.host).await {
@@ -80,7 +81,7 @@ impl GroupClaim {
                 Err(failure) => return Err(failure),
             };
             match step {
-                Step::Report(state) => return Ok(state),
+                Step::Report(state) => return Ok(self.claimant.borrow().report(state)),
                 Step::Retry => {}
                 Step::Claim => match self.submit(bridge).await {
                     Ok(()) => refusals = 0,

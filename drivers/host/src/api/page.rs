@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{GameInvitationView, PersonView};
+use super::{GameInvitationView, GameView, PersonView, RankView};
 
 /// The copies that a node keeps of its web players' keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +89,7 @@ pub(super) enum HostTool {
     Readmit { player: String },
     Mute { player: String },
     Unmute { player: String },
+    Forget { player: String },
     Pause {},
     Resume {},
     LastHand {},
@@ -111,7 +112,7 @@ pub(super) struct HostState {
     pub(super) returns: Vec<PersonView>,
 }
 
-/// The parts of a [`GameView`](super::GameView) that the host's tools act on.
+/// The parts of a [`GameView`] that the host's tools act on.
 #[derive(Serialize)]
 pub(super) struct HostedGame {
     pub(super) table: u32,
@@ -128,6 +129,37 @@ pub(super) struct HostedGame {
     pub(super) shooter: Option<String>,
     pub(super) removed: Vec<PersonView>,
     pub(super) muted: Vec<PersonView>,
+    /// Present while the game is full or nearly full.
+    pub(super) shortage: Option<Shortage>,
+}
+
+/// A game's lack of room for new members.
+#[derive(Serialize)]
+pub(super) struct Shortage {
+    /// The number of further members that the game can have.
+    pub(super) room: usize,
+    /// The members who have been away longest. The host's page can forget only these.
+    pub(super) absent: Vec<AbsentMember>,
+}
+
+#[derive(Serialize)]
+pub(super) struct AbsentMember {
+    #[serde(flatten)]
+    pub(super) player: PersonView,
+    pub(super) last_night: Option<u32>,
+}
+
+impl Shortage {
+    pub(super) fn of(game: &GameView) -> Option<Self> {
+        let member = |row: &RankView| AbsentMember {
+            player: row.player.clone(),
+            last_night: row.last_night,
+        };
+        game.is_short_of_room().then(|| Self {
+            room: game.room(),
+            absent: game.absent().into_iter().take(GameView::MIN_ROOM).map(member).collect(),
+        })
+    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-pub use bitcraps_api::group::ClaimState;
+pub use bitcraps_api::group::{ClaimReport, ClaimState};
 use bitcraps_api::group::{Claimant, MAX_REFUSALS, Step};
 use bitcraps_api::proved;
 use bitcraps_api::ticket::GroupPass;
@@ -106,6 +106,11 @@ impl GroupClaim {
         }
         self.reported = Some(state);
         Ok(self.reported)
+    }
+
+    /// Adds the details to the state that [`next`](Self::next) has just returned.
+    pub fn report(&self, state: ClaimState) -> ClaimReport {
+        self.claimant.report(state)
     }
 
     async fn step(&mut self) -> Result<Step, Failure> {

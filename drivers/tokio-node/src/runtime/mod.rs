@@ -19,7 +19,7 @@ use bitcraps_host::data_dir::{DataDir, DataDirError};
 pub use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
-pub use bitcraps_host::launch::group::{ClaimState, GroupClaim};
+pub use bitcraps_host::launch::group::{ClaimReport, ClaimState, GroupClaim};
 use bitcraps_host::launch::preflight::{Purpose, Role, role};
 use bitcraps_host::launch::{Launched, mesh_policy};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig, public_address};

@@ -25,6 +25,7 @@ mod export;
 #[cfg(feature = "s3")]
 mod fault;
 mod first_minute;
+mod full_game;
 mod game;
 #[cfg(feature = "internet")]
 mod gateway;

@@ -27,7 +27,10 @@ import { ofTab } from '../ui/stored.js';
  * @property {string | null} shooter
  * @property {Player[]} removed
  * @property {Player[]} muted
+ * @property {Shortage | null} shortage Set while the game is full or nearly full.
  */
+
+/** @typedef {{room: number, absent: (Player & {last_night: number})[]}} Shortage `room` is the number of members that can still join. */
 
 /**
  * @typedef {object} HostState

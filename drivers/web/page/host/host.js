@@ -16,6 +16,7 @@ import { hostLink } from './host-link.js';
 /** @typedef {import('./host-link.js').HostedGame} HostedGame */
 /** @typedef {import('./host-link.js').HostState} HostState */
 /** @typedef {import('./host-link.js').Player} Player */
+/** @typedef {import('./host-link.js').Shortage} Shortage */
 /** @typedef {keyof typeof menuText.host.tools} Tool */
 
 const words = menuText.host;
@@ -23,17 +24,21 @@ const words = menuText.host;
 /** @param {Player[]} players @param {Player} player */
 const includes = (players, { peer }) => players.some((other) => other.peer === peer);
 
+/** @param {Shortage} shortage */
+const describe = ({ room }) => (room ? say(words.littleRoom, { n: room }) : words.gameFull);
+
 export class HostTools extends EventTarget {
   /** @type {Sheet | undefined} */
   #sheet;
   #requests = h('section', { class: 'stack' });
   #returns = h('div', { class: 'stack' });
+  #room = h('section', { id: 'member-room', class: 'stack' });
   #table = h('section', { class: 'stack' });
   #players = h('section', { class: 'stack' });
   #link = h('section', { class: 'stack' });
   /** The forms for key returns, by player. They outlast redraws, which would clear a half-typed code. @type {Map<string, HTMLElement>} */
   #forms = new Map();
-  /** The requests that the host has been told of. @type {string[]} */
+  /** The messages that the host has been shown. @type {string[]} */
   #announced = [];
 
   /** `Menu` creates it, lists it and shows its badge on `#menu`. @param {import('../table/game.js').Game} game */
@@ -57,7 +62,7 @@ export class HostTools extends EventTarget {
 
   open() {
     this.#sheet ??= new Sheet('host-tools', words.title, { tall: true });
-    this.#sheet.open(this.#requests, this.#returns, this.#table, this.#players, this.#link);
+    this.#sheet.open(this.#requests, this.#returns, this.#room, this.#table, this.#players, this.#link);
     this.#draw();
   }
 
@@ -68,7 +73,8 @@ export class HostTools extends EventTarget {
   }
 
   #changed() {
-    const news = this.#news();
+    const shortage = hostLink.state?.game?.shortage;
+    const news = [...this.#news(), ...(shortage ? [`${describe(shortage)} ${words.makeRoom}`] : [])];
     const message = hostLink.isHeld ? news.find((line) => !this.#announced.includes(line)) : words.stale;
     this.#announced = news;
     if (!hostLink.isHeld) this.#sheet?.close();
@@ -88,6 +94,7 @@ export class HostTools extends EventTarget {
       ...(game?.rebuys ?? []).map((player) => this.#row(say(words.wantsRebuy, { name: player.called }), player, ['rebuy', 'decline'])),
     ]);
     this.#drawReturns(state.returns);
+    this.#drawRoom(game?.shortage);
     for (const section of [this.#table, this.#players, this.#link]) section.hidden = !game;
     if (!game) return;
     const isOwn = (/** @type {Player} */ player) => player.peer === this.game.node.key.peer;
@@ -107,7 +114,18 @@ export class HostTools extends EventTarget {
       h('h3', {}, words.players),
       ...game.players.map((player) => this.#row(isOwn(player) ? say(words.you, { name: player.called }) : player.called, player, game.is_open ? toolsFor(player) : [])),
     ]);
-    redraw(this.#link, [state.ticket, game.invitation], () => this.#invitation(state, game));
+    redraw(this.#link, [state.ticket, game.invitation, game.shortage?.room], () => this.#invitation(state, game));
+  }
+
+  /** @param {Shortage | null} [shortage] */
+  #drawRoom(shortage) {
+    this.#room.hidden = !shortage;
+    if (!shortage) return;
+    redraw(this.#room, [shortage], () => [
+      h('h3', {}, words.room),
+      h('p', {}, describe(shortage), ' ', shortage.absent.length ? words.forgetAbsent : words.noneAbsent),
+      ...shortage.absent.map((member) => this.#row(say(words.lastPlayed, { name: member.called, night: member.last_night }), member, ['forget'])),
+    ]);
   }
 
   /** @param {Player[]} players */
@@ -137,10 +155,10 @@ export class HostTools extends EventTarget {
   }
 
   /** @param {HostState} state @param {HostedGame} game */
-  #invitation({ page, ticket, is_group_ticket: isValid }, { invitation }) {
+  #invitation({ page, ticket, is_group_ticket: isValid }, { invitation, shortage }) {
     const free = invitation ? invitation.places - invitation.taken : 0;
     const until = new Date(invitation?.expires_ms ?? 0).toLocaleString(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' });
-    const terms = !isValid || !invitation ? words.revoked : invitation.expired ? words.expired : free === 0 ? words.full
+    const terms = !isValid || !invitation ? words.revoked : invitation.expired ? words.expired : shortage ? describe(shortage) : free === 0 ? words.full
       : say(invitation.needs_approval ? words.termsApproved : words.terms, { free, places: invitation.places, n: chips(invitation.buy_in), until });
     return [
       h('h3', {}, words.link), h('p', { id: 'link-terms' }, terms), ...(isValid ? [shortCode(ticket), ...shareable(this.game.node, 'group-link', `${page}#${ticket}`)] : []),

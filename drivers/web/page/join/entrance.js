@@ -280,7 +280,7 @@ class Entrance {
     const { validators, insecure_dealer: isDealt, trust } = node.condition;
     const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
     if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
-    if (state && !isIn && state !== 'waiting') return this.#turnAway(state, table, notes);
+    if (offer.claim && !isIn && state !== 'waiting') return this.#turnAway(offer.claim, table, notes);
 
     const button = say(buttonFor(offer, own.isNamed), { n: chips(offer.chips) });
     if (!node.key.isKept) notes.unshift(h('p', { class: 'warning', id: 'join-unkept' }, words.notKept));
@@ -374,22 +374,23 @@ class Entrance {
     }
     const table = 'table' in claim ? claim.table : offer.table;
     if (claim.state === 'member' || claim.state === 'received_before') return { table, lacksSpareKey, greeting: [words.welcomeBack, ...warnings].join(' ') };
-    if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim.state, table);
+    if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim, table);
     return { table, lacksSpareKey, greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' ') };
   }
 
   /**
    * Says why the link brings no chips, and offers what remains.
    *
-   * @param {Claim['state']} state
+   * @param {Claim} claim
    * @param {number | null} table
    * @param {HTMLElement[]} [notes]
    * @returns {Promise<Entry | null>}
    */
-  async #turnAway(state, table, notes) {
-    const canRetry = ['expired', 'full', 'too_many_waiting'].includes(state);
+  async #turnAway(claim, table, notes) {
+    const canRetry = ['expired', 'full', 'too_many_waiting'].includes(claim.state);
+    const status = words.refused['at_member_limit' in claim ? 'at_member_limit' : claim.state];
     const others = [this.#returning(), canRetry && this.#other('again', words.again)];
-    const choice = await this.#ask({ status: words.refused[state], button: hostLink.isHeld ? words.manage : words.watch, others, notes });
+    const choice = await this.#ask({ status, button: hostLink.isHeld ? words.manage : words.watch, others, notes });
     return choice === 'go' ? { table, greeting: '' } : null;
   }
 

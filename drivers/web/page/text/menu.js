@@ -83,6 +83,13 @@ export const menuText = {
     revoked: 'No link admits new players.',
     expired: 'The link has expired. Renew it to admit more players.',
     full: 'All places are taken. Renew the link to admit more players.',
+    room: 'Room for new members',
+    gameFull: 'The game is full, at its limit of 128 members.',
+    littleRoom: 'The game has room for only {n} more, of at most 128 members.',
+    makeRoom: 'Make room in “Host tools”.',
+    forgetAbsent: 'To make room, forget those who have been away longest. They keep their chips.',
+    noneAbsent: 'No member is absent tonight. To make room, run “bitcraps game forget PLAYER”.',
+    lastPlayed: '{name} last played on night {night}.',
     cancel: 'Cancel',
     /** Each tool's button, its confirmation, and the question before one that cannot be undone. */
     tools: {
@@ -95,6 +102,7 @@ export const menuText = {
       unmute: ['Unmute', '{name} can chat again.'],
       remove: ['Remove', '{name} is off the table.', 'Their bets come down or play out.'],
       readmit: ['Let back in', '{name} can sit down again.'],
+      forget: ['Forget', '{name} is no longer a member.', 'They keep their chips, but leave the standings. If they come back, they join as a new player, with another buy-in.'],
       pause: ['Pause', 'The game is paused.'],
       resume: ['Resume', 'The game is on.'],
       last_hand: ['Last hand', 'Last hand called.', 'The table closes after the seven-out, or now if no hand is under way.'],

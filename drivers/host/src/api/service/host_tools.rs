@@ -17,7 +17,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::keys::no_page;
 use super::{Answer, Code, Failure, Outcome, Service, Timeout, parse};
-use crate::api::page::{HostState, HostTool, HostedGame};
+use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
 use crate::api::{
     GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest, PersonView,
@@ -130,9 +130,24 @@ impl Service {
             self.skip_shooter(game.table, peer(&player)?, timeout).await?;
             return Ok(Answer::of(&()));
         }
+        if let HostTool::Forget { player } = &tool {
+            self.check_absent(player).await?;
+        }
         let accepted = self.submitter.submit_now(operation(tool, &game)?.operation()?).await;
         self.wait_for(accepted, timeout).await?;
         Ok(Answer::of(&()))
+    }
+
+    /// Refuses to forget anybody whom the page does not offer, so that a leaked host link cannot
+    /// erase the standings.
+    async fn check_absent(&self, player: &str) -> Result<(), Failure> {
+        let shortage = ask::query(&self.handle, hosted_game).await?.and_then(|game| game.shortage);
+        if shortage.is_some_and(|it| it.absent.iter().any(|member| member.player.peer == player)) {
+            return Ok(());
+        }
+        let message = "the page forgets only the members who have been away longest, while the \
+                       game is short of room; for others, run `bitcraps game forget PLAYER`";
+        Err(Failure::new(Code::Refused, message))
     }
 
     /// Passes the dice on from `player`. Only the shooter has an operation for that, so the player
@@ -216,6 +231,7 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
         HostTool::Readmit { player } => OperationRequest::Readmit { table, player },
         HostTool::Mute { player } => OperationRequest::Mute { table, player },
         HostTool::Unmute { player } => OperationRequest::Unmute { table, player },
+        HostTool::Forget { player } => OperationRequest::Forget { player },
         HostTool::Pause {} => OperationRequest::Pause { table },
         HostTool::Resume {} => OperationRequest::Resume { table },
         HostTool::LastHand {} => OperationRequest::LastHand { table },
@@ -242,6 +258,7 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
         .map(|it| ((it.called.to_lowercase(), it.peer.clone()), it))
         .collect();
     Some(HostedGame {
+        shortage: Shortage::of(&view),
         table: view.table,
         is_open: view.table_name.is_some() && !view.closing,
         paused: view.paused,

@@ -13,6 +13,7 @@ Examples:
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game rebuy anna              pay anna the usual buy-in
   bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
+  bitcraps game forget --absent         make room in a game that has 128 members
   bitcraps game last-hand               close the table after the seven-out
 
 remove, readmit, skip, mute, unmute, pause, resume and last-hand work at any table that you own,
@@ -107,7 +108,20 @@ pub(crate) enum Game {
     /// Revoke the group invitation and get its unused chips back
     Revoke(Change),
     /// Drop a member from the standings; they keep their chips and their seat
-    Forget(Member),
+    Forget {
+        /// The player's name, address or key
+        #[arg(required_unless_present = "absent")]
+        player: Option<String>,
+        /// List the members who have been away longest, to make room in a full game [default: 8]
+        #[arg(long, value_name = "COUNT", conflicts_with_all = ["player", "idempotency_key"])]
+        #[arg(value_parser = clap::value_parser!(u8).range(1..128))]
+        absent: Option<Option<u8>>,
+        /// Forget the members that --absent lists
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        change: Change,
+    },
     /// Give a returning player's chips back to the browser that shows this code
     Return {
         /// The name of the person who shows you the code
@@ -153,7 +167,7 @@ impl Game {
             | Self::Return { .. }
             | Self::KeyCopies { .. }
             | Self::HostLink { .. }
-            | Self::Forget(_) => None,
+            | Self::Forget { .. } => None,
         }
     }
 }

@@ -176,6 +176,11 @@ fn how_to_join(view: &Announcement, has_qr: bool) -> Vec<String> {
 /// Returns the invitation's terms in one line, or why it admits nobody.
 fn terms_line(view: &Announcement, game: &GameView) -> Option<String> {
     let invitation = game.invitation.as_ref()?;
+    if let Some(advice) =
+        game::room::advice(game).filter(|_| view.link.is_some() && !invitation.expired)
+    {
+        return Some(advice);
+    }
     let obstacle = match invitation.places.saturating_sub(invitation.taken) {
         _ if view.link.is_none() => "was revoked",
         _ if invitation.expired => "has expired",

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
+use super::game::{self, room};
 use super::night::{self, plan};
 use super::reach;
 use crate::cli::args::Invite;
@@ -92,6 +93,12 @@ pub(crate) async fn renew(client: &Client, invite: &Invite) -> anyhow::Result<Gr
         Err(_) => Vec::new(),
     };
     obstacles.iter().for_each(|obstacle| aside(&format!("warning: {obstacle}")));
+    if let Ok(status) = client.status().await
+        && let Some(advice) =
+            game::try_hosted(client, &status.peer).await.as_ref().and_then(room::advice)
+    {
+        aside(&format!("warning: {advice}"));
+    }
     Ok(invitation)
 }
 

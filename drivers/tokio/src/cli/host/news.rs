@@ -8,6 +8,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::game::page::word;
+use super::game::room;
 use super::key_requests::KeyRequests;
 use super::standings::{self, Period};
 use crate::cli::dev::Humans;
@@ -27,9 +28,12 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
     loop {
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(mut game) = session.client.game(host).await {
+            // Bots and unnamed newcomers take up room too.
+            let full = room::news(before.as_ref(), &game);
             game.overall.players.retain(|row| !humans.is_bot(&row.player.peer));
             unnamed.hold_back(&mut game, before.as_ref());
             let mut lines = changes(before.as_ref(), &game);
+            lines.extend(full);
             if let Ok(copies) = session.client.key_copies().await {
                 lines.extend(asking.news(copies.waiting, Instant::now()));
             }

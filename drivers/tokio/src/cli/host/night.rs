@@ -19,6 +19,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
 use self::plan::{Funds, Plan};
+use super::game::room;
 use super::invite;
 use super::unseat::{self, unseat};
 use crate::cli::args::Host;
@@ -108,6 +109,7 @@ impl Night {
             unseat_strangers(client, &game).await?;
         }
         warn_of_terms(client, host, &game).await?;
+        room::offer(&game);
         Ok(Self { table: game.table, buy_in: game.buy_in, is_new })
     }
 }

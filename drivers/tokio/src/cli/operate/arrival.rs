@@ -58,6 +58,7 @@ impl Arrival {
             self.claim = None;
             return;
         };
+        let report = claim.report(state);
         let words = || match state {
             ClaimState::Joined { table, .. } => {
                 format!("{state}; play with: bitcraps play {table}")
@@ -67,9 +68,9 @@ impl Arrival {
             ClaimState::Waiting if self.name.is_none() => {
                 format!("{state}; show who you are with: bitcraps name NAME")
             }
-            other => other.to_string(),
+            _ => report.to_string(),
         };
-        if let Err(error) = self.output.answer(&json!({ "game": state }), words) {
+        if let Err(error) = self.output.answer(&json!({ "game": report }), words) {
             tracing::debug!(%error, "cannot write to standard output");
         }
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod find;
 pub(crate) mod page;
+pub(crate) mod room;
 pub(crate) mod text;
 
 use std::time::Duration;
@@ -49,11 +50,13 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let done = format!("declined the request of {label}");
             (OperationRequest::Decline { player: key }, change, done)
         }
-        Game::Forget(Member { player, change }) => {
+        Game::Forget { player: None, absent, yes, change } => {
+            return room::forget_absent(session, absent.flatten(), yes, change).await;
+        }
+        Game::Forget { player: Some(player), change, .. } => {
             let game = find::hosted(client).await?;
             let Person { key, label, .. } = find::person(client, Some(&game), &player).await?;
-            let done = format!("dropped {label} from the standings");
-            (OperationRequest::Forget { player: key }, change, done)
+            (OperationRequest::Forget { player: key }, change, room::forgotten(&label))
         }
         Game::Rebuy { player, chips, change } => {
             let (operation, done) = grant(client, player, chips).await?;
@@ -135,13 +138,14 @@ pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result
     carry_out(session, operation, change, done).await
 }
 
-/// Returns the open requests in this account's game, as lines for `status`.
+/// Returns what the host of this account's game must attend to, as lines for `status`.
 pub(crate) async fn pending_requests(client: &Client, own: &str) -> String {
-    // The status must be shown even if there is no game or it cannot be fetched.
-    match timeout(STATUS_TIMEOUT, client.game(own)).await {
-        Ok(Ok(game)) => text::requests(&game, true),
-        Ok(Err(_)) | Err(_) => String::new(),
-    }
+    try_hosted(client, own).await.map(|game| text::requests(&game, true)).unwrap_or_default()
+}
+
+/// Returns this account's game, for commands that must work even if it cannot be fetched.
+pub(crate) async fn try_hosted(client: &Client, own: &str) -> Option<GameView> {
+    timeout(STATUS_TIMEOUT, client.game(own)).await.ok()?.ok()
 }
 
 /// Returns the line of `game show` with the short code of this node's own game.
@@ -159,7 +163,7 @@ async fn admit_all(session: &Session, change: Change) -> anyhow::Result<()> {
     let mut views = Vec::new();
     for player in game.waiting {
         let admit = OperationRequest::Admit { player: player.peer };
-        let view = session.submit(admit, change.clone()).await?.transaction;
+        let view = submit(session, admit, change.clone()).await?;
         session.output.words(&outcome(&view, format!("admitted {}", player.called)))?;
         views.push(view);
     }
@@ -212,8 +216,19 @@ async fn carry_out(
     change: Change,
     done: String,
 ) -> anyhow::Result<()> {
-    let view = session.submit(operation, change).await?.transaction;
+    let view = submit(session, operation, change).await?;
     session.output.answer(&view, || outcome(&view, done))
+}
+
+async fn submit(
+    session: &Session,
+    operation: OperationRequest,
+    change: Change,
+) -> anyhow::Result<TransactionView> {
+    match session.submit(operation, change).await {
+        Ok(played) => Ok(played.transaction),
+        Err(error) => Err(room::explain(session, error).await),
+    }
 }
 
 /// Returns `done` once the transaction is final, and its id before.

@@ -4,6 +4,7 @@ use bitcraps_host::api::{GameInvitationView, GameView};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use super::room;
 use crate::cli::output::{grouped, plain};
 
 /// Describes a game. Its host also sees the commands that answer requests.
@@ -33,7 +34,7 @@ pub(crate) fn game(game: &GameView, is_host: bool) -> String {
     .concat()
 }
 
-/// Lists the open requests, one line for each kind.
+/// Lists the open requests, one line for each kind, and any lack of room for new members.
 pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
     let kinds = [
         ("waiting", &game.waiting, "to let them in: bitcraps game admit --all"),
@@ -44,11 +45,12 @@ pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
         let has_hint = is_host && !names.is_empty();
         line(label, &if has_hint { format!("{names}; {hint}") } else { names })
     });
-    lines.concat()
+    let room = if is_host { room::advice(game) } else { room::state(game) };
+    lines.concat() + line("room", &room.unwrap_or_default()).as_str()
 }
 
-/// Returns the sentences that tell the account `own` what has changed: new requests for the host,
-/// and the answer to its re-buy request for a player.
+/// Returns the sentences that tell the account `own` what has changed: new requests and a full
+/// game for the host, and the answer to its re-buy request for a player.
 pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<String> {
     if now.host.peer == own {
         let kinds = [
@@ -60,7 +62,7 @@ pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<
             let new = players.iter().filter(move |it| known.iter().all(|old| old.peer != it.peer));
             new.map(move |player| format!("Request from {} {wish}.", player.called))
         });
-        return new.collect();
+        return new.chain(room::news(before, now)).collect();
     }
     let Some(before) = before else { return Vec::new() };
     match bought_in(now, own).saturating_sub(bought_in(before, own)) {

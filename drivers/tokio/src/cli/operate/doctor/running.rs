@@ -6,6 +6,7 @@ use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_tokio::client::Client;
 
 use super::{Finding, address, check};
+use crate::cli::host::game::{self, room};
 use crate::cli::network::validators;
 use crate::cli::operate::metrics;
 use crate::cli::output::absence;
@@ -43,6 +44,9 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     {
         checks.push(check("rules", Ok(upgrade)));
     }
+    // This is advice rather than a failure, because the members play on.
+    let hosted = game::try_hosted(client, &condition.status.peer).await;
+    checks.extend(hosted.as_ref().and_then(room::advice).map(|advice| check("game", Ok(advice))));
     if let Some(failure) = &condition.build_failure {
         let next = "report this bug; restart the node if transactions stay pending";
         checks.push(check("proposals", Err((failure.clone(), next))));

@@ -92,7 +92,8 @@ impl Screen {
         if let Some(now) = &game {
             let news = news(self.night.game.as_ref(), now, own).join(" ");
             let is_away_from_tools = !matches!(self.mode, Mode::Night(Page::Tools { .. }));
-            match (news.is_empty(), now.host.peer == own && is_away_from_tools) {
+            let has_requests = !now.waiting.is_empty() || !now.rebuys.is_empty();
+            match (news.is_empty(), now.host.peer == own && has_requests && is_away_from_tools) {
                 (true, _) => {}
                 (false, true) => self.show_info(&format!("{news} Press H to answer.")),
                 (false, false) => self.show_info(&news),
