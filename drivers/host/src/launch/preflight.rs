@@ -12,6 +12,7 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
 use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
 use bitcraps_store::lock::Lock;
+use bitcraps_store::rescue::Move;
 pub use bitcraps_store::role::Role;
 
 use super::{LaunchError, audit_error, options, security_error};
@@ -125,14 +126,9 @@ impl<E: From<LaunchError>> Report<E> {
             let next = "stop the process that holds it, or fix the file's owner and permissions";
             report.add("lock", free.map_err(StartError::from), next);
         }
-        if data_dir.moved_marker().exists() {
-            let reason = format!(
-                "this game was exported to another computer, or its import was interrupted; run \
-                 `bitcraps game import FILE`. If it has not run elsewhere and never will, delete {}",
-                data_dir.moved_marker().display()
-            );
+        if let Some(moved) = Move::of(&data_dir) {
             let next = "run the game on one computer only";
-            report.add("game", Err(StartError::Refused(reason)), next);
+            report.add("game", Err(StartError::Refused(moved.to_string())), next);
         }
         report.add("invitation", invitation(config, &data_dir, role), FIX_TICKET);
         let (Some(genesis), Some(key)) = (genesis, key) else { return report };

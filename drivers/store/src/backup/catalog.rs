@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
+use super::attachment::Attachment;
 use super::{Backup, BackupError, Listing, Target, Unusable, Verified, chain, list, name, verify};
 use crate::journal::Origin;
 
@@ -19,7 +20,7 @@ pub struct Catalog<'a> {
     pub backups: Vec<Backup>,
     /// The files in the target that cannot be read. They may belong to any node.
     pub unreadable: Vec<BackupError>,
-    pub(super) target: &'a dyn Target,
+    pub(crate) target: &'a dyn Target,
     /// The current time, in Unix seconds.
     pub(super) now: u64,
     /// The names of the backups that have turned out to be damaged.
@@ -97,6 +98,8 @@ impl<'a> Catalog<'a> {
         for backup in self.ranked() {
             match self.verify(&backup, keypair) {
                 Ok(intact) => {
+                    let attachment = Attachment::read(self.target, &backup, keypair);
+                    choice.warnings.extend(attachment.err().map(Into::into));
                     choice.intact = Some(intact);
                     chosen = Some(backup);
                     break;

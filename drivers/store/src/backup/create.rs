@@ -1,7 +1,6 @@
 //! Creates backups. An incremental one extends only a backup that can be read, and whose last block
 //! the journal has.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
@@ -9,7 +8,8 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
 
-use super::file::{GENESIS, RECORD, Writer};
+use super::attachment::Attachment;
+use super::file::{GENESIS, RECORD, Writer, random_salt};
 use super::name::{Tag, Tags};
 use super::{Backup, BackupError, Catalog, Header, Target, chain};
 use crate::journal::{self, JournalError, Origin, Salvage, Scanner, Tip};
@@ -71,7 +71,7 @@ impl<'a> Subject<'a> {
         let after = base.map_or(Height(0), |base| base.newest);
         let key = (self.keypair, self.origin());
         let genesis = self.genesis.encode();
-        let backup = write(&self.journal(), &genesis, key, catalog.target, after, catalog.now)?;
+        let backup = write(self.data_dir, &genesis, key, catalog.target, after, catalog.now)?;
         let index = catalog.backups.partition_point(|old| old.created <= backup.created);
         catalog.backups.insert(index, backup.clone());
         Ok(backup)
@@ -97,7 +97,7 @@ pub fn create(
     let origin = Origin { network, peer: keypair.peer() };
     match damage(&journal, origin)? {
         Some(damage) => Err(damage.into()),
-        None => write(&journal, genesis, (keypair, origin), target, after, created),
+        None => write(data_dir, genesis, (keypair, origin), target, after, created),
     }
 }
 
@@ -114,19 +114,17 @@ fn damage(journal: &Path, origin: Origin) -> Result<Option<JournalError>, Journa
 }
 
 fn write(
-    journal: &Path,
+    data_dir: &Path,
     genesis: &[u8],
     (keypair, origin): (&Keypair, Origin),
     target: &dyn Target,
     after: Height,
     created: u64,
 ) -> Result<Backup, BackupError> {
+    let journal = &journal::directory(data_dir);
     let base = if after > Height(0) { Tip::find(journal, origin, after)? } else { None };
     let base = base.unwrap_or(Tip::genesis(origin.network));
-    let mut salt = [0; 16];
-    getrandom::fill(&mut salt)
-        .map_err(|error| BackupError::io("entropy", "read")(io::Error::other(error)))?;
-    let header = Header { origin, created, after: base.height, salt };
+    let header = Header { origin, created, after: base.height, salt: random_salt()? };
     let mut writer = Writer::begin(target.begin(&header)?, header, keypair)?;
     writer.item(GENESIS, genesis)?;
     let mut records = Salvage::after(base, Scanner::open(journal, origin)?);
@@ -143,5 +141,8 @@ fn write(
         };
         tags.name(&header, tip.height)
     })?;
-    Ok(Backup { name, origin, created, after: base.height, newest: tip.height, bytes })
+    let backup = Backup { name, origin, created, after: base.height, newest: tip.height, bytes };
+    // Read after the blocks, so that it has the secret of every invitation in them.
+    Attachment::collect(data_dir).write(target, &backup, keypair)?;
+    Ok(backup)
 }

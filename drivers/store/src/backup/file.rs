@@ -12,7 +12,7 @@
 //! Integers are little-endian. A missing, repeated, reordered or modified frame fails decryption,
 //! and a truncated file has no last frame.
 
-use std::io::{ErrorKind, Read, Write as _};
+use std::io::{self, ErrorKind, Read, Write as _};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Keypair, PeerId};
@@ -85,13 +85,20 @@ impl Header {
     }
 
     /// Derives the cipher. The salt gives each backup its own key.
-    fn cipher(&self, keypair: &Keypair) -> ChaCha20Poly1305 {
+    pub(super) fn cipher(&self, keypair: &Keypair) -> ChaCha20Poly1305 {
         let secret = Hash::of_bytes("bitcraps 2026 backup key", &*keypair.seed());
         let mut hasher = Hasher::new_keyed(&secret.0);
         hasher.update(&self.salt);
         let Hash(key) = Hash::from(&mut hasher);
         ChaCha20Poly1305::new(&key.into())
     }
+}
+
+pub(super) fn random_salt() -> Result<[u8; 16], BackupError> {
+    let mut salt = [0; 16];
+    getrandom::fill(&mut salt)
+        .map_err(|error| BackupError::io("entropy", "read")(io::Error::other(error)))?;
+    Ok(salt)
 }
 
 fn nonce(number: u64, is_last: bool) -> [u8; 12] {

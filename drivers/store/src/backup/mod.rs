@@ -2,11 +2,15 @@
 //! key. They contain only verifiable data and therefore none of a validator's votes: a restored
 //! validator is treated as having lost its journal.
 //!
+//! Secrets that the chain does not hold, such as a private network's keys, are stored beside each
+//! backup as its attachment.
+//!
 //! An incremental backup contains only what came after a given block, and needs its predecessors
 //! back to a full backup. Restoring requires the identity, so keep its recovery phrase.
 //!
 //! Backups are stored in a [`Target`]: a [`Directory`], or any other store of named blobs.
 
+pub(crate) mod attachment;
 mod catalog;
 mod create;
 mod file;
@@ -27,6 +31,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::PeerId;
 
 use crate::journal::{JournalError, Origin, Tip};
+pub use attachment::attachment_name;
 pub(crate) use catalog::claimed_height;
 pub use create::create;
 pub use file::{HEADER_BYTES, Header};

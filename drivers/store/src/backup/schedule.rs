@@ -26,6 +26,8 @@ pub struct Schedule {
     created: Option<Backup>,
     /// Whether it has pruned since the last full backup.
     has_pruned: bool,
+    /// Whether the next run makes a backup, however recent the last one is.
+    is_due: bool,
 }
 
 /// The result of one run.
@@ -46,6 +48,7 @@ impl Schedule {
         retention: Retention::Seconds(KEPT_DAYS * 24 * HOUR),
         created: None,
         has_pruned: false,
+        is_due: false,
     };
 
     /// The schedule for a hosted game's local backups. Weeks may pass between nights, so they are
@@ -56,12 +59,28 @@ impl Schedule {
         retention: Retention::Full(4),
         created: None,
         has_pruned: false,
+        is_due: false,
     };
 
-    /// Makes a backup due at every run.
-    #[must_use]
-    pub fn immediate(self) -> Self {
-        Self { every: Duration::ZERO, ..self }
+    /// Makes a backup due at the next run.
+    pub const fn expedite(&mut self) {
+        self.is_due = true;
+    }
+
+    /// Backs up the last blocks of a node that has stopped, and returns the height that it reached
+    /// and any problem. To keep the stop short, it is incremental if possible, and prunes nothing.
+    pub fn finish(
+        &self,
+        subject: Subject<'_>,
+        target: &dyn Target,
+        now: u64,
+    ) -> Result<(Height, Option<String>), BackupError> {
+        let mut catalog = Catalog::open(target, subject.origin(), now)?;
+        let damage = subject.damage()?.map(|damage| damage.to_string());
+        let base = subject.base(&mut catalog, self.created.as_ref())?;
+        let created = subject.create(&mut catalog, base.as_ref())?;
+        let problem = damage.or_else(|| catalog.shortfall(&created)).or_else(|| catalog.problem());
+        Ok((created.newest, problem))
     }
 
     /// Creates the backup that is due at `now`, in Unix seconds, and prunes old ones. Calls `latest`
@@ -86,7 +105,9 @@ impl Schedule {
         let full =
             age(catalog.backups.iter().rfind(is_full)) >= self.full_every && damage.is_none();
         let mut problem = damage.map(|damage| damage.to_string());
-        if full || wait.is_zero() {
+        // It stays due after a failure, which may have left a backup without its attachment.
+        self.is_due |= full || wait.is_zero();
+        if self.is_due {
             let base =
                 if full { None } else { subject.base(&mut catalog, self.created.as_ref())? };
             let created = subject.create(&mut catalog, base.as_ref())?;
@@ -94,6 +115,7 @@ impl Schedule {
             problem = problem.or_else(|| catalog.shortfall(&created));
             self.has_pruned &= base.is_some();
             self.created = Some(created);
+            self.is_due = false;
             wait = self.every;
         }
         if matches!(self.retention, Retention::Full(_)) {
@@ -122,7 +144,7 @@ impl Catalog<'_> {
         (created.newest < self.height()).then(|| {
             format!(
                 "the journal ends at block {}, but an earlier backup reaches block {}. Unless the \
-                 node is catching up, stop it and see `bitcraps backup restore --replace --dry-run`",
+                 node is catching up, stop it; `bitcraps doctor` then shows the next step",
                 created.newest,
                 self.height()
             )

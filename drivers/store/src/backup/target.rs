@@ -5,6 +5,9 @@ use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
+use bitcraps_api::user_file;
+
+use super::attachment::{MAX_BYTES, attachment_name};
 use super::{BackupError, EXTENSION, HEADER_BYTES, Header};
 use crate::files;
 
@@ -26,7 +29,7 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Opens a backup for reading. Read errors of the kind `InvalidData` mean that it is damaged.
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError>;
 
-    /// Removes a backup.
+    /// Removes a backup, with its attachment.
     fn remove(&self, name: &str) -> Result<(), BackupError>;
 
     /// Lists the unfinished backups started before `began` (Unix seconds). They are unusable and
@@ -35,6 +38,19 @@ pub trait Target: fmt::Debug + Send + Sync {
 
     /// Removes one of the [`leftovers`](Self::leftovers).
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError>;
+
+    /// Stores the attachment of the backup `name`: encrypted secrets of at most 8 MiB, such as a
+    /// private network's keys. By default it is dropped, so that a restore lacks them.
+    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
+        let _ = (name, bytes);
+        Ok(())
+    }
+
+    /// Reads the attachment of the backup `name`, if it has one.
+    fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
+        let _ = name;
+        Ok(None)
+    }
 }
 
 /// A backup being written. If dropped unfinished, it tries to remove the partial data.
@@ -115,8 +131,8 @@ impl Target for Directory {
     }
 
     fn remove(&self, name: &str) -> Result<(), BackupError> {
-        let path = self.0.join(name);
-        files::ignore_missing(files::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
+        self.remove_leftover(name)?;
+        self.remove_leftover(&attachment_name(name))
     }
 
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
@@ -126,7 +142,21 @@ impl Target for Directory {
     }
 
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
-        self.remove(name)
+        let path = self.0.join(name);
+        files::ignore_missing(files::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
+    }
+
+    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
+        let path = self.0.join(attachment_name(name));
+        files::create_whole(&path, bytes).map_err(BackupError::at(&path, "create"))
+    }
+
+    fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
+        let path = self.0.join(attachment_name(name));
+        match user_file::read(&path, MAX_BYTES) {
+            Err(error) if error.cause.kind() == io::ErrorKind::NotFound => Ok(None),
+            read => read.map(Some).map_err(|error| BackupError::at(&path, "read")(error.cause)),
+        }
     }
 }
 

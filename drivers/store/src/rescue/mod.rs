@@ -2,7 +2,14 @@
 //!
 //! That is the repaired journal, or else the highest intact backup of the journal's branch, followed
 //! by the later blocks that are still readable in a damaged journal.
+//!
+//! Commands use a [`Site`], which gives the [`Advice`] for a stopped game and restores it, and a
+//! [`Staging`] directory to move it.
 
+mod advice;
+mod moving;
+mod secrets;
+mod site;
 #[cfg(test)]
 mod tests;
 
@@ -15,9 +22,10 @@ use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
 
-use crate::backup::{
-    self, Backup, BackupError, Catalog, Directory, Records, Target, Unusable, claimed_height,
-};
+pub use self::advice::{Advice, Key, Start, Step, Trouble};
+pub use self::moving::{ImportError, Imported, Move, Staging, portable};
+pub use self::site::{Restored, Site, remember_target};
+use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};
 use crate::data_dir::DataDir;
 use crate::journal::{
     self, Aside, JournalError, Loss, Origin, Repair, Replacement, Salvage, Scanner, Tip,
@@ -28,37 +36,31 @@ use crate::{files, history};
 /// The file in a journal that lets its sole validator vote although the votes before it are lost.
 const ACCEPTED: &str = "loss-accepted";
 
-/// A reason not to start a game from its journal.
-#[derive(Debug, thiserror::Error)]
-pub enum Trouble {
-    /// The key has been used, but there is no journal.
-    #[error("the game's journal is missing")]
-    Missing,
-    /// A node cannot start from it.
-    #[error("the game's journal is damaged")]
-    Damaged,
-    /// A backup or an earlier journal claims higher blocks, which may be unusable.
-    #[error("the game's journal lacks its newest blocks")]
-    Behind,
+/// The plan to restore a game's journal.
+#[derive(Debug)]
+struct Rescue<'a> {
+    effect: Effect,
+    directory: PathBuf,
+    source: Source<'a>,
 }
 
-/// The plan to restore a game.
+/// The state to which a restore returns a journal.
 #[derive(Debug)]
-pub struct Rescue<'a> {
+pub struct Effect {
     /// The height of the last restored block.
     pub height: Height,
     /// The time of that block.
     pub time: BlockTime,
     /// The number of later final blocks that are known to have existed.
     pub lost_blocks: u64,
-    /// The number of validators at that block, if the key is one of them and its votes are lost.
-    pub validators: Option<usize>,
     /// The place to which the existing journal is moved, if there is one.
     pub aside: Option<PathBuf>,
-    /// The name of the most recent backup, if it is of another branch.
-    pub other_branch: Option<String>,
-    directory: PathBuf,
-    source: Source<'a>,
+    /// The place and name of the most recent backup, if it is of another branch.
+    pub other_branch: Option<(String, String)>,
+    /// The place of the backups that are used, if any.
+    place: Option<String>,
+    /// Whether the key is the only validator at that block.
+    is_sole: bool,
 }
 
 #[derive(Debug)]
@@ -79,36 +81,10 @@ struct Merge<'a> {
     lost_blocks: u64,
 }
 
-impl Trouble {
-    /// Checks the journal of a stopped game. It needs no secret key and changes nothing.
-    pub fn find(
-        data_dir: &DataDir,
-        genesis: &Genesis,
-        origin: Origin,
-    ) -> Result<Option<Self>, JournalError> {
-        let directory = journal::directory(data_dir.directory());
-        if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
-            return Ok(Some(Self::Damaged));
-        }
-        if journal::origin(&directory)?.is_none()
-            && !journal::is_prepared_for(&directory, origin.peer).unwrap_or_default()
-        {
-            return Ok(Some(Self::Missing));
-        }
-        // The schedule reports a directory that cannot be listed; that must not stop the game.
-        let target = Directory::new(&data_dir.game_backups());
-        let mut known = Catalog::open(&target, origin, 0).map_or(Height(0), |own| own.height());
-        for path in Aside::Damaged.list(&directory)? {
-            known = known.max(highest_block(&path, origin).unwrap_or_default());
-        }
-        Ok((highest_block(&directory, origin)? < known).then_some(Self::Behind))
-    }
-}
-
 impl<'a> Rescue<'a> {
     /// Plans to restore the game from its journals and from `targets`. Returns `None` if that would
     /// gain nothing. The caller must hold the data directory's lock.
-    pub fn plan(
+    fn plan(
         data_dir: &DataDir,
         genesis: &Genesis,
         keypair: &'a Keypair,
@@ -129,7 +105,7 @@ impl<'a> Rescue<'a> {
         for target in targets {
             let mut catalog = Catalog::open(*target, origin, now)?;
             known = known.max(catalog.height());
-            latest.extend(catalog.latest().cloned());
+            latest.extend(catalog.latest().map(|backup| (target.place(), backup.clone())));
             let merge = Merge::find(*target, &mut catalog, keypair, &directory)?;
             if let Some(merge) = merge.filter(|merge| merge.height > height) {
                 height = merge.height;
@@ -145,39 +121,36 @@ impl<'a> Rescue<'a> {
             }
         }
         let Some(source) = source else { return Ok(None) };
-        let latest = latest.into_iter().max_by_key(|backup| backup.created);
+        let latest = latest.into_iter().max_by_key(|(_, backup)| backup.created);
         let mut is_fork = false;
         let start = |records: &mut dyn Iterator<Item = Record>| {
             let compare = |record: &Record| {
                 let pair = latest.as_ref().zip(Tip::of_record(record));
-                is_fork |= pair.is_some_and(|(latest, tip)| latest.contradicts(tip));
+                is_fork |= pair.is_some_and(|((_, latest), tip)| latest.contradicts(tip));
             };
             journal::start(genesis, records.inspect(compare))
         };
-        let (node, lost_blocks) = match &source {
-            Source::Journal(repair) => (repair.visit(start)?, repair.lost_blocks),
-            Source::Backups(merge) => (merge.visit(start)?, merge.lost_blocks),
+        let (node, lost_blocks, place) = match &source {
+            Source::Journal(repair) => (repair.visit(start)?, repair.lost_blocks, None),
+            Source::Backups(merge) => {
+                (merge.visit(start)?, merge.lost_blocks, Some(merge.target.place()))
+            }
         };
         let node = node.map_err(|reason| journal::refusal(&directory, reason))?;
-        let validators = node.validator_endpoints();
-        let keeps_votes = matches!(&source, Source::Journal(repair) if repair.keeps_votes);
-        let is_waiting = !keeps_votes || is_loss_accepted(data_dir);
-        Ok(Some(Self {
+        let effect = Effect {
             height,
             time: node.header().time,
             lost_blocks: lost_blocks.max(known.0.saturating_sub(height.0)),
-            validators: (is_waiting && validators.contains_key(&origin.peer))
-                .then_some(validators.len()),
             aside: Aside::Damaged.path(&directory)?,
-            other_branch: latest.filter(|_| is_fork).map(|backup| backup.name),
-            directory,
-            source,
-        }))
+            other_branch: latest.filter(|_| is_fork).map(|(place, backup)| (place, backup.name)),
+            place,
+            is_sole: node.validator_endpoints().keys().eq([&origin.peer]),
+        };
+        Ok(Some(Self { effect, directory, source }))
     }
 
-    /// Writes the new journal, or with `dry_run` only checks that it can. A sole validator has
-    /// nobody to ask for its lost votes, so this [accepts](is_loss_accepted) their loss.
-    pub fn run(&self, dry_run: bool) -> Result<(), BackupError> {
+    /// Writes the new journal, or with `dry_run` only checks that it can.
+    fn run(&self, dry_run: bool) -> Result<(), BackupError> {
         let directory = &self.directory;
         match &self.source {
             Source::Journal(repair) => repair.run(dry_run)?,
@@ -186,13 +159,9 @@ impl<'a> Rescue<'a> {
                 if !dry_run {
                     let mut new = Replacement::begin(directory, merge.origin, true)?;
                     merge.visit(|records| new.extend(records))??;
-                    new.commit(self.aside.as_deref())?;
+                    new.commit(self.effect.aside.as_deref())?;
                 }
             }
-        }
-        if !dry_run && self.validators == Some(1) {
-            let path = directory.join(ACCEPTED);
-            files::create_whole(&path, &[]).map_err(BackupError::at(&path, "create"))?;
         }
         Ok(())
     }
@@ -277,6 +246,11 @@ impl<'a> Merge<'a> {
     }
 }
 
+/// Returns whether `host` has run a game in `data_dir`, or one was restored or imported there.
+pub fn is_game(data_dir: &DataDir) -> bool {
+    data_dir.game_backups().exists()
+}
+
 /// Returns whether a rescue has allowed the validator to vote at its next start.
 pub fn is_loss_accepted(data_dir: &DataDir) -> bool {
     journal::directory(data_dir.directory()).join(ACCEPTED).exists()
@@ -287,21 +261,6 @@ pub fn clear_acceptance(data_dir: &DataDir) -> io::Result<()> {
     files::ignore_missing(files::remove_file(
         journal::directory(data_dir.directory()).join(ACCEPTED),
     ))
-}
-
-/// Returns the genesis in the key's most recent readable backup. If there is a journal, only its
-/// network is considered.
-pub fn find_genesis(
-    data_dir: &DataDir,
-    keypair: &Keypair,
-    target: &dyn Target,
-) -> Result<Option<Genesis>, BackupError> {
-    let origin = journal::origin(&journal::directory(data_dir.directory()))?;
-    let backups = backup::list(target)?.backups;
-    let own = backups.into_iter().filter(|last| origin.is_none_or(|origin| origin == last.origin));
-    Ok(own.rev().find_map(|backup| {
-        Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
-    }))
 }
 
 /// Returns the height of the newest readable block in the journal at `directory`.

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! PREFIX/CREATED-….backup                index: header · parts u32 · bytes u64
+//! PREFIX/CREATED-….files                 its attachment, if any
 //! PREFIX/CREATED-SALT.parts/00000000     up to 8 MiB of the backup, and so on
 //! ```
 //!
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::backup::{
-    BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target, Unfinished,
+    BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target, Unfinished, attachment_name,
 };
 use bytes::{Buf as _, Bytes, BytesMut};
 use data_encoding::HEXLOWER;
@@ -267,7 +268,24 @@ impl Target for Bucket {
         let index = self.index(name)?;
         let removed = wait(self.store.delete(&self.key(name)));
         ignore_missing(removed).map_err(self.failed(name, "remove"))?;
+        let attachment = attachment_name(name);
+        let removed = wait(self.store.delete(&self.key(&attachment)));
+        ignore_missing(removed).map_err(self.failed(&attachment, "remove"))?;
         self.remove_parts(&index.folder().expect("it was decoded"))
+    }
+
+    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
+        let name = attachment_name(name);
+        let put = wait(self.store.put(&self.key(&name), bytes.to_vec().into()));
+        put.map(drop).map_err(self.failed(&name, "write"))
+    }
+
+    fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {
+        let name = attachment_name(name);
+        match wait(read(&*self.store, &self.key(&name))) {
+            Err(Error::NotFound { .. }) => Ok(None),
+            read => read.map(|bytes| Some(bytes.into())).map_err(self.failed(&name, "read")),
+        }
     }
 
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {

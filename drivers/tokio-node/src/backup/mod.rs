@@ -3,31 +3,25 @@
 
 #[cfg(feature = "s3")]
 mod bucket;
+mod jobs;
 #[cfg(feature = "s3")]
 mod settings;
 pub mod target;
 
 use std::error::Error;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::Duration;
 
-use bitcraps_host::Handle;
 pub use bitcraps_host::backup::{
     Backup, BackupError, EVERY, FULL_EVERY, KEPT_DAYS, Target, UNFINISHED_HOURS, Unusable,
     Verified, verify,
 };
-use bitcraps_host::backup::{Catalog, Directory, Run, Schedule, Subject};
-use bitcraps_host::data_dir::DataDir;
+use bitcraps_host::backup::{Catalog, Subject};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 
-const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
-
-const FAILURE_HINT: &str = "check the `backup` setting, and the target's free space and \
-                           permissions; `bitcraps backup create` retries immediately";
-
-const PROBLEM_HINT: &str = "backups continue; `bitcraps backup list` shows them";
+use self::jobs::Job;
+#[doc(hidden)]
+pub use self::jobs::{Backups, FinalBackup};
 
 /// The node to back up.
 #[derive(Clone, Debug)]
@@ -66,57 +60,7 @@ impl Source {
 
 /// Runs the backup schedule for `target` until the future is dropped.
 pub async fn keep_making(source: Source, target: Box<dyn Target>) {
-    run_schedule(None, source, target).await;
-}
-
-/// Like [`keep_making`], and reports to the health checks and metrics of the node behind `handle`.
-pub(crate) async fn run_schedule(handle: Option<Handle>, source: Source, target: Box<dyn Target>) {
-    let health = handle.as_ref().map(|handle| (handle, "backup"));
-    follow(Schedule::NODE, source, target.into(), health, handle.clone()).await
-}
-
-/// Makes a hosted game's local backups, and reports to the health checks of its node.
-#[doc(hidden)]
-pub async fn run_game_schedule(handle: &Handle, source: Source) -> ! {
-    let target = Arc::new(Directory::new(&DataDir::new(&source.data_dir).game_backups()));
-    follow(Schedule::GAME, source, target, Some((handle, "game-backup")), None).await
-}
-
-async fn follow(
-    mut schedule: Schedule,
-    source: Source,
-    target: Arc<dyn Target>,
-    health: Option<(&Handle, &'static str)>,
-    metrics: Option<Handle>,
-) -> ! {
-    loop {
-        let source = source.clone();
-        let target = Arc::clone(&target);
-        let metrics = metrics.clone();
-        let work = move || {
-            let latest =
-                |backup: &Backup| metrics.iter().for_each(|node| node.note_backup(backup.created));
-            (schedule.run(source.subject(), &*target, unix_seconds(), latest), schedule)
-        };
-        let result;
-        (result, schedule) = crate::task::blocking(work).await;
-        let (wait, failure) = match result {
-            Ok(Run { wait, problem: None, .. }) => (wait, None),
-            Ok(Run { wait, problem: Some(problem), .. }) => {
-                (wait.min(RETRY_DELAY), Some((problem, PROBLEM_HINT)))
-            }
-            Err(error) => {
-                (RETRY_DELAY, Some((bitcraps_host::exit::sentence(chain_of(&error)), FAILURE_HINT)))
-            }
-        };
-        match (health, failure) {
-            (Some((node, name)), None) => node.services().works(name),
-            (Some((node, name)), Some((error, next))) => node.services().fails(name, error, next),
-            (None, Some((error, next))) => tracing::error!(error, next, "backups need attention"),
-            (None, None) => {}
-        }
-        tokio::time::sleep(wait).await;
-    }
+    Job::configured(source, target).run(None).await;
 }
 
 /// Returns the current time in seconds since the Unix epoch.

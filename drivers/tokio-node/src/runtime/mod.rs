@@ -30,7 +30,6 @@ pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
 use bitcraps_protocol::identity::{Address, Keypair};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::found::found;
@@ -39,7 +38,7 @@ pub use self::preflight::preflight;
 use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
-use crate::backup::{Source, run_schedule};
+use crate::backup::{Backups, FinalBackup, Source};
 use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
@@ -67,8 +66,8 @@ pub struct Running {
     plugins: Option<Plugins>,
     monitor: Option<Monitor>,
     voted_without_journal: bool,
-    /// Aborted on drop.
-    _backups: JoinSet<()>,
+    /// A relay has none.
+    backups: Option<Backups>,
 }
 
 /// A node's links, discovery and API.
@@ -195,11 +194,8 @@ impl Running {
             host, home: data_dir, genesis, keypair, address, voted_without_journal, ..
         } = launched;
         let node = NodeThread::watch(host);
-        let mut backups = JoinSet::new();
-        if let Some(target) = target {
-            let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
-            backups.spawn(run_schedule(Some(handle.clone()), source, target));
-        }
+        let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
+        let backups = Backups::start(&handle, source, target);
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {
             monitor.has_started(&handle);
@@ -213,7 +209,7 @@ impl Running {
             plugins: Some(plugins),
             monitor,
             voted_without_journal,
-            _backups: backups,
+            backups: Some(backups),
         })
     }
 
@@ -258,7 +254,7 @@ impl Running {
             plugins: None,
             monitor,
             voted_without_journal: false,
-            _backups: JoinSet::new(),
+            backups: None,
         })
     }
 
@@ -398,12 +394,25 @@ impl Running {
         GroupClaim::stored(&self.data_dir, self.handle(), self.services.api.service())
     }
 
+    /// Starts a hosted game's local backups, unless they are running.
+    #[doc(hidden)]
+    pub fn back_up_game(&self) {
+        self.backups.iter().for_each(Backups::add_game);
+    }
+
+    /// Takes the backups, for a caller that finishes them itself after the [stop](Self::stop).
+    #[doc(hidden)]
+    pub fn take_backups(&mut self) -> Option<Backups> {
+        self.backups.take()
+    }
+
     /// Waits until the node exits, and returns its exit status.
     pub async fn ended(&self) -> Exit {
         self.node.ended().await
     }
 
-    /// Shuts down the node, its links and its API, and returns its exit status.
+    /// Shuts down the node, its links and its API, and returns its exit status. Then it writes each
+    /// backup target once more, for which it waits at most a minute.
     pub async fn stop(self) -> Exit {
         let plugins = async {
             if let Some(plugins) = self.plugins {
@@ -434,6 +443,13 @@ impl Running {
             page,
             self.services.tcp.shut_down()
         );
+        if let Some(backups) = self.backups {
+            for FinalBackup { place, problem, .. } in backups.finish().await {
+                if let Some(problem) = problem {
+                    tracing::warn!(place, problem, "the last backup needs attention; check it");
+                }
+            }
+        }
         exit
     }
 }

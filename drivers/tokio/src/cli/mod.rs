@@ -31,7 +31,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
 use self::exit::Usage;
-use self::host::{game, invite, standings, table};
+use self::host::{advice, game, invite, standings, table};
 use self::network::{change, export_page, nearby};
 use self::operate::{
     audit, backup, bugreport, configuration, doctor, health, key, node, status, store,
@@ -103,7 +103,12 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
             let client = Client::new(DataDir::new(&config.data_dir.value).directory());
             Cli::read(&TableNames::new(table_numbers(&client, tables).await?)).command
         };
-        dispatch(command, config, output).await
+        dispatch(command, config.clone(), output).await
+    });
+    let done = done.map_err(|error| {
+        // A bucket needs the runtime.
+        let _runtime = runtime.enter();
+        advice::explain_stopped(&config, error)
     });
     // Blocking tasks that are still running have no state left to save.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
@@ -172,13 +177,11 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Rebuy(arguments) => game::rebuy(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
         Command::Game(GameCommand::Tool(command)) => game::run(&session, command).await,
-        Command::Game(GameCommand::Restore { target, dry_run }) => {
-            host::rescue::run(&config, target.as_deref(), dry_run, output)
+        Command::Game(GameCommand::Restore { target, link, dry_run }) => {
+            host::rescue::run(&config, target.as_deref(), link.as_deref(), dry_run, output)
         }
         Command::Game(GameCommand::Export { file }) => host::moving::export(&config, &file, output),
-        Command::Game(GameCommand::Import { file }) => {
-            host::moving::import(&data_dir, &file, output)
-        }
+        Command::Game(GameCommand::Import { file }) => host::moving::import(&config, &file, output),
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),
@@ -190,7 +193,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
             network::run(&data_dir, &session, command, change::Consent::Prompt).await
         }
         Command::Key(command) => key::run(&data_dir, command, output),
-        Command::Store(command) => store::run(&data_dir, &session, command).await,
+        Command::Store(command) => store::run(&config, &session, command).await,
         Command::Backup(command) => backup::run(&config, command, output),
         Command::Audit(command) => audit::run(&data_dir, command, output),
         // Handled in `run`, before the configuration is validated.

@@ -52,7 +52,13 @@ impl S3Fixture {
         block_until("the server starts", || TcpStream::connect(at).ok());
         let faults = Faults::before(at);
         let node = start_node(directory.path(), faults.address());
-        Some(Self { node, _server: Some(server), faults, directory })
+        let s3 = Self { node, _server: Some(server), faults, directory };
+        // After that one, the node makes no backup that a test's faults could hit.
+        block_until("the node backs up its first change of epoch", || {
+            let hourly = s3.json(&["backup", "list", "--target", "s3://chips/hourly"]);
+            hourly.as_array()?.iter().any(|backup| backup["height"] != 0).then_some(())
+        });
+        Some(s3)
     }
 
     fn data_dir(&self) -> PathBuf {
@@ -131,8 +137,6 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
     assert_eq!(listed.as_array().unwrap().len(), 2);
     assert_eq!((&listed[0]["full"], &listed[1]["full"]), (&true.into(), &false.into()));
     assert_eq!(listed[0]["height"], listed[1]["after"]);
-    let hourly = s3.json(&["backup", "list", "--target", "s3://chips/hourly"]);
-    assert_eq!(hourly.as_array().unwrap().len(), 1, "the running node makes its own: {hourly}");
 
     let verified = s3.backup("verify");
     assert_eq!((&verified["height"], &verified["files"]), (&listed[1]["height"], &2.into()));

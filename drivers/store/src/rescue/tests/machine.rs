@@ -39,7 +39,7 @@ pub(super) struct Machine {
     /// The durable proposals since the operator last accepted a loss.
     pub(super) signed: BTreeMap<(Epoch, View), BlockHash>,
     /// The friend's balance after some of the blocks.
-    balances: BTreeMap<BlockHash, Chips>,
+    pub(super) balances: BTreeMap<BlockHash, Chips>,
     friend: Address,
     payments: u64,
     now: Time,
@@ -119,6 +119,16 @@ impl Machine {
         }
         self.running = is_voting.then_some((node, journal));
         is_voting
+    }
+
+    /// Returns the friend's balance on the running node.
+    pub(super) fn balance(&self) -> Chips {
+        self.balance_on(&self.running.as_ref().unwrap().0)
+    }
+
+    fn balance_on(&self, node: &Node) -> Chips {
+        let account = node.state().accounts().find(|(peer, _)| *peer == self.friend.peer);
+        account.map_or(Chips::ZERO, |(_, account)| account.balance)
     }
 
     /// Indexes the running node's journal, and compares the friend's history with the chain.
@@ -203,9 +213,7 @@ impl Machine {
                     journal.append(position, &record)?;
                 }
             }
-            let account = node.state().accounts().find(|(peer, _)| *peer == self.friend.peer);
-            let balance = account.map_or(Chips::ZERO, |(_, account)| account.balance);
-            self.balances.insert(node.header().hash(), balance);
+            self.balances.insert(node.header().hash(), self.balance_on(node));
             let Some(position) = journal.sync()? else { return Ok(()) };
             for header in proposals {
                 let first = self.signed.entry((header.epoch, header.view)).or_insert(header.hash());

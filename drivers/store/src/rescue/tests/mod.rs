@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use self::machine::{INTERVAL, Machine, START_SECONDS};
 use super::*;
-use crate::backup::{Restore, Retention, Schedule};
+use crate::backup::{Directory, Restore, Retention, Schedule};
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -114,7 +114,16 @@ impl Game {
     }
 
     fn trouble(&self) -> Option<Trouble> {
-        Trouble::find(&self.machine.data_dir, &self.machine.genesis, self.machine.origin()).unwrap()
+        self.site().advise(Key::Open(&self.machine.keypair)).unwrap().trouble
+    }
+
+    fn restore(&self) -> Effect {
+        let Machine { genesis, keypair, .. } = &self.machine;
+        self.site().restore(genesis, keypair, None, false).unwrap().effect.unwrap()
+    }
+
+    fn site(&self) -> Site<'_> {
+        Site::new(&self.machine.data_dir, None, self.now)
     }
 }
 
@@ -176,12 +185,9 @@ fn rescue_joins_a_backup_with_the_blocks_after_the_damage() {
             assert_eq!(game.repair(None).lost_blocks, 5);
             assert!(matches!(game.trouble(), Some(Trouble::Behind)));
         }
-        let Machine { data_dir, genesis, keypair, .. } = &game.machine;
-        let plan = Rescue::plan(data_dir, genesis, keypair, &[&game.target], game.now);
-        let plan = plan.unwrap().unwrap();
-        plan.run(false).unwrap();
-        assert_eq!((game.height(), plan.lost_blocks), (INTERVAL + 5, 0));
-        assert!(game.trouble().is_none() && is_loss_accepted(data_dir));
+        let effect = game.restore();
+        assert_eq!((game.height(), effect.lost_blocks), (INTERVAL + 5, 0));
+        assert!(game.trouble().is_none() && is_loss_accepted(&game.machine.data_dir));
     }
 }
 
@@ -194,10 +200,36 @@ fn rescue_names_a_more_recent_branch() {
         fs::remove_dir_all(game.machine.journal()).unwrap();
         backup.name
     });
+    let effect = game.restore();
+    let other = (game.target.place(), recent);
+    assert_eq!((effect.height, effect.other_branch), (Height(7), Some(other)));
+}
+
+#[test]
+fn advice_names_the_backup_of_a_game_that_was_restarted_from_genesis() {
+    let mut game = Game::at_height(7);
+    let backup = game.back_up();
+    fs::remove_dir_all(game.machine.journal()).unwrap();
+    game.play_to(5);
+    let advice = game.site().advise(Key::Open(&game.machine.keypair)).unwrap();
+    assert_eq!((advice.trouble, advice.stray), (None, Some((game.target.place(), backup))));
+}
+
+#[test]
+fn dry_run_fails_if_a_file_cannot_be_restored() {
+    let mut game = Game::at_height(5);
+    game.machine.data_dir.write("group-link", b"secret\n").unwrap();
+    game.back_up();
     let Machine { data_dir, genesis, keypair, .. } = &game.machine;
-    let plan =
-        Rescue::plan(data_dir, genesis, keypair, &[&game.target], game.now).unwrap().unwrap();
-    assert_eq!((plan.height, plan.other_branch), (Height(7), Some(recent)));
+    for name in ["group-link", "genesis"] {
+        let path = data_dir.directory().join(name);
+        fs::remove_file(&path).unwrap();
+        fs::create_dir(&path).unwrap();
+        let restore = |dry_run| game.site().restore(genesis, keypair, None, dry_run);
+        assert!(restore(true).is_err() && restore(false).is_err(), "{name}");
+        fs::remove_dir(&path).unwrap();
+        assert_eq!([true, false].map(|dry_run| restore(dry_run).unwrap().files), [[name], [name]]);
+    }
 }
 
 #[test]

@@ -4,6 +4,8 @@
 //! was. Each command is also compared with the blocks that the nodes really finalized.
 //! `PROPTEST_CASES` and `PROPTEST_RNG_SEED` draw more and other sequences.
 
+mod operator;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +20,7 @@ use crate::backup::{
 };
 use crate::files::quota::FREE;
 use crate::journal::{self, Aside, Repair, Scanner, final_height};
-use crate::rescue::{Rescue, is_loss_accepted};
+use crate::rescue::{Site, is_loss_accepted};
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -422,16 +424,18 @@ impl Model {
         let machine = &self.machines[node];
         let Machine { data_dir, genesis, keypair, .. } = machine;
         let before = machine.stored_tip();
-        let plan = Rescue::plan(data_dir, genesis, keypair, &[&self.target], self.now).unwrap();
-        if journal::is_unused(&machine.journal()).unwrap() {
-            let height = plan.as_ref().map_or(Height(0), |plan| plan.height);
-            assert!(Some(height) >= self.best_backup(node), "it ignores the best backup");
-        }
-        let Some(plan) = plan.filter(|plan| self.unless_full(plan.run(false)).is_some()) else {
+        let was_unused = journal::is_unused(&machine.journal()).unwrap();
+        let site = Site::new(data_dir, Some(&self.target), self.now);
+        let Some(restored) = self.unless_full(site.restore(genesis, keypair, None, false)) else {
             return;
         };
-        let after = self.check_replacement(node, before.zip(plan.aside.as_deref()), 0);
-        assert_eq!((after.height, after.time), (plan.height, plan.time));
+        if was_unused {
+            let height = restored.effect.as_ref().map_or(Height(0), |effect| effect.height);
+            assert!(Some(height) >= self.best_backup(node), "it ignores the best backup");
+        }
+        let Some(effect) = restored.effect else { return };
+        let after = self.check_replacement(node, before.zip(effect.aside.as_deref()), 0);
+        assert_eq!((after.height, after.time), (effect.height, effect.time));
     }
 
     /// Checks a new journal, and the number of blocks that were reported as lost. Returns its tip.

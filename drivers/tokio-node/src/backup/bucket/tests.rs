@@ -60,6 +60,10 @@ async fn multipart_backup_round_trips() {
         let found = Found { name: NAME.into(), header, bytes: count as u64 };
         let listed: Vec<Found> = bucket.list().unwrap().into_iter().map(Result::unwrap).collect();
         assert_eq!(listed, [found]);
+        assert_eq!(bucket.read_attachment(NAME).unwrap(), None);
+        bucket.write_attachment(NAME, b"keys").unwrap();
+        assert_eq!(bucket.read_attachment(NAME).unwrap().unwrap(), b"keys");
+        assert_eq!(bucket.list().unwrap().len(), 1);
         assert_eq!(bucket.leftovers(u64::MAX).unwrap(), Vec::<String>::new());
         bucket.remove(NAME).unwrap();
         assert_eq!(objects(&bucket), 0);

@@ -29,11 +29,15 @@ tables and earlier nights. --night and --nights also work while the node is stop
 pub(crate) enum GameCommand {
     #[command(flatten)]
     Tool(Game),
-    /// Restore a game whose journal is missing or damaged
+    /// Restore a game whose journal is missing, damaged or outdated
     Restore {
         /// Also use the backups in this directory or bucket [default: the `backup` setting]
         #[arg(long, value_name = "TARGET")]
         target: Option<String>,
+        /// Also take the network key and the invitation from the game's link; for backups from
+        /// 0.4.0 or earlier, which lack them
+        #[arg(long)]
+        link: Option<String>,
         /// Only show what would be restored and lost
         #[arg(long)]
         dry_run: bool,

@@ -4,7 +4,8 @@ mod layout;
 
 use anyhow::ensure;
 use bitcraps_host::api::{
-    Code, GameView, GroupInvitationView, HostLinkRequest, HostLinkView, ShortCodeView, TrustView,
+    Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
+    ShortCodeView, TrustView,
 };
 use bitcraps_tokio::client::{Client, ClientError};
 use bitcraps_tokio::runtime::Running;
@@ -37,7 +38,8 @@ const PLAY_IN_TERMINAL: &str = "To play in another terminal, run: bitcraps play"
 struct Announcement {
     hosting: String,
     night: u32,
-    /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked.
+    /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked or
+    /// its secret is lost.
     link: Option<String>,
     /// Whether the link works only on the local network.
     local_only: bool,
@@ -128,6 +130,25 @@ pub(super) async fn announce(
     Ok(view.host_link)
 }
 
+/// Replaces a link that still admits players although its secret is lost, as after the restore of an
+/// old backup. Otherwise the host could neither show it nor know that it is open.
+pub(super) async fn replace_lost_link(session: &Session, running: &Running) -> anyhow::Result<()> {
+    let client = session.client.with_retries(night::RETRIES);
+    let game = client.game(&running.address().peer.to_string()).await?;
+    let is_open = game.invitation.is_some_and(|it| !it.revoked && !it.expired);
+    if !is_open || night::found(client.current_invitation().await)?.is_some() {
+        return Ok(());
+    }
+    match client.renew_group(&GroupRenewal::default()).await {
+        Ok(_) => aside(
+            "note: the link's secret was lost, so a new link replaces it. Players who have joined \
+             keep their places",
+        ),
+        Err(error) => aside(&format!("warning: cannot replace the link: {error}")),
+    }
+    Ok(())
+}
+
 /// Returns the short code of the invitation that this node is known to have, if there is one.
 pub(super) async fn short_code(client: &Client) -> Option<ShortCodeView> {
     client.current_invitation().await.ok()?.short_code
@@ -177,9 +198,10 @@ fn how_to_join(view: &Announcement, has_qr: bool) -> Vec<String> {
 fn terms_line(view: &Announcement, game: &GameView) -> Option<String> {
     let invitation = game.invitation.as_ref()?;
     let obstacle = match invitation.places.saturating_sub(invitation.taken) {
-        _ if view.link.is_none() => "was revoked",
+        _ if invitation.revoked => "was revoked",
         _ if invitation.expired => "has expired",
         0 => "is full",
+        _ if view.link.is_none() => "still admits, but its secret is lost",
         free => {
             return Some(format!(
                 "{free} {} left, {} chips each, until {}{}",

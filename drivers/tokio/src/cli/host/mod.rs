@@ -1,6 +1,7 @@
 //! `host`: a game night in one command. It creates or resumes the network, runs the node, starts
 //! the night, prints the group link, and then takes the host's commands from standard input.
 
+pub(super) mod advice;
 mod announce;
 mod bots;
 mod console;
@@ -17,17 +18,16 @@ pub(super) mod standings;
 pub(super) mod table;
 pub(super) mod unseat;
 
-use std::cell::{Cell, OnceCell};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use anyhow::bail;
-use bitcraps_host::rescue::{clear_acceptance, is_loss_accepted};
+use bitcraps_host::rescue::{Start, is_loss_accepted};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::backup;
 use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Identity, Running};
@@ -71,27 +71,21 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
     if !data_dir.has_genesis() {
         night::check_first(&host, &data_dir, &rules, SUPPLY)?;
     }
-    let source = OnceCell::new();
     let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {
+        let start = Start { hosts: true, accepts_loss: host.accept_lost_journal };
+        advice::check_start(&config, &identity.keypair, start)?;
         if !data_dir.has_genesis() {
-            rescue::check_unused(&config, &identity.keypair)?;
             create_network(&data_dir, identity, &name, host.private)?;
-        } else {
-            rescue::check(&config, &identity.keypair, host.accept_lost_journal)?;
         }
-        let genesis = data_dir.genesis()?;
-        let data_dir = data_dir.directory().to_owned();
-        source.get_or_init(|| backup::Source {
-            data_dir,
-            genesis,
-            keypair: identity.keypair.clone(),
-        });
+        rescue::note_target(&config);
         Ok(())
     };
+    let is_restored = is_loss_accepted(&data_dir);
     let work = async |running: &Running| {
-        if let Some(reason) = running.handle().status().abstains {
-            aside(&format!("this validator is not voting: {reason}"));
+        node::warn_if_abstaining(running);
+        if is_restored {
+            aside(advice::ASK_FRIENDS);
         }
         let is_halted = watch::Sender::new(false);
         let is_new = Cell::new(false);
@@ -109,6 +103,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             let (night, sleep_lock) = tokio::join!(night, SleepLock::acquire());
             let night = night?;
             is_new.set(night.is_new);
+            announce::replace_lost_link(session, running).await?;
             let humans = Humans::default();
             let _bots = bots::start(running, &session.client, &night, host.bots, &humans)?;
             if let Some(link) = announce().await?.filter(|_| host.open) {
@@ -116,11 +111,10 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             }
             aside(if sleep_lock.is_some() { SLEEP_PREVENTED } else { SLEEP_NOT_PREVENTED });
             has_started.send_replace(true);
-            let source = source.get().expect("`prepare` has run").clone();
+            running.back_up_game();
             let own = running.address().peer.to_string();
             let trust = validators::trust(running);
             tokio::select! {
-                never = backup::run_game_schedule(running.handle(), source) => never,
                 ended = news::report(session, &own, &humans) => ended,
                 never = reach::watch(running, session.output, print_link) => match never {},
                 never = validators::report(running, trust, session.output) => match never {},
@@ -132,16 +126,9 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             ended = console.run() => ended,
         }
     };
-    let accepts_loss = host.accept_lost_journal || is_loss_accepted(&data_dir);
+    let accepts_loss = host.accept_lost_journal || is_restored;
     let warn = async |running: &Running| warn_of_bets(session, running).await;
-    let served =
-        node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, warn).await;
-    if let Some(source) = source.get().filter(|_| *has_started.borrow()) {
-        rescue::back_up(source);
-        // A node that has stopped cleanly has recorded the acceptance in its journal.
-        return served.and_then(|()| Ok(clear_acceptance(&data_dir)?));
-    }
-    served
+    node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, warn).await
 }
 
 /// Tells a host who stops in the middle of a hand what becomes of the bets.

@@ -17,6 +17,7 @@ use serde::Serialize;
 use super::key;
 use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
+use crate::cli::host::rescue;
 use crate::cli::output::{Output, aside, grouped};
 
 #[derive(Debug, Serialize)]
@@ -82,11 +83,14 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             data_dir.check_network(intact.verified.genesis.network())?;
             let backups = (&*target, &intact.chain[..]);
             let plan = Restore::plan(data_dir.directory(), backups, &keypair, replace)?;
-            if !dry_run {
-                data_dir.adopt(&intact.verified.genesis)?;
-                plan.run()?;
-            }
-            print_verified(&intact, Some(&plan), !dry_run, output)
+            let genesis = &intact.verified.genesis;
+            rescue::with_secrets(config, (&*target, genesis, &keypair), dry_run, || {
+                if !dry_run {
+                    data_dir.adopt(genesis)?;
+                    plan.run()?;
+                }
+                print_verified(&intact, Some(&plan), !dry_run, output)
+            })
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
             let target = target_of(config, &target)?;

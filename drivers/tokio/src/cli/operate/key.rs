@@ -128,6 +128,9 @@ fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Resu
     if passphrase.is_none() {
         aside("the identity has no passphrase; set one with: bitcraps key seal");
     }
+    if !DataDir::new(directory).has_genesis() {
+        aside("If this key hosted a game, restore it with: bitcraps game restore --target DIR");
+    }
     print_identity(&identity, passphrase.is_some(), output)
 }
 

@@ -9,7 +9,9 @@ use bitcraps_host::gateway::{IrohEndpoint, Routes};
 use bitcraps_host::launch::choose_port;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::net::tcp::Limits;
+use bitcraps_host::rescue::{Start, clear_acceptance};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_tokio::backup::{Backups, FinalBackup};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis_via;
@@ -24,6 +26,7 @@ use super::arrival::Arrival;
 use super::key;
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
+use crate::cli::host::advice;
 use crate::cli::network::validators;
 use crate::cli::output::words::short;
 use crate::cli::output::{Output, aside, grouped};
@@ -211,7 +214,9 @@ async fn serve(
     output: Output,
 ) -> anyhow::Result<()> {
     let work = async |running: &Running| play(running, name, output).await;
-    serve_with(config, accept_lost_journal, output, |_| Ok(()), work, async |_| {}).await
+    let start = Start { hosts: false, accepts_loss: accept_lost_journal };
+    let prepare = |identity: &Identity| advice::check_start(&config, &identity.keypair, start);
+    serve_with(config.clone(), accept_lost_journal, output, prepare, work, async |_| {}).await
 }
 
 /// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
@@ -226,6 +231,7 @@ pub(crate) async fn serve_with(
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
+    advice::check_move(&data_dir)?;
     choose_port(&mut config, &data_dir);
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
@@ -245,7 +251,7 @@ pub(crate) async fn serve_with(
     prepare(&identity)?;
     Limits::raise_file_limit(&config);
     // Replaying a long journal takes minutes, and can be interrupted at any time.
-    let running = tokio::select! {
+    let mut running = tokio::select! {
         running = Running::start(&config, passphrase, accept_lost_journal) => running?,
         () = signals.recv() => return Ok(output.words("stopping")?),
     };
@@ -263,11 +269,48 @@ pub(crate) async fn serve_with(
         let _ = timeout(WARNING_TIMEOUT, warnings).await;
     }
     let printed = output.words("stopping");
+    let backups = running.take_backups();
+    let has_accepted = running.voted_without_journal();
     let stopped = stop(running).await;
+    if let Some(backups) = backups {
+        back_up(backups).await;
+    }
     // Report why the node stopped in preference to an output error.
     played?;
     stopped?;
+    if has_accepted {
+        // A node that has stopped cleanly has recorded the acceptance in its journal.
+        clear_acceptance(&data_dir)?;
+    }
     Ok(printed?)
+}
+
+/// Writes every backup target of a node that has stopped.
+async fn back_up(backups: Backups) {
+    for FinalBackup { place, is_configured, height, problem, .. } in backups.finish().await {
+        if let Some(height) = height.filter(|_| is_configured) {
+            aside(&format!("backed up to {place}, up to block {}", grouped(height.0)));
+        }
+        match (height, problem) {
+            (_, None) => {}
+            (Some(_), Some(problem)) => {
+                aside(&format!("warning: the backups in {place} need attention: {problem}"));
+            }
+            (None, Some(problem)) => aside(&format!(
+                "warning: {place} lacks the last blocks: {problem}. Once that is fixed, run \
+                 `bitcraps backup create` with it as --target"
+            )),
+        }
+    }
+}
+
+/// Says why a validator does not vote, if it does not.
+pub(crate) fn warn_if_abstaining(running: &Running) {
+    let status = running.handle().status();
+    if let Some(reason) = status.abstains {
+        let reason = advice::abstention(reason, status.validators, status.height.0);
+        aside(&format!("this validator is not voting: {reason}"));
+    }
 }
 
 /// Stops the node before a supervisor would kill it.
@@ -335,9 +378,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<Trust
         data_dir: running.data_dir().display().to_string(),
         trust: validators::trust(running),
     };
-    if let Some(reason) = status.abstains {
-        aside(&format!("this validator is not voting: {reason}"));
-    }
+    warn_if_abstaining(running);
     if running.voted_without_journal() {
         aside(
             "WARNING: this validator is voting despite a lost journal (--accept-lost-journal). \

@@ -7,6 +7,7 @@ use bitcraps_host::journal::{self, Findings, Repair};
 use bitcraps_host::lock::Lock;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
+use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use serde_json::json;
@@ -14,6 +15,7 @@ use tokio::time::sleep;
 
 use crate::cli::args::Store;
 use crate::cli::exit::Unsafe;
+use crate::cli::host::advice;
 use crate::cli::output::{Output, aside, grouped};
 use crate::cli::session::Session;
 
@@ -55,20 +57,27 @@ struct Contents {
     unreadable: Option<u64>,
 }
 
-pub(crate) async fn run(
-    data_dir: &DataDir,
-    session: &Session,
-    command: Store,
-) -> anyhow::Result<()> {
-    match command {
-        Store::Check => check(data_dir, session.output),
+pub(crate) async fn run(config: &Config, session: &Session, command: Store) -> anyhow::Result<()> {
+    let data_dir = &DataDir::new(&config.data_dir.value);
+    let done = match command {
+        Store::Check => return check(data_dir, game_trouble(config), session.output),
         Store::Repair { from, dry_run } => repair(data_dir, from, dry_run, session.output),
         Store::Reset { dry_run } => super::reset::run(data_dir, dry_run, session.output),
-        Store::Snapshot => snapshot(session).await,
+        Store::Snapshot => return snapshot(session).await,
+    };
+    if let Some(trouble) = game_trouble(config) {
+        aside(&format!("warning: {trouble}"));
     }
+    done
 }
 
-fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
+/// Describes a game's trouble with its next step. A journal may be intact and still lack the game.
+fn game_trouble(config: &Config) -> Option<String> {
+    let advice = advice::if_stopped(config).filter(|advice| advice.trouble.is_some())?;
+    Some(advice::words(config, &advice))
+}
+
+fn check(data_dir: &DataDir, game_trouble: Option<String>, output: Output) -> anyhow::Result<()> {
     let _lock = Lock::take(data_dir.directory())?;
     let mut contents = Contents::default();
     let findings = journal::check_start(data_dir, |record| contents.note(record))?;
@@ -80,10 +89,17 @@ fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
             "record {position} is intact, but this version of the program cannot read it"
         ));
     }
+    if let Some(trouble) = &game_trouble {
+        view.advice.clone_from(trouble);
+    }
     output.answer(&view, || view.words())?;
-    match view.damage {
-        Some(damage) => Err(Unsafe(damage).into()),
-        None => Ok(()),
+    match (view.damage, game_trouble) {
+        (Some(damage), Some(_)) => Err(Unsafe(advice::without_hint(&damage).into()).into()),
+        (Some(damage), None) => Err(Unsafe(damage).into()),
+        (None, trouble) => {
+            trouble.inspect(|trouble| aside(&format!("warning: {trouble}")));
+            Ok(())
+        }
     }
 }
 

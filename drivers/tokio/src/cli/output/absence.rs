@@ -6,6 +6,7 @@ use jiff::{Timestamp, ZonedDateTime};
 
 use super::grouped;
 use super::labels::Labels;
+use crate::cli::host::advice;
 
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
@@ -54,7 +55,7 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     let own_trouble = status.halted.is_some() || status.abstains.is_some();
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
     if needed == 0 || own_trouble || is_left_out {
-        return status.waiting_for.clone();
+        return advice::abstention(&status.waiting_for, status.validators, status.height);
     }
     let name = |away: &AwayView| {
         format!(

@@ -7,8 +7,6 @@ use bitcraps_host::api::CheckView;
 use bitcraps_host::backup::{self, Catalog, Directory};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::launch::preflight::Role;
-use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::Trouble;
 use bitcraps_host::{Identity, journal};
 use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
 use bitcraps_tokio::config::Config;
@@ -45,13 +43,6 @@ fn origin(data_dir: &DataDir) -> Option<Origin> {
 }
 
 fn game_backups(data_dir: &DataDir, origin: Origin) -> Finding {
-    // The journal of a running node is not read.
-    if Lock::check(data_dir.directory()).is_ok()
-        && let Ok(genesis) = data_dir.genesis()
-        && let Ok(Some(trouble)) = Trouble::find(data_dir, &genesis, origin)
-    {
-        return Err((trouble.to_string(), "see `bitcraps game restore --dry-run`"));
-    }
     let next = "check the directory `game-backups`";
     let target = Directory::new(&data_dir.game_backups());
     let catalog = Catalog::open(&target, origin, unix_seconds());

@@ -15,6 +15,7 @@ use bitcraps_tokio::config::{self, Choice, Config, Flags, Loaded, Problems};
 use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::exit::No;
+use crate::cli::host::advice;
 use crate::cli::output::Output;
 use crate::cli::variables;
 
@@ -75,10 +76,16 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     checks.extend(machine::checks(&config, &data_dir, role));
     checks.push(address::addresses(&config));
     match condition {
-        Ok(condition) => checks.extend(running::checks(&client, &condition).await),
+        Ok(condition) => {
+            let StatusView { validators, height, .. } = condition.status;
+            checks.extend(running::checks(&client, &condition).await.into_iter().map(|check| {
+                CheckView { state: advice::abstention(&check.state, validators, height), ..check }
+            }));
+        }
         Err(error) => {
             let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
             checks.extend(more);
+            advice::amend_checks(&config, &mut checks);
         }
     }
     checks.extend(gateways::checks(&client, &config, &data_dir).await);

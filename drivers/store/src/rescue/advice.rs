@@ -1,0 +1,351 @@
+//! The next step for the operator of a stopped game. Every command derives its advice here, and
+//! `host` and `node` their refusals, so that none contradicts another.
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+
+use super::secrets::Secrets;
+use super::{Effect, Move, Rescue, Site, highest_block, is_game, is_loss_accepted};
+use crate::backup::{self, Backup, BackupError, Catalog, Target as _, Unusable};
+use crate::data_dir::DataDir;
+use crate::files;
+use crate::journal::{self, Aside, JournalError, Origin, Recovery, Tip};
+
+/// The largest network in which a validator cannot learn its lost votes from the others.
+const MAX_WITHOUT_RECOVERY: usize = 3;
+
+/// What a command knows of the identity.
+#[derive(Clone, Copy, Debug)]
+pub enum Key<'a> {
+    /// There is none.
+    Missing,
+    /// It needs a passphrase, so backups are judged by their names.
+    Sealed(PeerId),
+    /// It can decrypt backups.
+    Open(&'a Keypair),
+}
+
+/// A reason not to start a game as it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Trouble {
+    /// The game is on its way to or from another computer.
+    #[error(transparent)]
+    Moved(Move),
+    /// The directory has a game, but not its key.
+    #[error("the game's identity is missing")]
+    NoIdentity,
+    /// The directory is unused, but its target is not. It may be shared with another node.
+    #[error("the backup target has backups of another key")]
+    OtherKey,
+    /// The key has a game, but the directory has no usable genesis.
+    #[error("the game's genesis is missing")]
+    NoGenesis,
+    /// A start would make a private game public.
+    #[error("the game is private, but its network keys are missing")]
+    NoKeys,
+    /// The key has been used, but there is no journal.
+    #[error("the game's journal is missing")]
+    Missing,
+    /// The journal was started again from genesis.
+    #[error("the game's journal has lost all its blocks")]
+    Empty,
+    /// A node cannot start from it.
+    #[error("the game's journal is damaged")]
+    Damaged,
+    /// A backup or an earlier journal continues it.
+    #[error("the game's journal lacks its newest blocks")]
+    Behind,
+}
+
+/// What the operator should do next.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Start the node.
+    Start(Start),
+    /// Run `game restore`, with this `--target` if any.
+    Restore(Option<String>),
+    /// Look for blocks elsewhere, because no known backup is usable.
+    FindBackup,
+    /// Run `key import`.
+    ImportKey,
+    /// Run `game import`.
+    ImportGame,
+}
+
+/// A way to start a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Start {
+    /// Whether the command is `host`, and not `node`.
+    pub hosts: bool,
+    /// Whether it has `--accept-lost-journal`.
+    pub accepts_loss: bool,
+}
+
+/// The condition of a stopped game, and the next step.
+#[derive(Debug)]
+pub struct Advice {
+    /// The trouble, if there is any.
+    pub trouble: Option<Trouble>,
+    /// The next step.
+    pub step: Step,
+    /// The effect of a restore on the journal, if that is the step and the key is open.
+    pub effect: Option<Effect>,
+    /// The number of validators, if the key is one of them and starts without its votes.
+    pub validators: Option<usize>,
+    /// A higher or more recent backup that does not continue the journal, and its place.
+    pub stray: Option<(String, Backup)>,
+    /// The directory to which the game was last backed up, unless it is configured.
+    pub unconfigured: Option<String>,
+    /// The errors of targets that could not be listed.
+    pub unreachable: Vec<BackupError>,
+    /// Whether no other validator has the blocks.
+    is_sole: bool,
+    /// Whether the game's own backups show that it was played.
+    was_played: bool,
+}
+
+impl Advice {
+    /// Returns whether `start` must be refused, because it would abandon blocks that can be restored,
+    /// begin again from genesis, or make the game public.
+    pub fn refuses(&self, start: Start) -> bool {
+        let Some(trouble) = self.trouble else { return false };
+        let can_restore = matches!(self.step, Step::Restore(_));
+        // A node among other validators gets its blocks back from them.
+        let needs_blocks = start.hosts || self.is_sole;
+        match trouble {
+            Trouble::OtherKey => false,
+            Trouble::Moved(_)
+            | Trouble::NoIdentity
+            | Trouble::NoGenesis
+            | Trouble::NoKeys
+            | Trouble::Damaged => true,
+            Trouble::Behind => needs_blocks && !start.accepts_loss,
+            Trouble::Missing | Trouble::Empty if can_restore => needs_blocks,
+            // `node` may fetch the blocks from players, and `host` waits for them after a loss.
+            Trouble::Missing => start.hosts && (self.was_played || !start.accepts_loss),
+            Trouble::Empty => false,
+        }
+    }
+}
+
+impl Trouble {
+    /// Checks a journal by itself.
+    pub(super) fn of_journal(
+        data_dir: &DataDir,
+        genesis: &Genesis,
+        origin: Origin,
+    ) -> Result<Option<Self>, JournalError> {
+        let directory = journal::directory(data_dir.directory());
+        if journal::obstacle(&directory, origin, Some(genesis))?.is_some() {
+            return Ok(Some(Self::Damaged));
+        }
+        if journal::origin(&directory)?.is_none()
+            && !journal::is_prepared_for(&directory, origin.peer).unwrap_or_default()
+        {
+            return Ok(Some(Self::Missing));
+        }
+        let is_empty = Recovery::open(&directory, origin)?.opened().journal_lost
+            && highest_block(&directory, origin)? == Height(0);
+        Ok(is_empty.then_some(Self::Empty))
+    }
+}
+
+impl Site<'_> {
+    /// Examines the data directory and its backups. It changes nothing.
+    pub fn advise(&self, key: Key<'_>) -> Result<Advice, Unusable> {
+        if let Some(moved) = Move::of(self.data_dir) {
+            return Ok(self.advice(Some(Trouble::Moved(moved)), Step::ImportGame));
+        }
+        let (peer, keypair) = match key {
+            Key::Missing => return Ok(self.without_network(None)?),
+            Key::Sealed(peer) => (peer, None),
+            Key::Open(keypair) => (keypair.peer(), Some(keypair)),
+        };
+        match self.data_dir.genesis() {
+            Ok(genesis) => self.with_network(&genesis, peer, keypair),
+            Err(_) => Ok(self.without_network(Some(peer))?),
+        }
+    }
+
+    /// Advises a directory that lacks its genesis, or else its key.
+    fn without_network(&self, peer: Option<PeerId>) -> Result<Advice, BackupError> {
+        let directory = journal::directory(self.data_dir.directory());
+        let is_used = is_game(self.data_dir)
+            || !journal::is_unused(&directory).map_err(BackupError::at(&directory, "read"))?;
+        let is_new = |peer| journal::is_prepared_for(&directory, peer).unwrap_or_default();
+        if let Some(peer) = peer.filter(|peer| is_used || !is_new(*peer)) {
+            for target in self.targets() {
+                if !self.own_backups(target, peer)?.is_empty() {
+                    let step = Step::Restore(self.flag_for(target.place()));
+                    return Ok(self.advice(Some(Trouble::NoGenesis), step));
+                }
+            }
+        }
+        let has_others = || {
+            let listing = self.configured.and_then(|target| backup::list(target).ok());
+            listing.is_some_and(|listing| !listing.backups.is_empty())
+        };
+        Ok(match (is_used, peer) {
+            (true, Some(_)) => self.advice(Some(Trouble::NoGenesis), Step::FindBackup),
+            (true, None) => self.advice(Some(Trouble::NoIdentity), Step::ImportKey),
+            (false, _) if has_others() => self.advice(Some(Trouble::OtherKey), Step::ImportKey),
+            (false, _) => self.advice(None, self.plain_start()),
+        })
+    }
+
+    fn with_network(
+        &self,
+        genesis: &Genesis,
+        peer: PeerId,
+        keypair: Option<&Keypair>,
+    ) -> Result<Advice, Unusable> {
+        let origin = Origin { network: genesis.network(), peer };
+        let mut advice = self.advice(None, self.plain_start());
+        let mut catalogs = Vec::new();
+        for target in self.targets() {
+            match Catalog::open(target, origin, self.now) {
+                Ok(catalog) => catalogs.push(catalog),
+                // It must not stop a game whose journal works.
+                Err(error) => advice.unreachable.push(error),
+            }
+        }
+        let directory = journal::directory(self.data_dir.directory());
+        let height = highest_block(&directory, origin)?;
+        let mut known = catalogs.iter().map(Catalog::height).max().unwrap_or_default();
+        for path in Aside::Damaged.list(&directory)? {
+            known = known.max(highest_block(&path, origin).unwrap_or_default());
+        }
+        let is_founder = genesis.validators.iter().all(|card| card.address.peer == peer);
+        let lag = if height == Height(0) { Trouble::Empty } else { Trouble::Behind };
+        let trouble = Trouble::of_journal(self.data_dir, genesis, origin)?;
+        let trouble = trouble.or((height < known).then_some(lag));
+        advice.is_sole = is_founder;
+
+        let restore = match (trouble, keypair) {
+            (None, _) => None,
+            (Some(trouble), Some(keypair)) => {
+                self.plan(genesis, keypair, &catalogs, trouble, &mut advice)?
+            }
+            (Some(trouble), None) => {
+                (known > Height(0) || trouble == Trouble::Damaged).then(|| highest(&catalogs))
+            }
+        };
+        let lacks_keys = keypair.is_some_and(|key| Secrets::lacks_keys(self, &catalogs, key));
+        (advice.trouble, advice.step) = match (trouble, restore) {
+            _ if lacks_keys => {
+                let place = self.configured.map(|target| target.place());
+                (Some(Trouble::NoKeys), self.restore_from(place, &catalogs))
+            }
+            (_, Some(place)) => (trouble, self.restore_from(place, &catalogs)),
+            (Some(Trouble::Damaged), None) => (trouble, Step::FindBackup),
+            (Some(Trouble::Missing | Trouble::Empty), None) if is_founder => {
+                (trouble, Step::FindBackup)
+            }
+            (_, None) => {
+                advice.stray = stray(&catalogs, self.data_dir, origin, height)?;
+                (None, self.start(genesis, origin, &mut advice)?)
+            }
+        };
+        Ok(advice)
+    }
+
+    /// Plans a restore. Returns `None` if it gains nothing, and otherwise the place of its backups.
+    fn plan(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        catalogs: &[Catalog<'_>],
+        trouble: Trouble,
+        advice: &mut Advice,
+    ) -> Result<Option<Option<String>>, Unusable> {
+        let targets: Vec<_> = catalogs.iter().map(|catalog| catalog.target).collect();
+        match Rescue::plan(self.data_dir, genesis, keypair, &targets, self.now) {
+            Ok(None) => Ok(None),
+            Ok(Some(Rescue { effect, .. })) => {
+                advice.is_sole = effect.is_sole;
+                Ok(Some(advice.effect.insert(effect).place.clone()))
+            }
+            // The operator can still choose this journal, and the restore reports the error.
+            Err(_) if trouble == Trouble::Behind => Ok(Some(highest(catalogs))),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the step that restores the backups in `place`.
+    fn restore_from(&self, place: Option<String>, reachable: &[Catalog<'_>]) -> Step {
+        let is_reachable = |place| reachable.iter().any(|catalog| catalog.target.place() == place);
+        if self.configured.is_some_and(|target| !is_reachable(target.place())) {
+            // The flag replaces the setting.
+            return Step::Restore(Some(self.local.place()));
+        }
+        Step::Restore(place.and_then(|place| self.flag_for(place)))
+    }
+
+    /// Returns `place` unless `game restore` reads it without being told to.
+    fn flag_for(&self, place: String) -> Option<String> {
+        (place != self.local.place()).then_some(place)
+    }
+
+    /// Returns the step that starts a journal without trouble.
+    fn start(
+        &self,
+        genesis: &Genesis,
+        origin: Origin,
+        advice: &mut Advice,
+    ) -> Result<Step, JournalError> {
+        let Some(node) = self.node_without_votes(genesis, origin)? else {
+            return Ok(self.plain_start());
+        };
+        let hosts = is_game(self.data_dir) || node.state().game(&origin.peer).is_some();
+        let validators = node.validator_endpoints();
+        advice.validators = validators.contains_key(&origin.peer).then_some(validators.len());
+        let is_waiting = advice.validators.is_some_and(|count| count <= MAX_WITHOUT_RECOVERY);
+        let accepts_loss = is_waiting && !(hosts && is_loss_accepted(self.data_dir));
+        Ok(Step::Start(Start { hosts, accepts_loss }))
+    }
+
+    fn plain_start(&self) -> Step {
+        Step::Start(Start { hosts: is_game(self.data_dir), accepts_loss: false })
+    }
+
+    fn advice(&self, trouble: Option<Trouble>, step: Step) -> Advice {
+        let unconfigured = self.remembered.as_ref().filter(|_| self.configured.is_none());
+        Advice {
+            trouble,
+            step,
+            effect: None,
+            validators: None,
+            stray: None,
+            unconfigured: unconfigured.map(|target| target.place()),
+            unreachable: Vec::new(),
+            is_sole: false,
+            was_played: files::bytes_in(&self.data_dir.game_backups()) > 0,
+        }
+    }
+}
+
+/// Returns the first place whose backups claim the greatest height.
+fn highest(catalogs: &[Catalog<'_>]) -> Option<String> {
+    let best = catalogs.iter().rev().max_by_key(|catalog| catalog.height());
+    best.map(|catalog| catalog.target.place())
+}
+
+/// Finds a backup with blocks that the journal of `height` lacks, although no restore uses it.
+fn stray(
+    catalogs: &[Catalog<'_>],
+    data_dir: &DataDir,
+    origin: Origin,
+    height: Height,
+) -> Result<Option<(String, Backup)>, JournalError> {
+    let placed = |catalog: &Catalog<'_>, backup: &Backup| (catalog.target.place(), backup.clone());
+    let latest = catalogs.iter().filter_map(|it| Some(placed(it, it.latest()?)));
+    if let Some((place, latest)) = latest.max_by_key(|(_, backup)| backup.created) {
+        let own = Tip::find(&journal::directory(data_dir.directory()), origin, latest.newest)?;
+        if own.is_some_and(|own| latest.contradicts(own)) {
+            return Ok(Some((place, latest)));
+        }
+    }
+    let best = catalogs.iter().filter_map(|it| Some(placed(it, it.ranked().first()?)));
+    Ok(best.filter(|(_, backup)| backup.newest > height).max_by_key(|(_, backup)| backup.newest))
+}

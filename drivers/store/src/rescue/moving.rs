@@ -1,0 +1,244 @@
+//! Moves a game between data directories: a full backup, and the files that are not in the chain.
+//! The caller packs and unpacks them, and holds the data directory's lock.
+
+use std::path::{Path, PathBuf};
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+
+use super::{Rescue, Site, highest_block, is_game};
+use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
+use crate::data_dir::{DataDir, DataDirError, write_whole};
+use crate::{files, journal};
+
+const STAGING: &str = "move.unfinished";
+/// Starts the content of the marker `moved` during an import. The backup's name follows.
+const IMPORTING: &str = "importing ";
+/// The files that move with the backup. Settings, plugins and API tokens belong to the machine.
+const FILES: [&str; 18] = [
+    "identity",
+    "genesis",
+    "network-keys",
+    "key-copies",
+    "key-copies.off",
+    "group-link",
+    "group-terms",
+    "invitations",
+    "idempotency-keys",
+    "milestone",
+    "successors",
+    "peers",
+    "known-peers",
+    "known-validators",
+    "via",
+    "via-roots",
+    "ticket-gateways",
+    "history.redb",
+];
+
+/// A move that keeps a game from starting. Its message ends with the next step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Move {
+    /// The game has left.
+    #[error(
+        "this game was exported to another computer. If it has not run there and never will, delete \
+         the file `moved` in the data directory. To move it back, export it there, and import that \
+         new file here with: bitcraps game import FILE"
+    )]
+    Exported,
+    /// The game has not fully arrived.
+    #[error(
+        "the import of this game was interrupted. Repeat it with the same file: bitcraps game \
+         import FILE"
+    )]
+    Interrupted,
+}
+
+/// A directory for files in transit, which is removed on drop.
+#[derive(Debug)]
+pub struct Staging<'a> {
+    data_dir: &'a DataDir,
+    path: PathBuf,
+}
+
+/// The result of an import.
+#[derive(Debug)]
+pub struct Imported {
+    /// The game's network.
+    pub genesis: Genesis,
+    /// Its last block.
+    pub height: Height,
+    /// Whether it is the state with which the game left, so that later nights elsewhere are missing.
+    pub is_own_export: bool,
+}
+
+/// An error importing a game.
+#[derive(Debug, thiserror::Error)]
+pub enum ImportError {
+    /// The files do not include exactly one backup.
+    #[error("it has no backup of a game")]
+    NoBackup,
+    /// The data directory has another key, or a game that the files do not continue.
+    #[error("the data directory already has a key or a game")]
+    Occupied,
+    /// The game has left this data directory with blocks that the files lack.
+    #[error("it lacks {0} blocks of the game")]
+    Outdated(u64),
+    /// The data directory belongs to another network, or cannot be written.
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    /// The backup or the journal cannot be used.
+    #[error(transparent)]
+    Unusable(#[from] Unusable),
+}
+
+impl Move {
+    /// Returns the move that `data_dir` takes part in, if any.
+    pub fn of(data_dir: &DataDir) -> Option<Self> {
+        let is_marked = data_dir.moved_marker().exists();
+        // An export has files in transit too, but only in a directory with a game.
+        let was_unpacking =
+            data_dir.directory().join(STAGING).exists() && (is_marked || !data_dir.has_genesis());
+        if was_unpacking || importing(data_dir).is_some() {
+            return Some(Self::Interrupted);
+        }
+        is_marked.then_some(Self::Exported)
+    }
+}
+
+impl<'a> Staging<'a> {
+    /// Creates it in `data_dir`, empty.
+    pub fn new(data_dir: &'a DataDir) -> Result<Self, BackupError> {
+        let path = data_dir.directory().join(STAGING);
+        files::ignore_missing(files::remove_dir_all(&path))
+            .and_then(|()| files::create_subdirectory(&path))
+            .map_err(BackupError::at(&path, "create"))?;
+        Ok(Self { data_dir, path })
+    }
+
+    /// Returns its path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Backs the game up. Returns the backup, and the names and paths of all files to move.
+    pub fn export(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        now: u64,
+    ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
+        let home = self.data_dir.directory();
+        let target = Directory::new(&self.path);
+        let subject = Subject::new(home, genesis, keypair);
+        let mut catalog = Catalog::open(&target, subject.origin(), now)?;
+        let created = subject.create(&mut catalog, None)?;
+        catalog.verify(&created, keypair)?;
+        let mut paths = vec![(created.name.clone(), self.path.join(&created.name))];
+        paths.extend(portable(home).filter(|(_, path)| path.exists()));
+        Ok((created, paths))
+    }
+
+    /// Keeps the game from starting here, once its files are stored elsewhere.
+    pub fn finish_export(self) -> Result<(), DataDirError> {
+        let marker = self.data_dir.moved_marker();
+        drop(self);
+        write_whole(&marker, &[])
+    }
+
+    /// Installs the game whose files were put here. `own` is the data directory's key, if it has one.
+    /// Nothing is changed before all checks have passed, and repeating it completes an interrupted
+    /// import.
+    pub fn import(
+        self,
+        keypair: &Keypair,
+        own: Option<PeerId>,
+        now: u64,
+    ) -> Result<Imported, ImportError> {
+        let data_dir = self.data_dir;
+        let home = data_dir.directory();
+        let target = Directory::new(&self.path);
+        let chain = backup::list(&target)?.backups;
+        let [last] = &chain[..] else { return Err(ImportError::NoBackup) };
+        let backup::Verified { genesis, height, .. } = backup::verify((&target, &chain), keypair)?;
+        data_dir.check_network(last.origin.network)?;
+        if own.is_some_and(|own| own != keypair.peer()) {
+            return Err(ImportError::Occupied);
+        }
+        let restore = Restore::plan(home, (&target, &chain), keypair, true)?;
+        let site = Site::new(data_dir, None, now);
+        let is_repeated = importing(data_dir).is_some_and(|name| name == last.name);
+        let known =
+            if is_repeated { Height(0) } else { recoverable(&site, &genesis, keypair, last)? };
+        let lacking = restore.lost_blocks.max(known.0.saturating_sub(height.0));
+        let has_left = data_dir.moved_marker().exists();
+        let is_unused = restore.aside.is_none() && !is_game(data_dir);
+        let is_continued = lacking == 0 && height > known;
+        if !has_left && !is_unused && !is_continued {
+            return Err(ImportError::Occupied);
+        }
+        if lacking > 0 {
+            return Err(ImportError::Outdated(lacking));
+        }
+
+        write_whole(&data_dir.moved_marker(), format!("{IMPORTING}{}\n", last.name).as_bytes())?;
+        for (name, path) in portable(home).filter(|(name, _)| self.path.join(name).exists()) {
+            self.install(&name, &path)?;
+        }
+        // Even at the same height, the old journal lacks the votes from the other computer.
+        restore.run()?;
+        site.accept_loss(&genesis, last.origin)?;
+        site.mark_game(&genesis, last.origin)?;
+        if is_game(data_dir) {
+            self.install(&last.name, &data_dir.game_backups().join(&last.name))?;
+        }
+        let marker = data_dir.moved_marker();
+        files::remove_file(&marker).map_err(BackupError::at(&marker, "remove"))?;
+        Ok(Imported { genesis, height, is_own_export: has_left && height == known })
+    }
+
+    fn install(&self, name: &str, path: &Path) -> Result<(), BackupError> {
+        let parent = path.parent().map_or(Ok(()), files::create_subdirectory);
+        let moved = parent.and_then(|()| files::rename(self.path.join(name), path));
+        moved.map_err(BackupError::at(path, "create"))
+    }
+}
+
+impl Drop for Staging<'_> {
+    fn drop(&mut self) {
+        // Otherwise the next move removes it.
+        let _ = files::remove_dir_all(&self.path);
+    }
+}
+
+impl From<BackupError> for ImportError {
+    fn from(error: BackupError) -> Self {
+        Self::Unusable(error.into())
+    }
+}
+
+/// Returns the names in transit and the paths in `home` of the files that move, including the keys
+/// of bots.
+pub fn portable(home: &Path) -> impl Iterator<Item = (String, PathBuf)> {
+    let bot = |number| (format!("bot-{number}"), home.join(format!("bots/{number}/identity")));
+    FILES.into_iter().map(|name| (name.to_owned(), home.join(name))).chain((1..=u8::MAX).map(bot))
+}
+
+/// Returns the name of the backup whose import has begun, if any.
+fn importing(data_dir: &DataDir) -> Option<String> {
+    let text = std::fs::read_to_string(data_dir.moved_marker()).ok()?;
+    Some(text.strip_prefix(IMPORTING)?.trim_end().to_owned())
+}
+
+/// Returns the highest block that the data directory has or can restore by itself.
+fn recoverable(
+    site: &Site<'_>,
+    genesis: &Genesis,
+    keypair: &Keypair,
+    backup: &Backup,
+) -> Result<Height, Unusable> {
+    let plan = Rescue::plan(site.data_dir, genesis, keypair, &[&site.local], site.now)?;
+    let own = highest_block(&journal::directory(site.data_dir.directory()), backup.origin)?;
+    Ok(plan.map_or(own, |plan| own.max(plan.effect.height)))
+}

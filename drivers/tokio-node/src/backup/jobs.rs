@@ -1,0 +1,236 @@
+//! The backups of a running node. Each target is written at the start, on its schedule, whenever the
+//! node reaches a new [`Stage`], and once more when it has stopped.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bitcraps_host::backup::{Directory, Run, Schedule};
+use bitcraps_host::data_dir::DataDir;
+use bitcraps_host::exit::sentence;
+use bitcraps_host::rescue::{highest_block, is_game};
+use bitcraps_host::{Handle, journal};
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::identity::{Epoch, PeerId};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::{Backup, Source, Target, chain_of, unix_seconds};
+use crate::task::blocking;
+
+const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
+/// The interval at which the node's stage is read.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The time for which a backup waits for the block that caused it.
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time for which a stop waits for its backups. They normally take milliseconds.
+const FINAL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The names of the health checks.
+const CONFIGURED: &str = "backup";
+const GAME: &str = "game-backup";
+
+const FAILURE_HINT: &str = "check the `backup` setting, and the target's free space and \
+                           permissions; `bitcraps backup create` retries immediately";
+
+const PROBLEM_HINT: &str = "backups continue; `bitcraps backup list` shows them";
+
+/// The backups of a running node, which end when this is dropped.
+pub struct Backups {
+    source: Source,
+    handle: Handle,
+    jobs: Mutex<(Vec<Job>, JoinSet<()>)>,
+}
+
+/// The result of the last backup to one target.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct FinalBackup {
+    /// The target.
+    pub place: String,
+    /// Whether it is the target of the `backup` setting.
+    pub is_configured: bool,
+    /// The last block in the backup, if one was made.
+    pub height: Option<Height>,
+    /// The failure, or a problem that did not prevent the backup.
+    pub problem: Option<String>,
+}
+
+/// The backups to one target.
+#[derive(Clone)]
+pub(super) struct Job {
+    name: &'static str,
+    source: Source,
+    target: Arc<dyn Target>,
+    /// Locked during a backup, which continues on its thread if its task is aborted.
+    schedule: Arc<tokio::sync::Mutex<Schedule>>,
+}
+
+/// The facts whose change should not wait for the schedule: an older backup would bring back other
+/// validators, a night without its result, or a link or key that was replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Stage {
+    epoch: Epoch,
+    network_key: Option<u32>,
+    /// The night of the node's own game, and whether its table is open.
+    night: Option<(u32, bool)>,
+    invitation: Option<PeerId>,
+}
+
+impl Backups {
+    /// Starts the backups to `configured`, and to `game-backups` if the directory has a game.
+    pub(crate) fn start(
+        handle: &Handle,
+        source: Source,
+        configured: Option<Box<dyn Target>>,
+    ) -> Self {
+        let backups = Self { source, handle: handle.clone(), jobs: Mutex::default() };
+        if let Some(target) = configured {
+            backups.add(Job::configured(backups.source.clone(), target));
+        }
+        if is_game(&DataDir::new(&backups.source.data_dir)) && !handle.status().light {
+            backups.add_game();
+        }
+        backups
+    }
+
+    /// Starts a hosted game's local backups, unless they are running.
+    pub fn add_game(&self) {
+        let target = Directory::new(&DataDir::new(&self.source.data_dir).game_backups());
+        self.add(Job::new(GAME, self.source.clone(), Box::new(target), Schedule::GAME));
+    }
+
+    fn add(&self, job: Job) {
+        let (jobs, tasks) = &mut *self.jobs.lock().unwrap_or_else(PoisonError::into_inner);
+        if jobs.iter().all(|other| other.name != job.name) {
+            jobs.push(job.clone());
+            let handle = self.handle.clone();
+            tasks.spawn(async move { job.run(Some(&handle)).await });
+        }
+    }
+
+    /// Writes every target once more. Call it when the node has stopped.
+    pub async fn finish(self) -> Vec<FinalBackup> {
+        let (jobs, schedules) = self.jobs.into_inner().unwrap_or_else(PoisonError::into_inner);
+        drop(schedules);
+        // A target that hangs must not delay the other.
+        jobs.into_iter().map(Job::finish).collect::<JoinSet<_>>().join_all().await
+    }
+}
+
+impl Job {
+    pub(super) fn configured(source: Source, target: Box<dyn Target>) -> Self {
+        Self::new(CONFIGURED, source, target, Schedule::NODE)
+    }
+
+    fn new(name: &'static str, source: Source, target: Box<dyn Target>, plan: Schedule) -> Self {
+        Self { name, source, target: target.into(), schedule: Arc::new(plan.into()) }
+    }
+
+    /// Runs the schedule forever. With a `node`, it follows its stage and reports to its health checks.
+    pub(super) async fn run(&self, node: Option<&Handle>) {
+        let Some(node) = node else {
+            loop {
+                sleep(self.run_once(None).await).await;
+            }
+        };
+        // The last run may have ended without its backup. This one also spares the stop from
+        // verifying the earlier ones.
+        let mut reached = Stage::of(node).await;
+        let mut current = None;
+        loop {
+            if let Some((stage, height)) = reached {
+                current = Some(stage);
+                // The backup reports a journal that never gets there.
+                let _ = timeout(JOURNAL_TIMEOUT, self.wait_for_block(height)).await;
+                self.schedule.lock().await.expedite();
+            }
+            let wait = self.run_once(Some(node)).await;
+            reached = timeout(wait, Stage::after(node, current)).await.ok();
+        }
+    }
+
+    /// Makes the backup that is due, if any. Returns the time until the next run.
+    async fn run_once(&self, node: Option<&Handle>) -> Duration {
+        let Self { name, source, target, schedule } = self.clone();
+        let mut schedule = schedule.lock_owned().await;
+        let metrics = node.filter(|_| name == CONFIGURED).cloned();
+        let work = move || {
+            let latest =
+                |backup: &Backup| metrics.iter().for_each(|node| node.note_backup(backup.created));
+            schedule.run(source.subject(), &*target, unix_seconds(), latest)
+        };
+        let (wait, failure) = match blocking(work).await {
+            Ok(Run { wait, problem: None, .. }) => (wait, None),
+            Ok(Run { wait, problem: Some(problem), .. }) => {
+                (wait.min(RETRY_DELAY), Some((problem, PROBLEM_HINT)))
+            }
+            Err(error) => (RETRY_DELAY, Some((sentence(chain_of(&error)), FAILURE_HINT))),
+        };
+        match (node, failure) {
+            (Some(node), None) => node.services().works(name),
+            (Some(node), Some((error, next))) => node.services().fails(name, error, next),
+            (None, Some((error, next))) => tracing::error!(error, next, "backups need attention"),
+            (None, None) => {}
+        }
+        wait
+    }
+
+    /// Waits until the journal has the block at `height`, which the node executes before it stores it.
+    async fn wait_for_block(&self, height: Height) {
+        loop {
+            let directory = journal::directory(&self.source.data_dir);
+            let origin = self.source.subject().origin();
+            let stored = blocking(move || highest_block(&directory, origin)).await;
+            if stored.ok().is_none_or(|stored| stored >= height) {
+                return;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn finish(self) -> FinalBackup {
+        let Self { name, source, target, schedule } = self;
+        let place = target.place();
+        let backup = async {
+            let schedule = schedule.lock_owned().await;
+            blocking(move || schedule.finish(source.subject(), &*target, unix_seconds())).await
+        };
+        let (height, problem) = match timeout(FINAL_TIMEOUT, backup).await {
+            Ok(Ok((height, problem))) => (Some(height), problem),
+            Ok(Err(error)) => (None, Some(sentence(chain_of(&error)))),
+            Err(_) => (None, Some(format!("it took over {} seconds", FINAL_TIMEOUT.as_secs()))),
+        };
+        FinalBackup { place, is_configured: name == CONFIGURED, height, problem }
+    }
+}
+
+impl Stage {
+    /// Waits until the node has left `current`.
+    async fn after(node: &Handle, current: Option<Self>) -> (Self, Height) {
+        loop {
+            sleep(POLL_INTERVAL).await;
+            if let Some(next) = Self::of(node).await.filter(|(it, _)| Some(*it) != current) {
+                return next;
+            }
+        }
+    }
+
+    /// Returns the stage of a running full node, and a height that has reached it.
+    async fn of(node: &Handle) -> Option<(Self, Height)> {
+        let status = node.status();
+        let epoch = status.epoch;
+        let network_key = status.private.as_ref().map(|private| private.version);
+        let (sender, receiver) = oneshot::channel();
+        node.query(move |node| {
+            let state = node.state();
+            let game = state.game(&node.address().peer);
+            let night = game.map(|game| (game.night, state.table(game.table).is_some()));
+            let invitation = game.and_then(|game| Some(game.invitation.as_ref()?.terms.key));
+            // The backups may have ended meanwhile.
+            let _ =
+                sender.send((Self { epoch, network_key, night, invitation }, node.header().height));
+        });
+        receiver.await.ok()
+    }
+}
