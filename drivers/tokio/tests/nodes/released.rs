@@ -5,7 +5,10 @@ use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
 
+use bitcraps_tokio::client::Client;
+use bitcraps_tokio::ticket::RoutedTicket;
 use flate2::read::GzDecoder;
+use tempfile::TempDir;
 
 use crate::cli::blocking::{answer, command, json, json_of};
 use crate::cluster::{block_until, free_place};
@@ -71,10 +74,8 @@ const RELEASES: [Release; 4] = [
 fn data_of_every_release_keeps_its_balances_and_plays_on() {
     for Release { version, nodes, balances, backup_root, backup_balances } in RELEASES {
         println!("release {version}");
-        let directory = tempfile::tempdir().unwrap();
+        let directory = unpack(version);
         let directory = directory.path();
-        let archive = format!("{}/tests/released/{version}.tar.gz", env!("CARGO_MANIFEST_DIR"));
-        tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(directory).unwrap();
 
         let addresses: Vec<String> = nodes.iter().map(|_| free_place()).collect();
         let mut running = Vec::new();
@@ -101,6 +102,53 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
             settle_a_roll(&restored);
         }
     }
+}
+
+/// Backups up to 0.4.0 hold neither a private game's key nor its link's secret.
+#[test]
+fn released_games_restore_and_say_what_their_backups_lack() {
+    for Release { version, backup_balances, .. } in &RELEASES[2..] {
+        let directory = unpack(version);
+        let restored = directory.path().join("restored");
+        let target = directory.path().join("backups");
+        let mut restore = command(&restored, &["game", "restore", "--target"]);
+        assert_eq!(json_of(restore.arg(target).envs(PASSPHRASE))["privacy_unknown"], true);
+        let node = start(&restored, &["--listen", "off"]);
+        assert_balances(&restored, backup_balances);
+        drop(node);
+    }
+}
+
+#[test]
+fn released_export_imports_and_its_link_completes_a_released_backup() {
+    let directory = unpack("0.4.0");
+    let [imported, restored] = ["imported", "restored"].map(|name| directory.path().join(name));
+    let file = format!("{}/tests/released/0.4.0.game", env!("CARGO_MANIFEST_DIR"));
+    json_of(command(&imported, &["game", "import", &file]).envs(PASSPHRASE));
+    let node = start(&imported, &["--listen", "127.0.0.1:0"]);
+    assert_balances(&imported, RELEASES[3].backup_balances);
+    let link = |data_dir| {
+        let current = Client::new(data_dir);
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        runtime.block_on(current.current_invitation()).unwrap().invitation.ticket
+    };
+    let ticket = link(&imported);
+    drop(node);
+
+    let mut restore = command(&restored, &["game", "restore", "--link", &ticket, "--target"]);
+    let done = json_of(restore.arg(directory.path().join("backups")).envs(PASSPHRASE));
+    assert_eq!(done["privacy_unknown"], false);
+    let _node = start(&restored, &["--listen", "127.0.0.1:0"]);
+    let [old, new] = [ticket, link(&restored)].map(|it| it.parse::<RoutedTicket>().unwrap());
+    assert!(old.invitation.ticket.key.is_some());
+    assert_eq!((new.invitation.ticket.key, new.pass), (old.invitation.ticket.key, old.pass));
+}
+
+fn unpack(version: &str) -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let archive = format!("{}/tests/released/{version}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+    tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(&directory).unwrap();
+    directory
 }
 
 fn start(data_dir: &Path, flags: &[&str]) -> Process {
