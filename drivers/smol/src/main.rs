@@ -3,7 +3,7 @@
 
 mod flags;
 
-use std::io::{self, Write as _};
+use std::io;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +15,7 @@ use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
 use bitcraps_host::launch::choose_port;
 use bitcraps_host::redeem::Claim;
+use bitcraps_host::sys::output::{self, Stream};
 use bitcraps_host::user_text;
 use bitcraps_host::{Identity, log};
 use bitcraps_smol::runtime::{Executor, RunError, Running};
@@ -28,10 +29,9 @@ use crate::flags::{Arguments, Invocation};
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {
-    match run() {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => report(&error),
-    }
+    let code = run().map_or_else(|error| report(&error), |()| ExitCode::SUCCESS);
+    output::flush();
+    code
 }
 
 fn run() -> anyhow::Result<()> {
@@ -45,6 +45,7 @@ fn run() -> anyhow::Result<()> {
         Some((name.into_string().ok()?, value.into_string().ok()?))
     });
     let Loaded { mut config, warnings } = config::load(flags, variables)?;
+    log::start_queued(&config, None)?;
     for warning in &warnings {
         print_stderr(&format!("warning: {warning}"));
     }
@@ -66,7 +67,6 @@ fn run() -> anyhow::Result<()> {
     if config.bluetooth.value {
         print_stderr("warning: this program does not support Bluetooth");
     }
-    log::start(&config, None);
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = genesis {
         data_dir.adopt(&read_genesis(&path)?)?;
@@ -105,6 +105,10 @@ async fn serve(
     accept_lost_journal: bool,
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new([Signal::Int, Signal::Term])?;
+    #[cfg(unix)]
+    if bitcraps_host::sys::hangup::is_fatal() {
+        signals.add_signals([Signal::Hup])?;
+    }
     let running = Running::start(executor, config, passphrase, accept_lost_journal)?;
     let signalled = async {
         signals.next().await;
@@ -226,11 +230,9 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
 
 fn print_stderr(text: &str) {
     // If even standard error is closed, nothing can be reported.
-    let _ = writeln!(io::stderr().lock(), "{}", user_text::lines(text));
+    let _ = output::print(Stream::Stderr, (user_text::lines(text) + "\n").as_bytes());
 }
 
 fn print(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    writeln!(out, "{}", user_text::lines(text))?;
-    out.flush()
+    output::print(Stream::Stdout, (user_text::lines(text) + "\n").as_bytes())
 }

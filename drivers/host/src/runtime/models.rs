@@ -24,6 +24,7 @@ use crate::runtime::inbox::{Inbox, Input, Taken};
 use crate::runtime::links::{LinkInbound, LinkSink, Links};
 use crate::runtime::status::StatusCell;
 use crate::runtime::workers::JobQueue;
+use crate::sys::output::queue::{Message, Queue, Stream};
 use crate::sys::sync::{Bug, Condvar, INJECTED, Mutex, lock};
 
 const FOR_EVER: Duration = Duration::from_secs(1);
@@ -247,4 +248,40 @@ fn closing_the_queue_ends_all_workers() {
         queue.close();
         threads.into_iter().for_each(|thread| thread.join().unwrap());
     });
+}
+
+/// Prints two lines through a queue for one, and flushes it as an exiting program does.
+fn print_and_flush() {
+    let queue = Arc::new(Queue::new(1));
+    let output = Arc::new(Mutex::new((0, Vec::new())));
+    let writer = thread::spawn({
+        let queue = queue.clone();
+        let output = output.clone();
+        move || {
+            while lock(&output).1.last() != Some(&2) {
+                queue.write_batch(|batch| {
+                    let (dropped, lines) = &mut *lock(&output);
+                    *dropped += batch.dropped;
+                    lines.extend(batch.messages.iter().map(|message| message.bytes[0]));
+                });
+            }
+        }
+    });
+    let message = |line| Message { stream: Stream::Stderr, is_log: true, bytes: vec![line] };
+    let counted: u64 = (1..=2).map(|line| queue.push(message(line))).sum();
+    assert!(queue.flush(FOR_EVER));
+    let (dropped, lines) = lock(&output).clone();
+    assert!(lines.is_sorted() && lines.last() == Some(&2), "{lines:?}");
+    assert_eq!((dropped, lines.len() as u64), (counted, 2 - counted));
+    writer.join().unwrap();
+}
+
+#[test]
+fn all_output_is_written_in_order_or_counted() {
+    explore(Bug::OutputWakesNobody, print_and_flush);
+}
+
+#[test]
+fn flush_ends_when_the_output_is_written() {
+    explore(Bug::WriteWakesNobody, print_and_flush);
 }

@@ -1,8 +1,11 @@
-//! Operating system facilities: clocks, memory and file limits, local sockets and locks.
+//! Operating system facilities: clocks, memory and file limits, output, local sockets and locks.
 
 pub mod clock;
+#[cfg(unix)]
+pub mod hangup;
 pub(crate) mod memory;
 pub mod open_files;
+pub mod output;
 #[cfg(any(windows, test))]
 pub mod powershell;
 pub(crate) mod process;

@@ -63,6 +63,10 @@ pub(crate) enum Bug {
     ResultWakesNobody,
     /// Closing the job queue does not wake its workers.
     CloseWakesNobody,
+    /// Queueing output does not wake the writer.
+    OutputWakesNobody,
+    /// Writing output does not wake a thread that flushes.
+    WriteWakesNobody,
 }
 
 /// Whether the running model has this bug; never outside a model.

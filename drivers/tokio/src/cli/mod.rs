@@ -49,14 +49,29 @@ pub(crate) fn main() -> ExitCode {
     let cli = Cli::read(&names);
     let output = Output { json: cli.global.json, plain: false };
     let is_stream = prints_stream(&cli.command);
-    match run(cli, &names.unknown(), output) {
+    let code = match run(cli, &names.unknown(), output) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             // A command that fails after printing its result must not print a second document.
             let json = output.json && (is_stream || !output::has_printed_json());
             exit::report(&error, Output { json, ..output })
         }
-    }
+    };
+    bitcraps_host::sys::output::flush();
+    code
+}
+
+/// Returns whether `command` runs a node or gateway, which must not wait for its output.
+const fn is_server(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Dev(_)
+            | Command::Host(_)
+            | Command::Node(_)
+            | Command::Join(_)
+            | Command::Relay(_)
+            | Command::Gateway(args::gateway::Gateway { show_address: false, .. })
+    )
 }
 
 /// Returns whether `command` prints a JSON document per event instead of a single result.
@@ -90,11 +105,15 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         _ => {}
     }
     let Loaded { config, warnings } = load_settings(&cli, flags)?;
+    let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
+    if is_server(&cli.command) {
+        log::start_queued(&config, is_quiet.then_some(QUIET_LOG))?;
+    } else {
+        log::start(&config, None);
+    }
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
-    let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
-    log::start(&config, is_quiet.then_some(QUIET_LOG));
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
         let command = if tables.is_empty() {

@@ -45,6 +45,7 @@ mod missing;
 mod names;
 mod night;
 mod operate;
+mod output;
 mod outside;
 mod plugins;
 mod private;

@@ -7,7 +7,7 @@ use bitcraps_api::user_text;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use tracing::field::{Field, Visit};
-use tracing::{Event, Subscriber};
+use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::fmt::format::{self, FormatEvent, FormatFields, Full, Writer};
 use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
@@ -47,15 +47,20 @@ where
             }
             return self.text.format_event(context, writer, event);
         }
-        let fields = Fields::of(event, suppressed);
-        let line = match self.format {
-            Format::Logfmt => fields.logfmt(),
-            Format::Text | Format::Json => {
-                serde_json::to_string(&fields).map_err(|_| fmt::Error)?
-            }
-        };
-        writeln!(writer, "{}", user_text::json(&line))
+        writer.write_str(&Fields::of(event, suppressed).line(self.format))
     }
+}
+
+/// Returns the line that stands in for `dropped` lines. No filter or rate limit applies to it.
+pub(super) fn dropped_notice(format: Format, dropped: u64) -> String {
+    let message = "the output was blocked, and lines were dropped";
+    if format == Format::Text {
+        return format!("warning: {message}: {dropped}\n");
+    }
+    let mut fields = Fields::new(Level::WARN, "bitcraps_host::observe::log");
+    fields.put("message", message);
+    fields.put("dropped", dropped);
+    fields.line(format)
 }
 
 /// Formats the fields of a text line, which may contain users' text, as one harmless line.
@@ -72,16 +77,19 @@ impl<'w> FormatFields<'w> for SanitizedFields {
 struct Fields(Vec<(String, Value)>);
 
 impl Fields {
-    fn of(event: &Event<'_>, suppressed: u64) -> Self {
+    fn new(level: Level, target: &str) -> Self {
         let mut time = String::new();
         // Writing to a string cannot fail.
         let _ = SystemTime.format_time(&mut Writer::new(&mut time));
-        let metadata = event.metadata();
-        let level = metadata.level().as_str().to_lowercase();
         let mut fields = Self(Vec::new());
         fields.put("time", time);
-        fields.put("level", level);
-        fields.put("target", metadata.target());
+        fields.put("level", level.as_str().to_lowercase());
+        fields.put("target", target);
+        fields
+    }
+
+    fn of(event: &Event<'_>, suppressed: u64) -> Self {
+        let mut fields = Self::new(*event.metadata().level(), event.metadata().target());
         event.record(&mut fields);
         if suppressed > 0 {
             fields.put("left_out", suppressed);
@@ -91,6 +99,16 @@ impl Fields {
 
     fn put(&mut self, name: &str, value: impl Into<Value>) {
         self.0.push((name.to_owned(), value.into()));
+    }
+
+    fn line(&self, format: Format) -> String {
+        let line = match format {
+            Format::Logfmt => self.logfmt(),
+            Format::Text | Format::Json => {
+                serde_json::to_string(self).expect("the keys are strings")
+            }
+        };
+        user_text::json(&line) + "\n"
     }
 
     /// Formats the fields as `name=value` pairs. Ambiguous values are quoted as in JSON.

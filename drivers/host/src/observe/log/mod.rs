@@ -4,7 +4,7 @@
 mod lines;
 mod repeats;
 
-use std::io::IsTerminal as _;
+use std::io::{self, IsTerminal as _};
 use std::sync::Arc;
 
 use tracing::Subscriber;
@@ -15,6 +15,7 @@ use tracing_subscriber::{EnvFilter, fmt, registry};
 
 pub use crate::config::LogFormat as Format;
 use crate::config::{Config, Source};
+use crate::sys::output;
 use lines::{Lines, SanitizedFields};
 use repeats::{RateLimit, Repeats};
 
@@ -23,6 +24,9 @@ use repeats::{RateLimit, Repeats};
 const QUIET: &str = "iroh=off,noq=off,netwatch=off,n0_dns_resolver=off";
 
 /// Installs the global logger. `default` replaces the filter if `config` does not set one.
+///
+/// The thread that logs also writes the line, so a paused terminal or a full pipe blocks the node.
+/// [`start_queued`] avoids that.
 ///
 /// # Panics
 ///
@@ -34,7 +38,34 @@ pub fn start(config: &Config, default: Option<&str>) {
     };
     let filter =
         EnvFilter::try_new(format!("{QUIET},{filter}")).expect("the configuration checked it");
-    subscriber(filter, config.log_format.value, std::io::stderr, is_colourful()).init();
+    subscriber(filter, config.log_format.value, || Writer, is_colourful()).init();
+}
+
+/// Like [`start`], but the log and [`output::print`] go through bounded queues, so that a blocked
+/// or closed stream only loses lines. It also installs a panic hook that uses them. Call
+/// [`output::flush`] before the process exits.
+///
+/// # Errors
+///
+/// Fails if a thread cannot be started.
+pub fn start_queued(config: &Config, default: Option<&str>) -> io::Result<()> {
+    let format = config.log_format.value;
+    output::start(move |dropped| lines::dropped_notice(format, dropped))?;
+    start(config, default);
+    Ok(())
+}
+
+/// Standard error. The subscriber writes each event with one call.
+struct Writer;
+
+impl io::Write for Writer {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        output::log(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 fn subscriber<W>(filter: EnvFilter, format: Format, writer: W, ansi: bool) -> impl Subscriber
@@ -53,7 +84,7 @@ where
 /// Returns whether to use colours: on a terminal, unless disabled (<https://no-color.org>).
 fn is_colourful() -> bool {
     let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    !is_refused && std::io::stderr().is_terminal()
+    !is_refused && io::stderr().is_terminal()
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use prometheus_client::registry::Unit;
 use super::{FloatGauge, IntGauge, Label, OptionalGauge, OptionalIntGauge, Registrar};
 use crate::runtime::contacts::present;
 use crate::runtime::{Gateways, Handle};
-use crate::sys::{memory, process};
+use crate::sys::{memory, output, process};
 
 /// Gauges that follow the node's status.
 pub(super) struct Gauges {
@@ -47,6 +47,7 @@ pub(super) struct Gauges {
     services: Family<Label, IntGauge>,
     memory: OptionalIntGauge,
     files: OptionalIntGauge,
+    dropped_lines: Counter,
     /// Serializes scrapes, so that none sees a partial update.
     scrape: Mutex<()>,
 }
@@ -110,6 +111,10 @@ impl Gauges {
                 Unit::Bytes,
             )),
             files: OptionalIntGauge(reg.add("open_files", "Open file descriptors of the process")),
+            dropped_lines: reg.add(
+                "log_dropped_lines",
+                "Lines of log and other output lost to a blocked or closed stream",
+            ),
             scrape: Mutex::new(()),
         }
     }
@@ -139,6 +144,7 @@ impl Gauges {
         }
         self.memory.set(memory::resident_bytes());
         self.files.set(process::open_files());
+        self.dropped_lines.inc_by(output::dropped_lines().saturating_sub(self.dropped_lines.get()));
         guard
     }
 

@@ -30,7 +30,7 @@ use super::sys::Signals;
 use crate::cli::args::{Dev, Fault};
 use crate::cli::exit::Usage;
 use crate::cli::network::entropy;
-use crate::cli::output::Output;
+use crate::cli::output::{self, Output};
 
 /// The delay after the first signal before a second one forces an exit.
 const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);
@@ -39,6 +39,7 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     if cfg!(windows) && arguments.chaos.contains(&Fault::Pause) {
         bail!(Usage("Windows cannot pause a process; use --chaos kill,partition,power".into()));
     }
+    output::fail_on_closed_pipe();
     let stop = stop_signal()?;
     if !arguments.chaos.is_empty() {
         return chaos::run(arguments, output, stop).await;
@@ -82,7 +83,7 @@ pub(crate) fn bot_name(number: usize) -> String {
     format!("bot-{number}")
 }
 
-/// Returns a flag that the first SIGINT or SIGTERM sets. A later one exits immediately.
+/// Returns a flag that the first request to stop sets. A later one exits immediately.
 fn stop_signal() -> io::Result<watch::Receiver<bool>> {
     let mut first = Signals::new()?;
     let (sender, receiver) = watch::channel(false);

@@ -3,7 +3,6 @@
 mod stored;
 
 use std::cmp::Reverse;
-use std::io::Write as _;
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::{GameView, RankView, StandingsView};
@@ -294,9 +293,7 @@ fn print_csv(sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
             &bank,
         ])?;
     }
-    let mut out = std::io::stdout().lock();
-    out.write_all(&table.into_inner()?)?;
-    Ok(out.flush()?)
+    Ok(crate::cli::output::write_stdout(&table.into_inner()?)?)
 }
 
 #[cfg(test)]

@@ -8,9 +8,10 @@ pub(crate) mod qr;
 pub(crate) mod seat;
 pub(crate) mod words;
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bitcraps_host::sys::output::{self, Stream};
 use bitcraps_host::user_text;
 pub(crate) use bitcraps_host::user_text::line as plain;
 use serde::Serialize;
@@ -19,6 +20,8 @@ use super::shell::pasteable;
 
 /// Whether a JSON document has been printed to standard output.
 static HAS_JSON: AtomicBool = AtomicBool::new(false);
+/// Whether printing to a closed pipe fails although the output is queued.
+static NEEDS_READER: AtomicBool = AtomicBool::new(false);
 
 /// Standard output, as text or JSON.
 #[derive(Clone, Copy, Debug)]
@@ -59,10 +62,8 @@ impl Output {
         const CLEAR_BELOW: &str = "\u{1b}[J";
         let text = user_text::lines(text);
         let lines = text.trim_end().lines().map(|line| format!("{line}{CLEAR_LINE}\n"));
-        let mut out = io::stdout().lock();
         // A single write, so that the terminal does not show a partial frame.
-        out.write_all(format!("{HOME}{}{CLEAR_BELOW}", lines.collect::<String>()).as_bytes())?;
-        out.flush()
+        write_stdout(format!("{HOME}{}{CLEAR_BELOW}", lines.collect::<String>()).as_bytes())
     }
 }
 
@@ -73,8 +74,28 @@ pub(crate) fn has_printed_json() -> bool {
 
 /// Prints a notice to standard error.
 pub(crate) fn aside(text: &str) {
+    write_stderr(&(user_text::lines(&pasteable(text)) + "\n"));
+}
+
+/// Writes text that is already sanitized to standard error.
+fn write_stderr(text: &str) {
     // There is nowhere to report a failure to write to standard error.
-    let _ = writeln!(io::stderr().lock(), "{}", user_text::lines(&pasteable(text)));
+    let _ = output::print(Stream::Stderr, text.as_bytes());
+}
+
+/// Writes text that is already sanitized to standard output, in one piece. A command that runs a
+/// node must print through here, or a paused terminal would block it.
+pub(crate) fn write_stdout(bytes: &[u8]) -> io::Result<()> {
+    output::print(Stream::Stdout, bytes)?;
+    if NEEDS_READER.load(Ordering::Relaxed) && output::is_pipe_closed() {
+        return Err(io::ErrorKind::BrokenPipe.into());
+    }
+    Ok(())
+}
+
+/// Makes a command with queued output end with its reader, as in `bitcraps dev | head`.
+pub(crate) fn fail_on_closed_pipe() {
+    NEEDS_READER.store(true, Ordering::Relaxed);
 }
 
 /// Serializes `value` as JSON that is harmless in a terminal.
@@ -83,10 +104,8 @@ pub(crate) fn json(value: &impl Serialize) -> io::Result<String> {
 }
 
 fn print(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
     // A single write, because a reader may close the pipe after the first line, such as `ready:`.
-    out.write_all(format!("{}\n", user_text::lines(text)).as_bytes())?;
-    out.flush()
+    write_stdout(format!("{}\n", user_text::lines(text)).as_bytes())
 }
 
 /// Pads `text` with spaces to `width` terminal columns.

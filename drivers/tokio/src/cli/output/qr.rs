@@ -1,7 +1,7 @@
 //! Renders a link or ticket as a QR code of half-block characters.
 
 use std::env;
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
 
 use anyhow::Context as _;
 use qrcode::{Color, EcLevel, QrCode};
@@ -57,8 +57,7 @@ impl Qr {
     /// Prints the code to standard error.
     pub(crate) fn show(&self) {
         let lines = self.lines(io::stderr().is_terminal() && allows_colour());
-        // There is nowhere to report a failure to write to standard error.
-        let _ = writeln!(io::stderr().lock(), "{}", lines.join("\n"));
+        super::write_stderr(&(lines.join("\n") + "\n"));
     }
 }
 

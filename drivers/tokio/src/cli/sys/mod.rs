@@ -1,6 +1,7 @@
 //! Platform support of the command line for Unix and Windows: signals, the terminal, the shell and
 //! the sleep lock. Both platforms define the same items.
 
+mod parent;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]

@@ -2,9 +2,8 @@
 
 use std::io::{self, IsTerminal as _, Read};
 use std::path::Path;
-use std::process::Stdio;
 use std::sync::mpsc;
-use std::{env, fs, thread};
+use std::{fs, thread};
 
 use bitcraps_host::sys::powershell;
 pub(crate) use bitcraps_host::sys::powershell::{call, split};
@@ -13,8 +12,8 @@ use tokio::process::{Child, Command};
 use tokio::signal::windows::{self, CtrlBreak, CtrlC, CtrlClose, CtrlShutdown};
 use tokio::sync::oneshot;
 
-/// If set, the end of standard input is a request to stop. It lacks the prefix of the settings.
-const SUPERVISED: &str = "_BITCRAPS_SUPERVISED";
+use super::parent::{self, Parent};
+
 /// Gives a child process a hidden console of its own.
 const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
@@ -25,26 +24,17 @@ pub(crate) struct Signals {
     quit: CtrlBreak,
     close: CtrlClose,
     shutdown: CtrlShutdown,
-    /// Closes with standard input, in a [supervised](supervise) process.
-    parent: Option<tokio::sync::mpsc::Receiver<()>>,
+    parent: Parent,
 }
 
 impl Signals {
     pub(crate) fn new() -> io::Result<Self> {
-        let parent = env::var_os(SUPERVISED).map(|_| {
-            let (sender, receiver) = tokio::sync::mpsc::channel(1);
-            thread::spawn(move || {
-                let _ = io::copy(&mut io::stdin(), &mut io::sink());
-                drop(sender);
-            });
-            receiver
-        });
         Ok(Self {
             interrupt: windows::ctrl_c()?,
             quit: windows::ctrl_break()?,
             close: windows::ctrl_close()?,
             shutdown: windows::ctrl_shutdown()?,
-            parent,
+            parent: Parent::watch(),
         })
     }
 
@@ -55,13 +45,12 @@ impl Signals {
 
     /// Waits for the next request.
     pub(crate) async fn recv(&mut self) {
-        let parent = async { Some(self.parent.as_mut()?.recv().await) };
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.quit.recv() => {}
             _ = self.close.recv() => {}
             _ = self.shutdown.recv() => {}
-            Some(_) = parent => {}
+            () = self.parent.closed() => {}
         }
     }
 }
@@ -69,7 +58,7 @@ impl Signals {
 /// Prepares a `bitcraps` child process for [`request_stop`], and keeps Ctrl-C from reaching it. It
 /// also stops if this process is killed.
 pub(crate) fn supervise(command: &mut Command) {
-    command.env(SUPERVISED, "1").stdin(Stdio::piped()).creation_flags(CREATE_NO_WINDOW);
+    parent::tie(command).creation_flags(CREATE_NO_WINDOW);
 }
 
 /// Asks a child process that was prepared with [`supervise`] to stop.

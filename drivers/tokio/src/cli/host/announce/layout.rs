@@ -1,11 +1,11 @@
 //! Lays out the announcement so that the invitation is on the terminal's last screenful.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
 
 use ratatui::text::Span;
 
 use crate::cli::output::qr::{Qr, allows_colour};
-use crate::cli::output::{Output, plain};
+use crate::cli::output::{Output, plain, write_stdout};
 use crate::cli::shell::pasteable;
 
 /// The space between the QR code and the text beside it.
@@ -47,10 +47,8 @@ impl Layout {
                 [wrap(&self.details, usize::MAX), self.text(usize::MAX)].concat()
             }
         };
-        let mut out = io::stdout().lock();
         // A single write, so that no other output lands inside the QR code.
-        out.write_all((lines.join("\n") + "\n").as_bytes())?;
-        out.flush()
+        write_stdout((lines.join("\n") + "\n").as_bytes())
     }
 
     fn fit(&self, window: Window) -> Vec<String> {

@@ -11,6 +11,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::Context as _;
+use bitcraps_host::sys::hangup;
 use futures_util::future::select_all;
 use rustix::process::{Pid, Signal, getpid, kill_process};
 use tokio::process::{Child, Command};
@@ -18,34 +19,46 @@ use tokio::signal::unix::{self, SignalKind};
 
 pub(crate) use self::input::Input;
 pub(crate) use self::sleep::SleepLock;
+use super::parent::{self, Parent};
 
 /// Receives requests to stop from the moment it is created.
-pub(crate) struct Signals(Vec<unix::Signal>);
+pub(crate) struct Signals {
+    signals: Vec<unix::Signal>,
+    parent: Parent,
+}
 
 impl Signals {
-    /// Receives SIGINT and SIGTERM.
+    /// Receives SIGINT, SIGTERM and, except under `nohup`, the SIGHUP of a closing terminal.
     pub(crate) fn new() -> io::Result<Self> {
+        if hangup::is_fatal() {
+            return Self::with_hangup();
+        }
         Self::of(&[SignalKind::interrupt(), SignalKind::terminate()])
     }
 
-    /// Also receives SIGHUP, for a program that cannot outlive its terminal.
+    /// Always receives SIGHUP, for a program that cannot outlive its terminal.
     pub(crate) fn with_hangup() -> io::Result<Self> {
         Self::of(&[SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()])
     }
 
     fn of(kinds: &[SignalKind]) -> io::Result<Self> {
-        kinds.iter().copied().map(unix::signal).collect::<io::Result<_>>().map(Self)
+        let signals = kinds.iter().copied().map(unix::signal).collect::<io::Result<_>>()?;
+        Ok(Self { signals, parent: Parent::watch() })
     }
 
-    /// Waits for the next signal.
+    /// Waits for the next request.
     pub(crate) async fn recv(&mut self) {
-        select_all(self.0.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
+        tokio::select! {
+            _ = select_all(self.signals.iter_mut().map(|signal| Box::pin(signal.recv()))) => {}
+            () = self.parent.closed() => {}
+        }
     }
 }
 
-/// Prepares a `bitcraps` child process for [`request_stop`], and keeps Ctrl-C from reaching it.
+/// Prepares a `bitcraps` child process for [`request_stop`], and keeps Ctrl-C from reaching it. It
+/// also stops if this process is killed.
 pub(crate) fn supervise(command: &mut Command) {
-    command.stdin(Stdio::null()).process_group(0);
+    parent::tie(command).process_group(0);
 }
 
 /// Asks a child process that was prepared with [`supervise`] to stop.
