@@ -33,7 +33,7 @@ const STORE: &str = "
     journal
     data_dir lock
     access files secret tilde
-    owner windows";
+    mount owner path_mistake windows";
 
 const TOKIO: &str = "
     cli

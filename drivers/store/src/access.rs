@@ -13,7 +13,7 @@ pub fn directory(path: &Path) -> io::Result<()> {
         (Err(error), Some(parent))
             if error.kind() == io::ErrorKind::NotFound && path != Path::new(".") =>
         {
-            directory(parent)
+            crate::mount::check_links(path).and_then(|()| directory(parent))
         }
         (Err(error), _) => Err(error),
     }

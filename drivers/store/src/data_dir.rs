@@ -14,7 +14,7 @@ use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{BadText, Malformed, is_cut_short, limits};
 
-use crate::{access, files};
+use crate::{access, files, mount};
 
 /// The audit log's directory in the data directory.
 pub const AUDIT_DIRECTORY: &str = "audit";
@@ -151,7 +151,10 @@ impl DataDir {
     pub fn genesis(&self) -> Result<Genesis, DataDirError> {
         match read_genesis(&self.genesis_path()) {
             Err(DataDirError::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
-                Err(DataDirError::NoNetwork { directory: self.path.clone() })
+                Err(match mount::check_links(&self.genesis_path()) {
+                    Ok(()) => DataDirError::NoNetwork { directory: self.path.clone() },
+                    Err(source) => DataDirError::Io { path: self.genesis_path(), source },
+                })
             }
             other => other,
         }

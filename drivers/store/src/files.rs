@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 #[cfg(unix)]
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 
-use crate::owner;
 #[cfg(windows)]
 use crate::windows;
+use crate::{mount, owner};
 
 /// The extension of the temporary files of [`create_whole`].
 const UNFINISHED: &str = "unfinished";
@@ -44,6 +44,7 @@ pub(crate) fn bytes_in(directory: &Path) -> u64 {
 
 /// Durably creates `directory` and any missing parents, accessible to the current user only.
 pub fn create_private_directory(directory: &Path) -> io::Result<()> {
+    mount::check_links(directory)?;
     let changed = changed_by_creating(directory);
     directory.ancestors().take(changed.len()).try_for_each(check_name)?;
     let mut builder = DirBuilder::new();
@@ -230,10 +231,12 @@ pub fn ignore_missing(removed: io::Result<()>) -> io::Result<()> {
     }
 }
 
-/// Returns the paths in `directory`, or none if it does not exist.
+/// Returns the paths in `directory`, or none if it does not exist. A broken link is an error.
 pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
     match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            mount::check_links(directory).map(|()| Vec::new())
+        }
         entries => entries?.map(|entry| Ok(entry?.path())).collect(),
     }
 }

@@ -19,7 +19,11 @@ pub mod history;
 pub mod identity;
 pub mod journal;
 pub mod lock;
+#[doc(hidden)]
+pub mod mount;
 mod owner;
+#[doc(hidden)]
+pub mod path_mistake;
 #[doc(hidden)]
 pub mod rescue;
 #[doc(hidden)]

@@ -20,7 +20,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// An exclusive lock on a data directory, released on drop or when the process dies.
 #[derive(Debug)]
 pub struct Lock {
-    file: File,
+    /// `None` only on a disk where it cannot be created.
+    file: Option<File>,
     /// Also locked where the file system allows it, because the file can be deleted.
     directory: Option<File>,
 }
@@ -63,8 +64,24 @@ impl Lock {
         options.deny_delete();
         let file = options.read(true).write(true).create(true).truncate(false).open(&path);
         let mut lock = Self::acquire(file.map_err(failed)?, data_dir)?;
-        write_process(&mut lock.file, data_dir).map_err(failed)?;
+        lock.file.iter_mut().try_for_each(|file| write_process(file, data_dir)).map_err(failed)?;
         Ok(lock)
+    }
+
+    /// Like [`take`](Self::take), for a caller that only reads. It also works if the disk is
+    /// read-only or full.
+    pub fn take_for_reading(data_dir: &Path) -> Result<Self, LockError> {
+        let unwritable = match Self::take(data_dir) {
+            Err(error @ LockError::Io { .. }) if data_dir.is_dir() => error,
+            taken => return taken,
+        };
+        match owner::open(File::options().read(true), &data_dir.join(FILE)) {
+            Ok(file) => Self::acquire(file, data_dir),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                Ok(Self { file: None, directory: lock_directory(data_dir)? })
+            }
+            Err(_) => Err(unwritable),
+        }
     }
 
     /// Fails if [`take`](Self::take) would. It creates and changes nothing.
@@ -85,7 +102,7 @@ impl Lock {
     fn acquire(file: File, data_dir: &Path) -> Result<Self, LockError> {
         match retry(|| file.try_lock()) {
             Ok(()) => {
-                let mut lock = Self { file, directory: None };
+                let mut lock = Self { file: Some(file), directory: None };
                 lock.directory = lock_directory(data_dir)?;
                 Ok(lock)
             }
@@ -108,7 +125,7 @@ impl Drop for Lock {
     fn drop(&mut self) {
         // Closing is not enough while a child spawned by another thread holds a copy of the
         // descriptor. If unlocking fails, the lock is released with the last copy.
-        for file in self.directory.iter().chain([&self.file]) {
+        for file in self.directory.iter().chain(&self.file) {
             let _ = file.unlock();
         }
     }
@@ -191,7 +208,7 @@ mod tests {
     fn lock_is_released_while_a_child_holds_its_descriptor() {
         let directory = tempfile::tempdir().unwrap();
         let first = Lock::take(directory.path()).unwrap();
-        let _inherited = first.file.try_clone().unwrap();
+        let _inherited = first.file.as_ref().unwrap().try_clone().unwrap();
         drop(first);
         Lock::take(directory.path()).unwrap();
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::path_mistake::QUOTING_ADVICE;
 use bitcraps_store::role::{self, Role};
 use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
@@ -15,7 +16,7 @@ use super::layer::{Setting, Value};
 use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
-use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
+use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, paths, settings};
 use bitcraps_api::{user_file, user_text};
 
 const PREFIX: &str = "BITCRAPS_";
@@ -151,7 +152,8 @@ pub(super) fn explain_with(
         }
         config
     });
-    let warnings = printable(&environment.warnings);
+    let mut warnings = printable(&environment.warnings);
+    warnings.extend(checked.iter().flat_map(|config| printable(&paths::warnings(config))));
     let loaded = match checked {
         Ok(config) if problems.is_empty() => Ok(Loaded { config, warnings }),
         Ok(_) => Err(Problems { problems: printable(&problems), warnings }),
@@ -400,8 +402,13 @@ fn read_file(
     let table = match text.parse::<toml::Table>() {
         Ok(table) => table,
         Err(error) => {
-            let error = error.to_string();
-            problems.push(format!("config: {} is not TOML: {}", path.display(), error.trim_end()));
+            let mut reason = error.to_string().trim_end().to_owned();
+            // The message quotes the line.
+            if reason.lines().any(|line| line.split('"').nth(1).is_some_and(|it| it.contains('\\')))
+            {
+                reason = format!("{reason}\n{QUOTING_ADVICE}");
+            }
+            problems.push(format!("config: {} is not TOML: {reason}", path.display()));
             return layer;
         }
     };

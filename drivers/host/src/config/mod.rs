@@ -12,6 +12,7 @@ mod layer;
 mod load;
 mod options;
 mod parse;
+mod paths;
 mod plugin;
 mod profile;
 mod range;

@@ -4,6 +4,8 @@
 //! this one. Slow steps, such as replaying the journal, are not done twice: a start performs them
 //! after the checks, and a [dry run](Purpose::DryRun) calls the same functions.
 
+use std::io;
+
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Status;
@@ -13,6 +15,7 @@ use bitcraps_store::identity::{IdentityError, Outside, Passphrase};
 use bitcraps_store::journal::{self, JournalError, Origin, Recovery};
 use bitcraps_store::lock::Lock;
 pub use bitcraps_store::role::Role;
+use bitcraps_store::{access, mount};
 
 use super::{LaunchError, audit_error, options, security_error};
 use crate::config::Config;
@@ -27,6 +30,9 @@ const FIX_IDENTITY: &str =
     "restore the file from a copy, or from its recovery phrase with `bitcraps key import`";
 const FIX_JOURNAL: &str = "if `identity` or `genesis` was replaced, put it back; otherwise run \
     `bitcraps store check`, which shows what is intact and how to recover it";
+const FIX_LINK: &str = "once the link leads to your files again, nothing needs a repair";
+const FIX_READ_ONLY: &str = "a system makes a disk read-only after errors: check its log, and run \
+    `bitcraps store check`. Then remount the disk, or move the data directory to a healthy one";
 const FIX_TICKET: &str = "fix the file's permissions, or move it away and join with a new ticket";
 
 /// The reason for running the checks.
@@ -118,12 +124,24 @@ impl<E: From<LaunchError>> Report<E> {
     ) -> Self {
         let data_dir = DataDir::new(&config.data_dir.value);
         let mut report = Self { checks: Vec::new(), status: None };
+        let journal = journal::directory(data_dir.directory());
+        // The other checks would take the files behind a broken link for lost.
+        let deepest = if role == Role::Full { &journal } else { data_dir.directory() };
+        if let Err(source) = mount::check_links(deepest) {
+            let error = DataDirError::Io { path: data_dir.directory().to_owned(), source };
+            report.add("data directory", Err(error), FIX_LINK);
+            return report;
+        }
+        let advice = |path, usual| match access::directory(path) {
+            Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => FIX_READ_ONLY,
+            Ok(()) | Err(_) => usual,
+        };
         let genesis = (role != Role::Relay).then(|| report.network(config, &data_dir)).flatten();
         let key = report.identity(&data_dir, passphrase, purpose);
         if purpose != Purpose::Restart {
             let free = Lock::check(data_dir.directory()).map(|()| "free".into());
             let next = "stop the process that holds it, or fix the file's owner and permissions";
-            report.add("lock", free.map_err(StartError::from), next);
+            report.add("lock", free.map_err(StartError::from), advice(data_dir.directory(), next));
         }
         if data_dir.moved_marker().exists() {
             let reason = format!(
@@ -145,7 +163,7 @@ impl<E: From<LaunchError>> Report<E> {
                 state
             });
             match role {
-                Role::Full => report.add("journal", loaded, FIX_JOURNAL),
+                Role::Full => report.add("journal", loaded, advice(&journal, FIX_JOURNAL)),
                 Role::Light | Role::Relay => {
                     report.add("role", loaded, "check the `light` setting and --data-dir");
                 }

@@ -279,6 +279,11 @@ impl From<JournalError> for Exit {
     fn from(error: JournalError) -> Self {
         let (kind, advice) = if error.is_disk_full() {
             (FailureKind::DiskFull, "; nothing is damaged: free some disk space and restart")
+        } else if error.is_removed() {
+            let advice = "; nothing was confirmed since then. If it was moved, move it back and \
+                restart. Otherwise use `bitcraps game restore` for a hosted game, and \
+                `bitcraps backup restore` for another node";
+            (FailureKind::Journal, advice)
         } else if error.is_system() {
             (FailureKind::Disk, "; no stored data is lost: check the disk and restart")
         } else {

@@ -15,8 +15,8 @@ pub struct Services(Mutex<BTreeMap<&'static str, Option<Trouble>>>);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
-    /// The name: `peers`, `api`, `web`, `proxy`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or
-    /// `memory`.
+    /// The name: `peers`, `api`, `web`, `proxy`, `lan`, `bluetooth`, `backup`, `backup-target`,
+    /// `audit`, `plugins` or `memory`.
     pub name: &'static str,
     /// The current failure, if any.
     pub trouble: Option<Trouble>,

@@ -12,9 +12,12 @@ mod create;
 mod file;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+#[doc(hidden)]
+pub mod location;
 mod name;
 mod prune;
 mod read;
+mod renamed;
 mod restore;
 mod schedule;
 mod target;
@@ -41,6 +44,7 @@ pub use {
     catalog::{Catalog, Choice, Intact},
     create::Subject,
     prune::Retention,
+    renamed::list_with_key,
     restore::Restore,
     schedule::{Run, Schedule},
 };
@@ -82,7 +86,7 @@ pub enum BackupError {
     #[error(transparent)]
     Journal(#[from] JournalError),
     /// The file is not a backup or has an unsupported format.
-    #[error("{name} is not a backup that this version can read")]
+    #[error("{name} is not a backup that this version can read{}", renaming_hint(.name))]
     NotBackup {
         /// Its name.
         name: String,
@@ -124,6 +128,14 @@ pub enum BackupError {
         /// The path.
         path: PathBuf,
     },
+}
+
+fn renaming_hint(name: &str) -> &'static str {
+    if name::is_original(name) || !name.ends_with(EXTENSION) {
+        return "";
+    }
+    ", or it was renamed: then only its own identity can use it, with `bitcraps backup verify` or \
+     `restore`"
 }
 
 impl BackupError {
@@ -171,6 +183,10 @@ fn parse_backup(found: Found) -> Result<Backup, BackupError> {
         return Err(BackupError::Damaged { name, what: "its header was modified" });
     }
     let Header { origin, created, after, .. } = header;
+    // A name such as `2026-12-30.backup` ends with a number too.
+    if !name.contains(&format!("-{}-", after.0)) {
+        return Err(BackupError::NotBackup { name });
+    }
     Ok(Backup { name, origin, created, after, newest, bytes })
 }
 
@@ -363,7 +379,7 @@ mod tests {
         assert_eq!(said.len(), 3, "{said:?}");
         assert_eq!(said[0], "9-00000000-0-0.backup is not a backup that this version can read");
         assert!(said[1].starts_with(&format!("cannot read {}: ", place.display())), "{said:?}");
-        assert_eq!(said[2], "noise.backup is not a backup that this version can read");
+        assert!(said[2].starts_with("noise.backup ") && said[2].contains("renamed"), "{said:?}");
     }
 
     #[test]

@@ -57,6 +57,12 @@ pub(super) fn checksum() -> Hasher {
     Hash::hasher("bitcraps 2026 backup checksum")
 }
 
+/// Returns whether `name` has the form above.
+pub(super) fn is_original(name: &str) -> bool {
+    let fields: Vec<_> = name.strip_suffix(EXTENSION).unwrap_or_default().split('-').collect();
+    fields.len() == 4 && fields.iter().all(|it| it.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 /// Parses the height of the newest block from a backup's name or path.
 pub(super) fn newest(name: &str) -> Option<Height> {
     name.strip_suffix(EXTENSION)?.rsplit('-').next()?.parse().ok().map(Height)

@@ -138,6 +138,19 @@ pub(super) fn last_block(
     }
 }
 
+/// Reads the height of a backup's newest block, whatever its name says. Damage ends the reading, and
+/// is left for [`verify`] to report. Returns `None` if the file cannot be read.
+pub(super) fn content_height(
+    target: &dyn Target,
+    backup: &Backup,
+    keypair: &Keypair,
+) -> Option<Height> {
+    let mut records = Records::open(target, std::slice::from_ref(backup), keypair);
+    records.by_ref().for_each(drop);
+    let is_readable = records.failure.is_none_or(|error| Unusable::from(error).is_permanent());
+    is_readable.then_some(records.newest.max(backup.after))
+}
+
 /// An iterator over the records in a chain of backups, which authenticates them as it reads. An
 /// error ends the iteration and is returned by [`finish`](Self::finish).
 pub struct Records<'a> {

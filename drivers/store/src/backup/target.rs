@@ -6,7 +6,8 @@ use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
 use super::{BackupError, EXTENSION, HEADER_BYTES, Header};
-use crate::files;
+use crate::path_mistake::Mistake;
+use crate::{access, files};
 
 /// The file name suffix of unfinished backups.
 const UNFINISHED: &str = ".unfinished";
@@ -22,6 +23,11 @@ pub trait Target: fmt::Debug + Send + Sync {
 
     /// Starts writing a backup, which is stored only once it is [finished](Unfinished::finish).
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError>;
+
+    /// Fails if it is known that backups cannot be stored or removed. It changes nothing.
+    fn check_writable(&self) -> Result<(), BackupError> {
+        Ok(())
+    }
 
     /// Opens a backup for reading. Read errors of the kind `InvalidData` mean that it is damaged.
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError>;
@@ -67,7 +73,20 @@ impl Directory {
         Self(path.to_owned())
     }
 
-    fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
+    /// Fails instead of creating a local directory with the name of a server. One that an earlier
+    /// release created stays in use.
+    fn check_local(&self) -> Result<(), BackupError> {
+        match Mistake::find(&self.0.to_string_lossy()) {
+            Some(remote @ Mistake::Remote) if !self.0.is_dir() => {
+                let reason =
+                    format!("only directories and s3:// are supported; {}", remote.advice());
+                Err(BackupError::at(&self.0, "back up to")(io::Error::other(reason)))
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    pub(super) fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
         let paths = files::entries(&self.0).map_err(BackupError::at(&self.0, "read"))?;
         let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
         // macOS keeps a file's attributes in `._NAME` on network drives and memory sticks.
@@ -98,6 +117,7 @@ impl Target for Directory {
     }
 
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
+        self.check_local()?;
         files::create_private_directory(&self.0).map_err(BackupError::at(&self.0, "create"))?;
         let salt = u64::from_le_bytes(header.salt[..8].try_into().expect("eight of sixteen"));
         let path = self.0.join(format!("{}-{salt:016x}{UNFINISHED}", header.created));
@@ -106,6 +126,11 @@ impl Target for Directory {
         let file = file.map_err(BackupError::at(&path, "create"))?;
         let path = PartialPath { path, is_finished: false };
         Ok(Box::new(PartialFile { directory: &self.0, file, path }))
+    }
+
+    fn check_writable(&self) -> Result<(), BackupError> {
+        self.check_local()?;
+        access::directory(&self.0).map_err(BackupError::at(&self.0, "write to"))
     }
 
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError> {

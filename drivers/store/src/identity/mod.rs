@@ -368,7 +368,13 @@ fn fill(bytes: &mut [u8]) -> Result<(), IdentityError> {
 fn read(path: &Path) -> Result<Option<Stored>, IdentityError> {
     let failed = |source| IdentityError::Io { path: path.to_owned(), source };
     let file = match fs::File::open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            return path
+                .parent()
+                .map_or(Ok(()), crate::mount::check_links)
+                .map(|()| None)
+                .map_err(failed);
+        }
         opened => opened.map_err(failed)?,
     };
     check_permissions(path, &file.metadata().map_err(failed)?)?;

@@ -1,6 +1,6 @@
 //! The file of the active segment.
 
-use std::fs::File;
+use std::fs::{self, File, Metadata};
 use std::io::{self, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,6 +14,11 @@ pub(super) struct SegmentFile {
     /// `None` after [`close`](Self::close).
     file: Option<Arc<File>>,
 }
+
+/// The error of a segment whose path no longer leads to what was written.
+#[derive(Debug, thiserror::Error)]
+#[error("it was removed or replaced while the node was running")]
+pub(super) struct Removed;
 
 impl SegmentFile {
     /// Opens the segment at `path` for writing at `offset`.
@@ -45,6 +50,22 @@ impl SegmentFile {
         file.write_all(bytes)
     }
 
+    /// Fails if a start would not find what was written. The system lets writes to a deleted file
+    /// succeed.
+    pub(super) fn check_in_place(&self) -> io::Result<()> {
+        let mut file = self.file()?;
+        let own = file.metadata()?;
+        let is_same = match fs::metadata(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+            found => file_id(&found?) == file_id(&own),
+        };
+        // Copying another file over this one keeps its id.
+        if is_same && own.len() == file.stream_position()? {
+            return Ok(());
+        }
+        Err(io::Error::other(Removed))
+    }
+
     /// Syncs the data written since the last sync. If that one failed, its data is not retried:
     /// Linux marks the pages that it could not write as clean.
     pub(super) fn sync(&self) -> io::Result<()> {
@@ -52,4 +73,16 @@ impl SegmentFile {
         super::cache::synced(&self.path)?;
         files::sync_data(self.file()?)
     }
+}
+
+#[cfg(unix)]
+fn file_id(file: &Metadata) -> impl Eq + use<> {
+    use std::os::unix::fs::MetadataExt as _;
+    (file.dev(), file.ino())
+}
+
+/// The standard library has no stable access to a file's id on Windows.
+#[cfg(not(unix))]
+fn file_id(file: &Metadata) -> impl Eq + use<> {
+    file.created().ok()
 }

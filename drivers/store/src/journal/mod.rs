@@ -17,6 +17,7 @@ mod dedup;
 mod disk;
 mod follow;
 mod format;
+mod in_place;
 mod index;
 mod power;
 mod recovery;
@@ -56,7 +57,7 @@ pub use repair::Repair;
 pub use repair::{Repaired, check_start, repair, repair_start};
 pub(crate) use replace::{Aside, Replacement};
 #[doc(hidden)]
-pub use replace::{begin_after_loss, move_aside, replaced_path};
+pub use replace::{begin_after_loss, check_move_aside, move_aside, replaced_path};
 pub(crate) use salvage::{Salvage, SnapshotFilter};
 pub(crate) use scan::{Scanner, origin};
 pub(crate) use tip::{Loss, Tip, final_height, tips};
@@ -239,6 +240,12 @@ impl JournalError {
         self.system().is_some_and(files::is_full)
     }
 
+    /// Returns whether the journal was removed or replaced while it was open for appending.
+    pub fn is_removed(&self) -> bool {
+        let Self::Io { source, .. } = self else { return false };
+        source.get_ref().is_some_and(|cause| cause.is::<disk::Removed>())
+    }
+
     /// Returns whether this is an I/O error, which does not imply damage.
     pub fn is_system(&self) -> bool {
         self.system().is_some()
@@ -322,7 +329,8 @@ fn segments(directory: &Path) -> io::Result<Vec<Position>> {
 impl Batch {
     /// Blocks until the batch is durable. After an error the state on disk is unknown.
     fn sync(&self) -> Result<(), JournalError> {
-        self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))
+        let synced = self.disk.sync().and_then(|()| self.disk.check_in_place());
+        synced.map_err(JournalError::io(&self.disk.path, "sync"))
     }
 }
 
@@ -459,7 +467,9 @@ impl Journal {
     }
 
     fn write(&mut self) -> Result<(), JournalError> {
-        self.disk.write(&self.buffer).map_err(JournalError::io(&self.disk.path, "write"))?;
+        // Afterwards, the length would no longer show that the file was overwritten.
+        let written = self.disk.check_in_place().and_then(|()| self.disk.write(&self.buffer));
+        written.map_err(JournalError::io(&self.disk.path, "write"))?;
         self.buffer.clear();
         Ok(())
     }

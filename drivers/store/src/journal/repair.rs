@@ -142,7 +142,12 @@ impl Repair {
         if !self.is_needed() {
             return Ok(());
         }
-        Replacement::check(&self.directory, self.source.as_ref().map_or(0, |source| source.bytes))?;
+        let bytes = match &self.source {
+            Some(source) if self.keeps_votes => source.bytes + source.bytes_with_votes()?,
+            Some(source) => source.bytes,
+            None => 0,
+        };
+        Replacement::check(&self.directory, bytes)?;
         match self.source.as_ref().filter(|source| source.height > Height(0)) {
             _ if dry_run => Ok(()),
             None => set_aside(&self.directory, self.aside.as_deref()),
@@ -267,6 +272,12 @@ impl Source {
             tips(scanner.by_ref().filter(|record| final_height(record) <= Some(self.height)));
         let loss = Loss::of(directory, self.origin, kept)?;
         scanner.finish().map(|()| loss)
+    }
+
+    /// Returns the size of the records that [`with_votes`](Self::with_votes) copies.
+    fn bytes_with_votes(&self) -> Result<u64, JournalError> {
+        let records = Recovery::open(&self.directory, self.origin)?;
+        Ok(records.map(|record| record.bytes.len() as u64).sum())
     }
 
     /// Salvages the history before the checkpoint at which a node starts, and copies the rest.

@@ -890,3 +890,64 @@ proptest! {
         prop_assert_eq!(&recover(directory.path()).unwrap().0[2..], written);
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn journal_that_was_removed_or_replaced_confirms_nothing() {
+    let changes: [fn(&Path); 4] = [
+        |segment| fs::remove_file(segment).unwrap(),
+        |segment| fs::remove_dir_all(segment.parent().unwrap()).unwrap(),
+        |segment| files::create_whole(segment, &fs::read(segment).unwrap()).unwrap(),
+        |segment| fs::write(segment, &fs::read(segment).unwrap()[..format::HEADER_BYTES]).unwrap(),
+    ];
+    for change in changes {
+        for is_during_sync in [false, true] {
+            let (directory, mut journal) = journal_with(&[vec![plain(b"one")]]);
+            journal.append(journal.next(), &plain(b"two")).unwrap();
+            let batch = is_during_sync.then(|| journal.begin_sync().unwrap().unwrap());
+            change(&segment_path(directory.path(), Position(0)));
+            let error = batch.map_or_else(|| journal.sync().map(drop), |it| it.sync()).unwrap_err();
+            assert!(error.is_removed(), "{error}");
+        }
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn journal_behind_a_link_is_replaced_on_its_own_disk() {
+    let old: Vec<_> = (0..9u8).map(|n| vec![plain(&[n; 90])]).collect();
+    let (disk, _) = journal_with(&old);
+    fs::create_dir(disk.path().join("lost+found")).unwrap();
+    let home = tempfile::tempdir().unwrap();
+    let link = directory(home.path());
+    std::os::unix::fs::symlink(disk.path(), &link).unwrap();
+
+    let aside = Aside::Damaged.path(&link).unwrap().unwrap();
+    let mut new = Replacement::begin(&link, ORIGIN, true).unwrap();
+    new.extend([plain(b"new")].into_iter()).unwrap();
+    new.commit(Some(&aside)).unwrap();
+    assert_eq!(recover(disk.path()).unwrap().0, [plain(b"new")]);
+    assert_eq!(recover(&aside).unwrap().0, old.concat());
+    assert_eq!(Aside::Damaged.list(&link).unwrap(), [aside]);
+    assert!(disk.path().join("lost+found").exists());
+    assert_eq!(files::entries(home.path()).unwrap(), [link]);
+}
+
+#[test]
+fn interrupted_move_never_leaves_a_journal_that_lacks_its_newest_records() {
+    let batches: Vec<_> = (0..9u8).map(|n| vec![plain(&[n; 90])]).collect();
+    let (whole, _) = journal_with(&batches);
+    let order = in_place::contents(whole.path()).unwrap();
+    let read = |path: &PathBuf| {
+        (path.file_name().unwrap().to_str().unwrap().to_owned(), fs::read(path).unwrap())
+    };
+    let files: Vec<_> = order.iter().map(read).collect();
+    assert!(files.len() > 3);
+    let (watermark, segments) = files.split_last().unwrap();
+    for moved in 1..segments.len() {
+        let arrived = [std::slice::from_ref(watermark), &segments[..moved]].concat();
+        for left in [&files[moved..], &arrived] {
+            assert!(recover(with_files(left).path()).is_err(), "after {moved} files");
+        }
+    }
+}

@@ -6,6 +6,7 @@ mod bucket;
 #[cfg(feature = "s3")]
 mod settings;
 pub mod target;
+pub(crate) mod watch;
 
 use std::error::Error;
 use std::path::PathBuf;

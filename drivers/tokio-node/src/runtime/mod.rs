@@ -39,6 +39,7 @@ pub use self::preflight::preflight;
 use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
+use crate::backup::watch::watch_target;
 use crate::backup::{Source, run_schedule};
 use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
@@ -66,6 +67,8 @@ pub struct Running {
     web: Option<WebServer>,
     plugins: Option<Plugins>,
     monitor: Option<Monitor>,
+    /// Aborted on drop.
+    _target_watch: JoinSet<()>,
     voted_without_journal: bool,
     /// Aborted on drop.
     _backups: JoinSet<()>,
@@ -195,6 +198,7 @@ impl Running {
             host, home: data_dir, genesis, keypair, address, voted_without_journal, ..
         } = launched;
         let node = NodeThread::watch(host);
+        let target_watch = watch_target(config, &handle).await;
         let mut backups = JoinSet::new();
         if let Some(target) = target {
             let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
@@ -211,6 +215,7 @@ impl Running {
             services,
             web,
             plugins: Some(plugins),
+            _target_watch: target_watch,
             monitor,
             voted_without_journal,
             _backups: backups,
@@ -256,6 +261,7 @@ impl Running {
             services,
             web: None,
             plugins: None,
+            _target_watch: JoinSet::new(),
             monitor,
             voted_without_journal: false,
             _backups: JoinSet::new(),

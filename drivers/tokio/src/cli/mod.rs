@@ -114,6 +114,9 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
+    if let Command::Game(GameCommand::Restore { target, .. }) = &cli.command {
+        backup::warn_of_target(&config, target.as_deref());
+    }
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
         let command = if tables.is_empty() {

@@ -47,6 +47,7 @@ mod night;
 mod operate;
 mod output;
 mod outside;
+mod paths;
 mod plugins;
 mod private;
 mod process;

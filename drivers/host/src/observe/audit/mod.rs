@@ -64,9 +64,7 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> AuditError + use<> {
 
 /// The port of the most recent logged start that accepted peers. Signatures are not verified.
 pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
-    let entries = fs::read_dir(data_dir.join(DIRECTORY)).ok()?;
-    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.sort();
+    let paths = log_files(&data_dir.join(DIRECTORY)).ok()?;
     let port = |text: &str| {
         let Event::Started { listen, .. } = line::Signed::parse(text).ok()?.entry.event else {
             return None;
@@ -136,7 +134,10 @@ fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> 
 /// The files of the log, oldest first.
 fn log_files(directory: &Path) -> Result<Vec<PathBuf>, AuditError> {
     let mut files = bitcraps_store::files::entries(directory).map_err(failed(directory))?;
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
+    // Others are not ours, such as a Mac's `._NAME` or a sync tool's conflict copy.
+    let number =
+        |path: &Path| path.file_name()?.to_str()?.strip_suffix(".log")?.parse::<u64>().ok();
+    files.retain(|path| number(path).is_some());
     files.sort();
     Ok(files)
 }
@@ -169,6 +170,17 @@ mod tests {
 
     fn read(data_dir: &Path) -> Result<(u64, u64), AuditError> {
         verify(data_dir, keypair().peer(), NETWORK, |_, _| {})
+    }
+
+    #[test]
+    fn files_of_other_programs_are_ignored() {
+        let directory = tempfile::tempdir().unwrap();
+        written(directory.path(), 3);
+        for name in ["._00000000000000000000.log", "00000000000000000000 (1).log", "notes.log"] {
+            fs::write(directory.path().join(DIRECTORY).join(name), "\0\u{5}Mac OS X\n").unwrap();
+        }
+        written(directory.path(), 1);
+        assert_eq!(read(directory.path()).unwrap(), (4, 0));
     }
 
     #[test]

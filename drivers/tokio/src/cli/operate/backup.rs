@@ -1,5 +1,8 @@
 //! `backup …`: creates, lists, verifies, restores and prunes backups.
 
+use std::path::Path;
+
+use bitcraps_host::backup::location::{Concern, Location};
 use bitcraps_host::backup::{
     self, Backup, BackupError, Catalog, Directory, Intact, Listing, Restore, Retention, Subject,
     Target,
@@ -12,6 +15,8 @@ use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::{hours_ago, target, unix_seconds};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde::Serialize;
 
 use super::key;
@@ -58,13 +63,7 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
         Command::Create { target, full, dry_run } => {
             create(&data_dir, &*target_of(config, &target)?, full, dry_run, output)
         }
-        Command::List { target } => {
-            let Listing { backups, unreadable } = backup::list(&*target_of(config, &target)?)?;
-            let views: Vec<View> = backups.iter().map(View::of).collect();
-            let words = || views.iter().map(|view| view.words() + "\n").collect::<String>();
-            output.answer(&views, words)?;
-            all_readable(&unreadable)
-        }
+        Command::List { target } => list(&data_dir, &*target_of(config, &target)?, output),
         Command::Verify { target, name } => {
             let target = target_of(config, &target)?;
             let keypair = identity(&data_dir)?.keypair;
@@ -82,8 +81,14 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             data_dir.check_network(intact.verified.genesis.network())?;
             let backups = (&*target, &intact.chain[..]);
             let plan = Restore::plan(data_dir.directory(), backups, &keypair, replace)?;
+            // An existing genesis is the same, and may be a file that is mounted read-only.
+            if !data_dir.has_genesis() {
+                data_dir.check_write("genesis")?;
+                if !dry_run {
+                    data_dir.adopt(&intact.verified.genesis)?;
+                }
+            }
             if !dry_run {
-                data_dir.adopt(&intact.verified.genesis)?;
                 plan.run()?;
             }
             print_verified(&intact, Some(&plan), !dry_run, output)
@@ -97,6 +102,9 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             }
             let obsolete = obsolete(&data_dir, &*target, &backups, keep_days)?;
             let unfinished = target.leftovers(hours_ago(unfinished_hours))?;
+            if dry_run && !(obsolete.is_empty() && unfinished.is_empty()) {
+                target.check_writable()?;
+            }
             if !dry_run {
                 obsolete.iter().rev().try_for_each(|it| target.remove(&it.name))?;
                 unfinished.iter().try_for_each(|it| target.remove_leftover(it))?;
@@ -112,6 +120,33 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             output.answer(&view, words)
         }
     }
+}
+
+fn list(data_dir: &DataDir, target: &dyn Target, output: Output) -> anyhow::Result<()> {
+    let mut listing = backup::list(target)?;
+    if !listing.unreadable.is_empty()
+        && let Ok(Some(identity)) = unattended_identity(data_dir)
+    {
+        listing = backup::list_with_key(target, &identity.keypair, None)?;
+    }
+    let Listing { backups, unreadable } = listing;
+    if backups.is_empty() && unreadable.is_empty() {
+        aside(&format!("there are no backups in {}", describe(target)));
+    }
+    let views: Vec<View> = backups.iter().map(View::of).collect();
+    if output.json || !views.is_empty() {
+        output.answer(&views, || views.iter().map(|view| view.words() + "\n").collect())?;
+    }
+    all_readable(&unreadable)
+}
+
+/// Names a target in which nothing was found, and says so if it is a missing directory.
+fn describe(target: &dyn Target) -> String {
+    let place = target.place();
+    if place.starts_with("s3://") || Path::new(&place).exists() {
+        return place;
+    }
+    format!("{place}: the directory does not exist. Check its name, and that its disk is mounted")
 }
 
 fn create(
@@ -130,6 +165,7 @@ fn create(
     let mut catalog = Catalog::of(target, listing, subject.origin(), unix_seconds());
     let base = if full { None } else { subject.base(&mut catalog, None)? };
     if dry_run {
+        target.check_writable()?;
         let after = base.map(|base| format!(" after height {}", base.newest)).unwrap_or_default();
         output.words(&format!("would back up everything{after} to {}", target.place()))?;
         return damage.map_or(Ok(()), |damage| Err(damage.into()));
@@ -154,11 +190,7 @@ fn obsolete(
     keep_days: u64,
 ) -> anyhow::Result<Vec<Backup>> {
     let own = Identity::outside(data_dir.directory())?;
-    let passphrase = key::unattended_passphrase(data_dir)?;
-    let identity = match own {
-        Some(own) if own.is_sealed && passphrase.is_none() => None,
-        Some(_) | None => Identity::load(data_dir.directory(), passphrase.as_ref())?,
-    };
+    let identity = unattended_identity(data_dir)?;
     let keypair = identity.as_ref().map(|identity| &identity.keypair);
     let retention = Retention::Seconds(keep_days.saturating_mul(24 * 60 * 60));
     let mut origins: Vec<Origin> = backups.iter().map(|backup| backup.origin).collect();
@@ -174,6 +206,15 @@ fn obsolete(
     Ok(obsolete)
 }
 
+/// Loads the identity, if there is one and that needs no prompt.
+fn unattended_identity(data_dir: &DataDir) -> anyhow::Result<Option<Identity>> {
+    let passphrase = key::unattended_passphrase(data_dir)?;
+    Ok(match Identity::outside(data_dir.directory())? {
+        Some(own) if own.is_sealed && passphrase.is_none() => None,
+        Some(_) | None => Identity::load(data_dir.directory(), passphrase.as_ref())?,
+    })
+}
+
 /// Fails if any backup was unreadable. Called after the listing is printed.
 fn all_readable(unreadable: &[BackupError]) -> anyhow::Result<()> {
     if unreadable.is_empty() { Ok(()) } else { Err(No(reasons(unreadable)).into()) }
@@ -184,7 +225,25 @@ fn reasons(unreadable: &[BackupError]) -> String {
     unreadable.iter().map(each).collect::<Vec<_>>().join("; ")
 }
 
+/// Returns a warning if `flag`, or else the `backup` setting, may not lead to the intended place.
+pub(super) fn target_warning(config: &Config, flag: Option<&str>) -> Option<String> {
+    let location = match flag {
+        Some(place) => Location::new(place, false, &config.data_dir.value),
+        None => config.backup_location(),
+    };
+    let Concern { reason, next } = location?.concern()?;
+    Some(format!("backup: {reason}; {next}"))
+}
+
+/// Prints the [`target_warning`], if any.
+pub(crate) fn warn_of_target(config: &Config, flag: Option<&str>) {
+    if let Some(warning) = target_warning(config, flag) {
+        aside(&format!("warning: {warning}"));
+    }
+}
+
 fn target_of(config: &Config, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
+    warn_of_target(config, place.target.as_deref());
     let configured = config.backup.value.as_ref();
     let place = place.target.as_ref().or(configured);
     let of_game = DataDir::new(&config.data_dir.value).game_backups();
@@ -220,7 +279,7 @@ fn select(
     keypair: &Keypair,
     name: Option<&str>,
 ) -> anyhow::Result<Intact> {
-    let mut listing = backup::list(target)?;
+    let mut listing = backup::list_with_key(target, keypair, name)?;
     let network = data_dir.genesis().ok().map(|genesis| genesis.network());
     let wanted = listing.backups.iter().filter(|backup| match name {
         Some(name) => backup.name == name,
@@ -231,7 +290,7 @@ fn select(
     else {
         listing.unreadable.retain(|error| name.is_none_or(|name| error.to_string().contains(name)));
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
-        let missing = Usage(format!("there is no backup {name} in {}", target.place()));
+        let missing = Usage(format!("there is no backup {name} in {}", describe(target)));
         return Err(listing.unreadable.pop().map_or(missing.into(), Into::into));
     };
     let mut catalog = Catalog::of(target, listing, found.origin, unix_seconds());
@@ -320,6 +379,9 @@ impl View {
             true => "full".into(),
             false => format!("after height {}", grouped(self.after)),
         };
-        format!("{:<32} up to height {height}, {what}, {bytes} bytes", self.name)
+        let time = Timestamp::from_second(self.created.cast_signed()).unwrap_or(Timestamp::MAX);
+        let time =
+            time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string();
+        format!("{:<32} up to height {height}, {what}, {bytes} bytes, made {time}", self.name)
     }
 }

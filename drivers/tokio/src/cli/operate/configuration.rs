@@ -6,6 +6,7 @@ use clap::{Command, CommandFactory as _};
 use serde::Serialize;
 use serde_json::json;
 
+use super::backup::target_warning;
 use crate::cli::args::{Cli, Settings};
 use crate::cli::output::{Output, aside};
 use crate::cli::variables;
@@ -22,7 +23,7 @@ pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Re
         Settings::Show => show(flags, output),
         Settings::Check => {
             let Loaded { warnings, config } = config::load(flags, variables())?;
-            for warning in &warnings {
+            for warning in warnings.into_iter().chain(target_warning(&config, None)) {
                 aside(&format!("warning: {warning}"));
             }
             let problems = plugin::missing(&config);
@@ -42,7 +43,9 @@ pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Re
 fn show(flags: Flags, output: Output) -> anyhow::Result<()> {
     let (loaded, settings) = config::explain(flags, variables());
     let (problems, warnings) = match &loaded {
-        Ok(Loaded { warnings, .. }) => (Vec::new(), warnings.clone()),
+        Ok(Loaded { warnings, config }) => {
+            (Vec::new(), warnings.iter().cloned().chain(target_warning(config, None)).collect())
+        }
         Err(Problems { problems, warnings }) => (problems.clone(), warnings.clone()),
     };
     let view = SettingsView { settings, problems, warnings };

@@ -79,9 +79,10 @@ pub(crate) fn reset(data_dir: &DataDir, dry_run: bool) -> anyhow::Result<Reset> 
         _ => !findings.after_loss,
     };
     let aside = journal::replaced_path(&directory);
+    let context = || format!("cannot move the chain to {}", aside.display());
+    journal::check_move_aside(&directory, &files).with_context(context)?;
     if !dry_run {
-        journal::move_aside(&directory, &files, &aside)
-            .with_context(|| format!("cannot move the chain to {}", aside.display()))?;
+        journal::move_aside(&directory, &files, &aside).with_context(context)?;
         // A key that may have voted must treat its journal as lost.
         if is_complete && !validators.iter().any(|set| set.contains(&peer)) {
             journal::prepare_for(&directory, peer)?;

@@ -69,7 +69,7 @@ pub(crate) async fn run(
 }
 
 fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
-    let _lock = Lock::take(data_dir.directory())?;
+    let _lock = Lock::take_for_reading(data_dir.directory())?;
     let mut contents = Contents::default();
     let findings = journal::check_start(data_dir, |record| contents.note(record))?;
     let mut view = View::of(&findings);
@@ -94,7 +94,11 @@ fn repair(
     output: Output,
 ) -> anyhow::Result<()> {
     let _lock = Lock::take(data_dir.directory())?;
-    let from = from.map(|path| if path.exists() { path } else { data_dir.directory().join(path) });
+    let from = from.map(|path| {
+        let home = data_dir.directory();
+        let places = [path.clone(), journal::directory(home).join(&path)];
+        places.into_iter().find(|place| place.exists()).unwrap_or_else(|| home.join(path))
+    });
     let plan = Repair::plan(data_dir, data_dir.genesis().ok().as_ref(), from.as_deref())?;
     plan.run(dry_run)?;
     for (path, height) in &plan.branches {

@@ -4,6 +4,7 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use bitcraps_host::api::CheckView;
+use bitcraps_host::backup::location::Concern;
 use bitcraps_host::backup::{self, Catalog, Directory};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::launch::preflight::Role;
@@ -62,6 +63,9 @@ fn game_backups(data_dir: &DataDir, origin: Origin) -> Finding {
 
 fn disk(data_dir: &DataDir, role: Role) -> Finding {
     let directory = data_dir.directory();
+    if directory.is_symlink() && !directory.exists() {
+        return Err((format!("the link {} is broken", directory.display()), "mount its disk"));
+    }
     if matches!(directory.try_exists(), Ok(false)) {
         return Ok(format!("{} does not exist yet", directory.display()));
     }
@@ -92,6 +96,10 @@ fn clock(data_dir: &DataDir) -> Finding {
 
 fn backups(config: &Config, data_dir: &DataDir) -> Finding {
     let place = config.backup.value.as_deref().unwrap_or_default();
+    let location = config.backup_location();
+    if let Some(Concern { reason, next }) = location.as_ref().and_then(|it| it.concern()) {
+        return Err((reason, next));
+    }
     let broken = "fix the `backup` setting, or the target's permissions";
     let failed = |error: anyhow::Error| (sentence(&error), broken);
     let target = target::open(place, data_dir.directory()).map_err(|it| failed(it.into()))?;
@@ -112,7 +120,11 @@ fn backups(config: &Config, data_dir: &DataDir) -> Finding {
     }
     let oldest = backups.first().unwrap_or(newest);
     let days = |at| unix_seconds().saturating_sub(at) / DAY_SECS;
-    verification(data_dir.verified_at().map(days), days(oldest.created))
+    let state = verification(data_dir.verified_at().map(days), days(oldest.created))?;
+    Ok(match location.is_some_and(|it| it.shares_disk()) {
+        true => format!("{state}; they are on the same disk as the data directory"),
+        false => state,
+    })
 }
 
 /// Judges the days since the last verification, given the age of the oldest backup in days.

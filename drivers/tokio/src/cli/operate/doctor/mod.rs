@@ -75,7 +75,12 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     checks.extend(machine::checks(&config, &data_dir, role));
     checks.push(address::addresses(&config));
     match condition {
-        Ok(condition) => checks.extend(running::checks(&client, &condition).await),
+        Ok(condition) => {
+            let mut more = running::checks(&client, &condition).await;
+            // The node may report a problem that was also found above.
+            more.retain(|new| new.ok || checks.iter().all(|old| old.state != new.state));
+            checks.extend(more);
+        }
         Err(error) => {
             let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
             checks.extend(more);

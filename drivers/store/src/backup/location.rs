@@ -1,0 +1,246 @@
+//! Checks that a backup directory is the place that the operator means.
+//!
+//! The data directory records where the backups went, so that a later run notices if the same
+//! setting now leads elsewhere: to an empty mount point, or into another working directory.
+
+use std::path::{Path, PathBuf};
+
+use super::{Directory, EXTENSION};
+use crate::data_dir::DataDir;
+use crate::mount;
+use crate::path_mistake::Mistake;
+
+/// The file with the [`Record`].
+const FILE: &str = "backup-target";
+/// The directories in which systems and people mount other disks.
+const MOUNT_DIRECTORIES: [&str; 4] = ["/mnt", "/media", "/run/media", "/Volumes"];
+
+const MOUNT_ADVICE: &str = "mount the disk, then run `bitcraps backup create`. If it is gone for \
+    good, set `backup` to another directory";
+const EMPTY_ADVICE: &str = "if they are on a disk that is not mounted, mount it, and restart the \
+    node. If you have removed them, this warning ends with the next start";
+
+/// A directory that is configured as a node's backup target.
+#[derive(Clone, Debug)]
+pub struct Location {
+    setting: String,
+    directory: PathBuf,
+    /// Whether the setting comes from a file or variable, which outlasts the working directory.
+    is_stored: bool,
+    data_dir: DataDir,
+}
+
+/// A reason to doubt that the backups are where the operator expects them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Concern {
+    /// The problem.
+    pub reason: String,
+    /// The suggested fix.
+    pub next: &'static str,
+}
+
+/// The place to which a setting has led. Each field is one line of the file.
+#[derive(Debug, PartialEq, Eq)]
+struct Record {
+    setting: String,
+    directory: PathBuf,
+    /// The mount point of its file system; empty if unknown.
+    disk: PathBuf,
+    has_backups: bool,
+}
+
+impl Location {
+    /// Returns the location that `setting` names, or `None` for a bucket.
+    pub fn new(setting: &str, is_stored: bool, data_dir: &Path) -> Option<Self> {
+        (!setting.starts_with("s3://")).then(|| Self {
+            setting: setting.to_owned(),
+            directory: std::path::absolute(setting).unwrap_or_else(|_| setting.into()),
+            is_stored,
+            data_dir: DataDir::new(data_dir),
+        })
+    }
+
+    /// Returns the most important concern, if any. It changes nothing.
+    pub fn concern(&self) -> Option<Concern> {
+        self.unmounted().or_else(|| self.misspelled())
+    }
+
+    /// Returns a concern if the directory had backups, but has none now. The next backup hides that.
+    pub fn emptied(&self) -> Option<Concern> {
+        let had_backups = self.own_record()?.has_backups;
+        (had_backups && !self.has_backups()).then(|| Concern {
+            reason: format!("the earlier backups in {} are missing", self.directory.display()),
+            next: EMPTY_ADVICE,
+        })
+    }
+
+    /// Returns whether the backups would be lost with the data directory's disk.
+    pub fn shares_disk(&self) -> bool {
+        mount::is_same_disk(&self.directory, self.data_dir.directory())
+    }
+
+    /// Returns whether no earlier run has used this directory.
+    pub fn is_new(&self) -> bool {
+        self.own_record().is_none()
+    }
+
+    /// Records where the backups go, unless that would hide a [`concern`](Self::concern).
+    pub fn remember(&self) {
+        if self.unmounted().is_some() || self.earlier_directory().is_some() {
+            return;
+        }
+        let before = self.own_record();
+        let record = Record {
+            setting: self.setting.clone(),
+            directory: self.directory.clone(),
+            disk: mount::root_of(&self.directory).unwrap_or_default(),
+            has_backups: before.as_ref().is_some_and(|it| it.has_backups) || self.has_backups(),
+        };
+        if before.as_ref() != Some(&record)
+            && let Err(error) = self.data_dir.write(FILE, record.encode().as_bytes())
+        {
+            tracing::debug!(%error, "cannot record the backup target");
+        }
+    }
+
+    fn unmounted(&self) -> Option<Concern> {
+        if let Err(error) = mount::check_links(&self.directory) {
+            let next = "then run `bitcraps backup create`";
+            return Some(Concern { reason: error.to_string(), next });
+        }
+        let disk = mount::root_of(&self.directory)?;
+        let is_below = |path: &Path| path != disk && path.starts_with(&disk);
+        let directory = self.directory.display();
+        if let Some(record) = self.own_record().filter(|record| is_below(&record.disk)) {
+            let reason = format!(
+                "no disk is mounted at {}, so the earlier backups in {directory} are missing",
+                record.disk.display()
+            );
+            return Some(Concern { reason, next: MOUNT_ADVICE });
+        }
+        let mut usual = MOUNT_DIRECTORIES.iter().map(Path::new);
+        let expects_disk = usual.any(|it| self.directory.starts_with(it) && is_below(it));
+        (expects_disk && self.shares_disk()).then(|| Concern {
+            reason: format!("no disk is mounted for {directory}, so it is on the node's own disk"),
+            next: MOUNT_ADVICE,
+        })
+    }
+
+    fn misspelled(&self) -> Option<Concern> {
+        let mistake = Mistake::find(&self.setting)?;
+        let earlier = self.earlier_directory();
+        if mistake == Mistake::Relative && !self.is_stored && earlier.is_none() {
+            return None;
+        }
+        let mut reason = format!("{:?} {}", self.setting, mistake.reason());
+        if let Some(earlier) = earlier {
+            reason += &format!(", and the node's earlier backups are in {}", earlier.display());
+        } else if self.has_backups() {
+            reason += &format!(", and has led to {}", self.directory.display());
+        }
+        Some(Concern { reason, next: mistake.advice() })
+    }
+
+    /// Returns the other directory to which the same setting has led, if it still has backups.
+    fn earlier_directory(&self) -> Option<PathBuf> {
+        let record = self.record().filter(|record| record.setting == self.setting)?;
+        let is_other = record.directory.canonicalize().ok() != self.directory.canonicalize().ok();
+        (is_other && has_backups(&record.directory)).then_some(record.directory)
+    }
+
+    fn has_backups(&self) -> bool {
+        has_backups(&self.directory)
+    }
+
+    fn own_record(&self) -> Option<Record> {
+        self.record().filter(|record| record.directory == self.directory)
+    }
+
+    fn record(&self) -> Option<Record> {
+        Record::decode(&self.data_dir.read(FILE).ok()??)
+    }
+}
+
+fn has_backups(directory: &Path) -> bool {
+    Directory::new(directory).names(EXTENSION).is_ok_and(|names| !names.is_empty())
+}
+
+impl Record {
+    fn encode(&self) -> String {
+        let Self { setting, directory, disk, has_backups } = self;
+        format!("{setting}\n{}\n{}\n{has_backups}\n", directory.display(), disk.display())
+    }
+
+    fn decode(text: &str) -> Option<Self> {
+        let lines: Vec<_> = text.lines().collect();
+        let [setting, directory, disk, has_backups] = lines[..] else { return None };
+        Some(Self {
+            setting: setting.into(),
+            directory: directory.into(),
+            disk: disk.into(),
+            has_backups: has_backups.parse().ok()?,
+        })
+    }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn put_backup(directory: &Path) {
+        fs::create_dir_all(directory).unwrap();
+        fs::write(directory.join("1-00000000-0-0.backup"), "").unwrap();
+    }
+
+    #[test]
+    fn emptied_directory_is_noticed_only_if_it_had_backups() {
+        let home = tempfile::tempdir().unwrap();
+        let target = home.path().join("backups");
+        let location = Location::new(target.to_str().unwrap(), true, home.path()).unwrap();
+        location.remember();
+        assert_eq!((location.emptied(), location.concern()), (None, None));
+        put_backup(&target);
+        location.remember();
+        assert_eq!(location.emptied(), None);
+        fs::remove_dir_all(&target).unwrap();
+        location.remember();
+        assert_eq!(location.emptied().unwrap().next, EMPTY_ADVICE);
+    }
+
+    #[test]
+    fn unmounted_disk_is_reported_until_the_setting_changes() {
+        let home = tempfile::tempdir().unwrap();
+        let disk = home.path().canonicalize().unwrap().join("disk");
+        let at = |name| Location::new(disk.join(name).to_str().unwrap(), true, home.path());
+        let location = at("backups").unwrap();
+        let Location { setting, directory, .. } = location.clone();
+        let mounted = Record { setting, directory, disk: disk.clone(), has_backups: true };
+        location.data_dir.write(FILE, mounted.encode().as_bytes()).unwrap();
+        put_backup(&location.directory);
+        location.remember();
+        let reason = location.concern().unwrap().reason;
+        assert!(reason.starts_with(&format!("no disk is mounted at {},", disk.display())));
+        assert_eq!(at("other").unwrap().concern(), None);
+    }
+
+    #[test]
+    fn relative_flag_is_reported_once_it_leads_elsewhere() {
+        let home = tempfile::tempdir().unwrap();
+        let started_in = |name: &str| Location {
+            directory: home.path().join(name).join("backups"),
+            ..Location::new("backups", false, home.path()).unwrap()
+        };
+        let first = started_in("one");
+        put_backup(&first.directory);
+        first.remember();
+        assert_eq!(first.concern(), None);
+        let second = started_in("two");
+        put_backup(&second.directory);
+        second.remember();
+        let reason = second.concern().unwrap().reason;
+        assert!(reason.ends_with(&format!("are in {}", first.directory.display())), "{reason}");
+    }
+}

@@ -1,0 +1,68 @@
+//! Reports a backup directory that is not where the operator expects, as the service
+//! `backup-target`. Backups continue meanwhile: one in the wrong place is better than none.
+
+use std::time::Duration;
+
+use bitcraps_host::Handle;
+use bitcraps_host::backup::location::{Concern, Location};
+use bitcraps_host::config::Config;
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::task::blocking;
+
+const SERVICE: &str = "backup-target";
+/// How long a start waits for the first check, which an unreachable file server blocks.
+const START_TIMEOUT: Duration = Duration::from_secs(2);
+/// The delay between checks doubles from the first to the last, so that the first backup is
+/// recorded soon.
+const FIRST_DELAY: Duration = Duration::from_millis(500);
+const LAST_DELAY: Duration = Duration::from_secs(60);
+
+/// Checks the directory now, and then until the result is dropped. Call it before the first backup,
+/// which hides that the directory was empty.
+pub(crate) async fn watch_target(config: &Config, handle: &Handle) -> JoinSet<()> {
+    let mut task = JoinSet::new();
+    if let Some(location) = config.backup_location() {
+        let (has_checked, checked) = oneshot::channel();
+        task.spawn(watch(location, handle.clone(), has_checked));
+        let _ = timeout(START_TIMEOUT, checked).await;
+    }
+    task
+}
+
+async fn watch(location: Location, handle: Handle, has_checked: oneshot::Sender<()>) {
+    let first = location.clone();
+    let emptied = blocking(move || check_at_start(&first)).await;
+    let mut has_checked = Some(has_checked);
+    let mut delay = FIRST_DELAY;
+    while !handle.has_stopped() {
+        let location = location.clone();
+        let check = move || {
+            location.remember();
+            location.concern()
+        };
+        match blocking(check).await.or_else(|| emptied.clone()) {
+            Some(Concern { reason, next }) => handle.services().fails(SERVICE, reason, next),
+            None => handle.services().works(SERVICE),
+        }
+        drop(has_checked.take());
+        sleep(delay).await;
+        delay = LAST_DELAY.min(delay * 2);
+    }
+}
+
+/// Returns the concern that only a start can notice, unless a lasting one explains it.
+fn check_at_start(location: &Location) -> Option<Concern> {
+    if location.concern().is_some() {
+        return None;
+    }
+    if location.is_new() && location.shares_disk() {
+        tracing::warn!(
+            "the backups are on the same disk as the data directory, and would be lost with it; \
+             mount or choose another disk"
+        );
+    }
+    location.emptied()
+}

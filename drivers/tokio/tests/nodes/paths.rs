@@ -1,0 +1,233 @@
+//! Backup targets that are not where the operator believes, and data on disks that are mounted,
+//! read-only or absent.
+
+use std::fs;
+use std::io::Write as _;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use rustix::process::Signal;
+use serde_json::Value;
+
+use crate::cli::blocking::{answer, command, json, json_of, run};
+use crate::cli::{BITCRAPS, text};
+use crate::cluster::block_until;
+use crate::process::Process;
+use crate::support::dealt_validator;
+
+const NODE: [&str; 5] = ["node", "--listen", "off", "--lan", "off"];
+
+fn pay(home: &Path) -> std::process::Output {
+    let to = json(home, &["status"])["address"].as_str().unwrap().to_owned();
+    run(home, &["transfer", &to, "1"])
+}
+
+/// Returns the data directory of a stopped validator that has made a payment.
+fn used_validator(directory: &Path) -> PathBuf {
+    let home = dealt_validator(directory);
+    let node = Process::spawn_ready(&mut command(&home, &NODE));
+    assert!(pay(&home).status.success());
+    node.stop(Signal::TERM);
+    home
+}
+
+/// Builds a command that runs after `mounts`, a shell script, in a mount namespace of its own.
+fn with_mounts(mounts: &str, home: &Path, arguments: &[&str]) -> Command {
+    let mut command = Command::new("unshare");
+    command.args(["-rm", "sh", "-ec", &format!("{mounts}; exec \"$@\""), "sh", BITCRAPS]);
+    command.arg("--data-dir").arg(home).args(arguments);
+    command.current_dir(home.parent().unwrap()).stdin(Stdio::null());
+    command
+}
+
+fn can_mount() -> bool {
+    let mounted = Command::new("unshare").args("-rm mount -t tmpfs none /tmp".split(' ')).output();
+    let can = mounted.is_ok_and(|output| output.status.success());
+    if !can {
+        let _ = writeln!(std::io::stderr(), "LEFT OUT: a test that needs a mount namespace");
+    }
+    can
+}
+
+/// Starts a node in `directory`, and checks that the start, `status` and `doctor` report `cause`.
+fn assert_reported(home: &Path, directory: &Path, cause: &str) {
+    let mut node = command(home, &NODE);
+    let mut node = Process::spawn_ready(node.current_dir(directory).stderr(Stdio::piped()));
+    let reason = block_until("the target is checked", || {
+        let reasons = json(home, &["status"])["life"]["reasons"].take();
+        reasons.as_array()?.iter().find(|it| it["part"] == "backup-target").cloned()
+    });
+    assert!(reason["reason"].as_str().unwrap().contains(cause), "{reason}");
+    assert!(answer(home, &["status"]).contains(cause));
+    let doctor = || {
+        let output = command(home, &["doctor"]).current_dir(directory).output().unwrap();
+        let report = text(&output.stdout);
+        let is_failure = |line: &str| line.starts_with("FAIL   backups:") && line.contains(cause);
+        assert!(report.lines().any(is_failure), "{report}");
+    };
+    doctor();
+    node.signal(Signal::TERM);
+    let log = node.read_stderr();
+    assert!(log.contains(cause), "{log}");
+    doctor();
+}
+
+#[test]
+fn mistaken_target_is_reported_and_the_node_starts() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let link = directory.path().join("link");
+    symlink("unmounted", &link).unwrap();
+    for (setting, cause) in [
+        ("'smb://localhost/backups'", "the address of a server"),
+        (r#""D:\backups""#, "a control character"),
+        ("'backups'", "depends on the working directory"),
+        (&format!("'{}/backups'", link.display()), "is a link to unmounted"),
+    ] {
+        fs::write(home.join("bitcraps.toml"), format!("backup = {setting}")).unwrap();
+        assert_reported(&home, directory.path(), cause);
+        let check = run(&home, &["config", "check"]);
+        assert!(check.status.success() && text(&check.stderr).contains(cause), "{check:?}");
+    }
+    assert!(!directory.path().join("smb:").exists());
+}
+
+#[test]
+fn directory_that_an_earlier_release_made_for_a_url_stays_in_use() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    let backup = |arguments: &[&str]| {
+        let mut command = command(&home, &["backup"]);
+        command.args(arguments).args(["--target", "smb://localhost/a"]);
+        command.current_dir(directory.path()).output().unwrap().status.code()
+    };
+    assert_eq!([backup(&["create", "--dry-run"]), backup(&["create"])], [Some(2); 2]);
+    fs::create_dir_all(directory.path().join("smb:/localhost/a")).unwrap();
+    assert_eq!([backup(&["create"]), backup(&["verify"])], [Some(0); 2]);
+}
+
+#[test]
+fn unmounted_backup_disk_is_reported_even_after_new_backups() {
+    if !can_mount() {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let disk = directory.path().join("disk");
+    fs::create_dir(&disk).unwrap();
+    let setting = format!("backup = '{}/backups'", disk.display());
+    fs::write(home.join("bitcraps.toml"), setting).unwrap();
+    let node = Process::spawn_ready(&mut with_mounts("mount -t tmpfs none disk", &home, &NODE));
+    block_until("the target is recorded", || home.join("backup-target").exists().then_some(()));
+    node.stop(Signal::TERM);
+    json(&home, &["backup", "create"]);
+    assert_reported(&home, directory.path(), "no disk is mounted at");
+}
+
+#[test]
+fn renamed_backups_are_listed_with_their_dates_and_restored() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    let target = directory.path().join("stick");
+    let backup = |arguments: &[&str]| {
+        let mut command = command(&home, &["backup"]);
+        command.args(arguments).arg("--target").arg(&target).env("TZ", "UTC");
+        command
+    };
+    let missing = backup(&["list"]).output().unwrap();
+    assert!(missing.status.success() && text(&missing.stderr).contains("does not exist"));
+    let mut made = json_of(&mut backup(&["create"]));
+    let time = jiff::Timestamp::from_second(made["created"].as_i64().unwrap()).unwrap();
+    let listed = text(&backup(&["list"]).output().unwrap().stdout);
+    assert!(listed.ends_with(&time.strftime("made %F %T\n").to_string()), "{listed}");
+
+    for name in ["before-upgrade.backup", "friday-2026-12-30.backup", "no extension"] {
+        fs::rename(target.join(made["name"].as_str().unwrap()), target.join(name)).unwrap();
+        made["name"] = name.into();
+        if name.ends_with(".backup") {
+            assert_eq!(json_of(&mut backup(&["list"])), Value::from(vec![made.clone()]));
+            assert_eq!(json_of(&mut backup(&["verify"]))["height"], made["height"]);
+        }
+        assert_eq!(json_of(&mut backup(&["restore", "--replace", name]))["height"], made["height"]);
+    }
+}
+
+#[test]
+fn journal_at_a_mount_point_is_repaired_and_restored() {
+    if !can_mount() {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    let mount = "mount --bind node/journal node/journal";
+    let mounted = |arguments: &[&str]| json_of(&mut with_mounts(mount, &home, arguments));
+    let height = mounted(&["backup", "create", "--target", "saved"])["height"].clone();
+    let paths = fs::read_dir(home.join("journal")).unwrap().map(|it| it.unwrap().path());
+    let segment =
+        paths.filter(|it| it.extension().is_some_and(|it| it == "journal")).max().unwrap();
+    let mut bytes = fs::read(&segment).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(&segment, bytes).unwrap();
+
+    let read_only = format!("{mount}; mount -o remount,bind,ro node/journal");
+    let restore = ["backup", "restore", "--replace", "--target", "saved"];
+    for arguments in [&["store", "repair"][..], &restore] {
+        let dry = with_mounts(&read_only, &home, arguments).arg("--dry-run").output().unwrap();
+        assert_eq!(dry.status.code(), Some(6), "{dry:?}");
+        let aside = mounted(arguments)["aside"].clone();
+        assert_eq!(Path::new(aside.as_str().unwrap()).parent().unwrap(), home.join("journal"));
+        assert_eq!(mounted(&["store", "check"])["sound"], true);
+    }
+    assert_eq!(mounted(&["store", "check"])["newest_block"], height);
+}
+
+#[test]
+fn journal_on_a_read_only_disk_is_checked_unless_it_is_in_use() {
+    if !can_mount() {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    let mounts = "mount --bind node node; mount -o remount,bind,ro node";
+    let read_only = |arguments: &[&str]| with_mounts(mounts, &home, arguments).output().unwrap();
+    assert!(text(&read_only(&["doctor"]).stdout).contains("remount the disk"));
+    assert_eq!(read_only(&["store", "check"]).status.code(), Some(0));
+    let _node = Process::spawn_ready(&mut command(&home, &NODE));
+    assert!(text(&read_only(&["store", "check"]).stderr).contains("is in use"));
+}
+
+#[test]
+fn broken_link_is_not_taken_for_lost_data() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    for (number, path) in [home.join("journal"), home.clone()].iter().enumerate() {
+        fs::rename(path, directory.path().join(number.to_string())).unwrap();
+        symlink("unmounted", path).unwrap();
+        let cause = format!("{} is a link to unmounted", path.display());
+        for arguments in [&NODE[..], &["host", "--web", "off"], &["store", "repair", "--dry-run"]] {
+            let refused = run(&home, arguments);
+            assert!(text(&refused.stderr).contains(&cause), "{arguments:?}: {refused:?}");
+        }
+        let report = text(&run(&home, &["doctor"]).stdout);
+        assert!(report.contains(&cause) && !report.contains("join"), "{report}");
+    }
+}
+
+#[test]
+fn node_whose_journal_is_removed_stops_without_confirming() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let mut node = Process::spawn_ready(command(&home, &NODE).stderr(Stdio::piped()));
+    let to = json(&home, &["status"])["address"].as_str().unwrap().to_owned();
+    fs::rename(home.join("journal"), directory.path().join("trash")).unwrap();
+    assert!(!run(&home, &["transfer", &to, "1"]).status.success());
+    let log = node.read_stderr();
+    assert!(log.lines().last().unwrap().contains("removed or replaced"), "{log}");
+    assert_eq!(node.child.wait().unwrap().code(), Some(4));
+
+    fs::rename(directory.path().join("trash"), home.join("journal")).unwrap();
+    let _node = Process::spawn_ready(&mut command(&home, &NODE));
+    assert!(pay(&home).status.success());
+}
