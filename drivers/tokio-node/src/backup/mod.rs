@@ -7,6 +7,7 @@ mod jobs;
 #[cfg(feature = "s3")]
 mod settings;
 pub mod target;
+pub(crate) mod watch;
 
 use std::error::Error;
 use std::path::PathBuf;

@@ -38,6 +38,7 @@ pub use self::preflight::preflight;
 use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
+use crate::backup::watch::watch_target;
 use crate::backup::{Backups, FinalBackup, Source};
 use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
@@ -65,6 +66,8 @@ pub struct Running {
     web: Option<WebServer>,
     plugins: Option<Plugins>,
     monitor: Option<Monitor>,
+    /// Aborted on drop.
+    _target_watch: JoinSet<()>,
     voted_without_journal: bool,
     /// A relay has none.
     backups: Option<Backups>,
@@ -194,6 +197,7 @@ impl Running {
             host, home: data_dir, genesis, keypair, address, voted_without_journal, ..
         } = launched;
         let node = NodeThread::watch(host);
+        let target_watch = watch_target(config, &handle).await;
         let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
         let backups = Backups::start(&handle, source, target);
         handle.note_start(began.elapsed());
@@ -207,6 +211,7 @@ impl Running {
             services,
             web,
             plugins: Some(plugins),
+            _target_watch: target_watch,
             monitor,
             voted_without_journal,
             backups: Some(backups),
@@ -252,6 +257,7 @@ impl Running {
             services,
             web: None,
             plugins: None,
+            _target_watch: JoinSet::new(),
             monitor,
             voted_without_journal: false,
             backups: None,

@@ -78,8 +78,12 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     match condition {
         Ok(condition) => {
             let StatusView { validators, height, .. } = condition.status;
-            checks.extend(running::checks(&client, &condition).await.into_iter().map(|check| {
-                CheckView { state: advice::abstention(&check.state, validators, height), ..check }
+            let mut more = running::checks(&client, &condition).await;
+            // The node may report a problem that was also found above.
+            more.retain(|new| new.ok || checks.iter().all(|old| old.state != new.state));
+            checks.extend(more.into_iter().map(|check| CheckView {
+                state: advice::abstention(&check.state, validators, height),
+                ..check
             }));
         }
         Err(error) => {
