@@ -12,6 +12,7 @@ pub(crate) mod known_validators;
 pub(crate) mod life;
 mod links;
 mod listeners;
+mod lost_blocks;
 mod machine;
 mod metrics;
 #[cfg(all(test, feature = "loom"))]

@@ -7,6 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
 use super::attachment::Attachment;
+use super::renamed::list_with_key;
 use super::{Backup, BackupError, Listing, Target, Unusable, Verified, chain, list, name, verify};
 use crate::journal::Origin;
 
@@ -52,6 +53,17 @@ impl<'a> Catalog<'a> {
     /// Lists the backups of `origin` in `target`. `now` is the time in Unix seconds.
     pub fn open(target: &'a dyn Target, origin: Origin, now: u64) -> Result<Self, BackupError> {
         Ok(Self::of(target, list(target)?, origin, now))
+    }
+
+    /// Like [`open`](Self::open), but with a `keypair` it also finds backups that were renamed.
+    pub(crate) fn open_with_key(
+        target: &'a dyn Target,
+        origin: Origin,
+        keypair: Option<&Keypair>,
+        now: u64,
+    ) -> Result<Self, BackupError> {
+        let listing = keypair.map_or_else(|| list(target), |it| list_with_key(target, it, None))?;
+        Ok(Self::of(target, listing, origin, now))
     }
 
     /// Like [`open`](Self::open), with an existing listing of `target`.

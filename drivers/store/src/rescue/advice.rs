@@ -176,7 +176,7 @@ impl Site<'_> {
         let is_new = |peer| journal::is_prepared_for(&directory, peer).unwrap_or_default();
         if let Some(peer) = peer.filter(|peer| is_used || !is_new(*peer)) {
             for target in self.targets() {
-                if !self.own_backups(target, peer)?.is_empty() {
+                if !self.own_backups(backup::list(target)?, peer)?.is_empty() {
                     let step = Step::Restore(self.flag_for(target.place()));
                     return Ok(self.advice(Some(Trouble::NoGenesis), step));
                 }
@@ -204,7 +204,7 @@ impl Site<'_> {
         let mut advice = self.advice(None, self.plain_start());
         let mut catalogs = Vec::new();
         for target in self.targets() {
-            match Catalog::open(target, origin, self.now) {
+            match Catalog::open_with_key(target, origin, keypair, self.now) {
                 Ok(catalog) => catalogs.push(catalog),
                 // It must not stop a game whose journal works.
                 Err(error) => advice.unreachable.push(error),

@@ -103,7 +103,7 @@ impl<'a> Rescue<'a> {
         let mut source = is_useful.then(|| Source::Journal(Box::new(repair)));
         let mut latest = Vec::new();
         for target in targets {
-            let mut catalog = Catalog::open(*target, origin, now)?;
+            let mut catalog = Catalog::open_with_key(*target, origin, Some(keypair), now)?;
             known = known.max(catalog.height());
             latest.extend(catalog.latest().map(|backup| (target.place(), backup.clone())));
             let merge = Merge::find(*target, &mut catalog, keypair, &directory)?;
@@ -155,7 +155,10 @@ impl<'a> Rescue<'a> {
         match &self.source {
             Source::Journal(repair) => repair.run(dry_run)?,
             Source::Backups(merge) => {
-                Replacement::check(directory, merge.chain.iter().map(|file| file.bytes).sum())?;
+                // The blocks from an old journal need space too.
+                let bytes = merge.visit(|records| records.map(|it| it.bytes.len() as u64).sum())?;
+                let files = merge.chain.iter().map(|file| file.bytes).sum();
+                Replacement::check(directory, u64::max(bytes, files))?;
                 if !dry_run {
                     let mut new = Replacement::begin(directory, merge.origin, true)?;
                     merge.visit(|records| new.extend(records))??;

@@ -44,7 +44,7 @@ impl Secrets {
         let mut own_height = highest_block(&journal::directory(home), origin)?;
         let mut found = Vec::new();
         for (index, target) in site.targets().into_iter().enumerate() {
-            let catalog = Catalog::open(target, origin, site.now)?;
+            let catalog = Catalog::open_with_key(target, origin, Some(keypair), site.now)?;
             if index == 0 {
                 own_height = own_height.max(catalog.height());
             }

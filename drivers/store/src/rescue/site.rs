@@ -72,7 +72,8 @@ impl<'a> Site<'a> {
             let read = |backup: Backup| {
                 Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
             };
-            let own = self.own_backups(target, keypair.peer())?;
+            let own =
+                self.own_backups(backup::list_with_key(target, keypair, None)?, keypair.peer())?;
             if let Some(genesis) = own.into_iter().rev().find_map(read) {
                 return Ok(Some(genesis));
             }
@@ -80,14 +81,14 @@ impl<'a> Site<'a> {
         Ok(None)
     }
 
-    /// Lists the backups of `peer`, in the journal's network if there is a journal.
+    /// Selects the backups of `peer`, in the journal's network if there is a journal.
     pub(super) fn own_backups(
         &self,
-        target: &dyn Target,
+        listing: backup::Listing,
         peer: PeerId,
     ) -> Result<Vec<Backup>, BackupError> {
         let origin = journal::origin(&journal::directory(self.data_dir.directory()))?;
-        let mut backups = backup::list(target)?.backups;
+        let mut backups = listing.backups;
         backups.retain(|it| it.origin.peer == peer && origin.is_none_or(|own| own == it.origin));
         Ok(backups)
     }

@@ -30,6 +30,7 @@ pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
 use bitcraps_protocol::identity::{Address, Keypair};
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::found::found;

@@ -204,6 +204,10 @@ async fn private_game_returns_from_its_second_disk() {
     assert_eq!(json(home, &["store", "check"])["newest_block"], laptop.backed_up());
     let phrase = json(home, &["key", "export"])["phrase"].as_str().unwrap().to_owned();
     fs::remove_dir_all(home).unwrap();
+    for file in fs::read_dir(second).unwrap().map(|it| it.unwrap()) {
+        let renamed = format!("friday {}", file.file_name().display());
+        fs::rename(file.path(), file.path().with_file_name(renamed)).unwrap();
+    }
 
     let commands: Vec<_> = note.split('`').skip(1).step_by(2).collect();
     let [_, import, restore] = commands[..] else { panic!("{note}") };

@@ -77,3 +77,41 @@ async fn returning_nodes_explain_a_restore_and_continue_after_a_reset() {
     reaches_view(&bot, status.view).await;
     assert!(bot.join("journal.replaced-1").exists());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn newcomer_that_met_a_lost_branch_joins_again_by_itself() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let [listen, bens] = [free_place(), free_place()];
+    let hosting = ["host", "--listen", &listen, "--web", "off", "--no-qr"];
+    let mut host = Terminal::start(directory, "host", &hosting);
+    let link = host.prints("ticket3").await.trim().to_owned();
+    host.process.kill().await.unwrap();
+    let home = host.home.clone();
+    let copy = directory.join("copy");
+    let copied = std::process::Command::new("cp").arg("-Rp").args([&home, &copy]).status();
+    assert!(copied.unwrap().success());
+
+    let mut host = Terminal::start(directory, "host", &hosting);
+    host.prints("ticket3").await;
+    let mut ben =
+        Terminal::start(directory, "ben", &["join", &link, "--name", "ben", "--listen", &bens]);
+    ben.prints("your name is").await;
+    let lost = ben.client.status().await.unwrap().view;
+    host.process.kill().await.unwrap();
+    let lea = Terminal::join(directory, "lea", &link, &["--peers", &bens]);
+    reaches_view(&lea.home, lost).await;
+    ben.process.kill().await.unwrap();
+
+    std::fs::remove_dir_all(&home).unwrap();
+    std::fs::rename(copy, &home).unwrap();
+    let alone = ["node", "--listen", "off", "--deny", "peer:*"];
+    let mut host = Terminal::start(directory, "host", &alone);
+    host.prints("ready").await;
+    answer(&home, &["name", "anna"]).await;
+    host.process.kill().await.unwrap();
+    let _host = Terminal::start(directory, "host", &hosting);
+    lea.prints("joining again").await;
+    lea.prints("your name is").await;
+    assert_eq!(json(&lea.home, &["balance"])["balance"], 1_000);
+}

@@ -29,6 +29,7 @@ use crate::runtime::inbox::{
 };
 use crate::runtime::known_validators::KnownValidators;
 use crate::runtime::links::LinkSink;
+use crate::runtime::lost_blocks::LostBlocks;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::status::StatusCell;
@@ -76,6 +77,7 @@ pub(crate) struct Loop {
     metrics: StdArc<Metrics>,
     measure_at: Time,
     supply_check: SupplyCheck,
+    lost_blocks: LostBlocks,
     /// When to publish the status, if it may have changed.
     publish_at: Option<Time>,
     /// The earliest time for the next publication.
@@ -133,6 +135,7 @@ impl Loop {
             metrics,
             measure_at: now,
             supply_check: SupplyCheck::default(),
+            lost_blocks: LostBlocks::default(),
             publish_at: None,
             publish_from: now,
             wall_clock_at: now,
@@ -343,6 +346,7 @@ impl Loop {
     fn measure(&mut self, now: Time) {
         let Some(node) = self.machine.full() else { return };
         self.metrics.counted.count_games(node);
+        self.lost_blocks.report_if_due(node);
         self.supply_check.run_if_due(now, node.state(), &self.metrics);
         if self.measure_at <= now {
             self.measure_at = now + MEASURE_INTERVAL;

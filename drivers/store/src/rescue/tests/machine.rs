@@ -136,10 +136,16 @@ impl Machine {
         let tip = self.running.as_ref().unwrap().0.header();
         let chain = self.ancestry(tip);
         let indexer = Indexer::start(self.data_dir.directory(), self.genesis.clone()).unwrap();
-        indexer.history().wait_for(tip.height.0);
         let owner = Owner::Account(self.friend.peer);
-        let scope = Scope { owner, table: None, last: usize::MAX, since: 0 };
-        let page = indexer.history().page(scope).unwrap();
+        // The indexer has a low priority, so on a busy machine one wait may be too short.
+        let mut pages = (0..8).filter_map(|_| {
+            indexer.history().wait_for(tip.height.0);
+            indexer.history().page(Scope { owner, table: None, last: usize::MAX, since: 0 }).ok()
+        });
+        let is_current = |facts: &Option<_>| {
+            facts.is_some_and(|it: crate::history::Coverage| it.height >= tip.height.0)
+        };
+        let page = pages.find(|page| is_current(&page.facts)).expect("the history catches up");
         assert_eq!(page.facts.unwrap().height, tip.height.0, "the height of the history");
         assert_eq!(page.book.unwrap().balance, self.balances[&tip.hash()]);
         for entry in page.entries {
@@ -162,11 +168,10 @@ impl Machine {
             (false, false) => Past::Known,
             (false, true) => Past::Accepted,
             (true, false) => Past::Lost,
-            (true, true) => {
-                self.signed.clear();
-                Past::Overridden
-            }
+            (true, true) => Past::Overridden,
         };
+        // Views follow the clock, so it must pass those of the last jump.
+        self.now = self.now + std::time::Duration::from_secs(5);
         let mut node = Node::new(setup, self.now, recovery.by_ref()).ok()?;
         node.begin_with_newest_rules();
         Some((node, recovery.finish().ok()?))

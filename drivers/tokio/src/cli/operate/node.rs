@@ -1,7 +1,7 @@
 //! `node`, `join` and `relay`: run a node until it receives a signal.
 
 use std::pin::pin;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bitcraps_host::api::{TrustView, apply_on_start};
@@ -10,6 +10,7 @@ use bitcraps_host::launch::choose_port;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::net::tcp::Limits;
 use bitcraps_host::rescue::{Start, clear_acceptance};
+use bitcraps_host::runtime::old_branch;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_tokio::backup::{Backups, FinalBackup};
 use bitcraps_tokio::config::Config;
@@ -24,6 +25,7 @@ use tokio::time::timeout;
 
 use super::arrival::Arrival;
 use super::key;
+use super::reset::reset;
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::host::advice;
@@ -34,6 +36,9 @@ use crate::cli::sys::{Signals, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time for which a new node has no blocks worth keeping, because it has just fetched them.
+const NEWCOMER_TIME: Duration = Duration::from_secs(60);
 
 /// The time limit for the queries behind the warnings of a stopping node.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,7 +94,8 @@ pub(crate) async fn join(
     let data_dir = DataDir::new(&config.data_dir.value);
     data_dir.check_network(ticket.network)?;
     output.words(&format!("joining \"{}\" ({})", ticket.name, ticket.network.short()))?;
-    if !data_dir.has_genesis() {
+    let is_new = !data_dir.has_genesis();
+    if is_new {
         let genesis = fetch(&config, &data_dir, ticket, &routes).await?;
         data_dir.adopt(&genesis)?;
         if let Some(inherited) = genesis.inheritance() {
@@ -100,12 +106,12 @@ pub(crate) async fn join(
             ));
         }
     }
-    match pass {
-        Some(pass) => {
-            data_dir.accept_group(&GroupTicket { invitation: invitation.clone(), pass })?
-        }
-        None => data_dir.accept_invitation(&invitation)?,
-    }
+    let group = pass.map(|pass| GroupTicket { invitation: invitation.clone(), pass });
+    let accept = || match &group {
+        Some(group) => data_dir.accept_group(group),
+        None => data_dir.accept_invitation(&invitation),
+    };
+    accept()?;
     accept_routes(&data_dir, &routes)?;
     if let Some(table) = ticket.table {
         output.words(&format!(
@@ -116,6 +122,15 @@ pub(crate) async fn join(
     if validate {
         apply_on_start(&data_dir)?;
     }
+    let started = Instant::now();
+    let served = serve(config.clone(), false, name.clone(), output).await;
+    let is_newcomer = is_new && started.elapsed() < NEWCOMER_TIME;
+    if !is_newcomer || !old_branch::is_marked(data_dir.directory()) {
+        return served;
+    }
+    aside("note: a peer has sent blocks that the game's host no longer has; joining again");
+    reset(&data_dir, false)?;
+    accept()?;
     serve(config, false, name, output).await
 }
 
