@@ -12,6 +12,7 @@
 pub mod access;
 pub mod backup;
 pub mod data_dir;
+mod dealer_removal;
 #[doc(hidden)]
 pub mod files;
 #[doc(hidden)]

@@ -54,6 +54,8 @@ pub(super) struct BlockInfo {
     /// Whether it is the first block of a [`PERIOD_MS`].
     pub(super) opens_period: bool,
     pub(super) outages: Outages,
+    /// The time of the block that put the dice key in force; `None` if this node has not seen it.
+    pub(super) key_since: Option<BlockTime>,
 }
 
 /// The properties of a block's state that determine when the next blocks are needed.
@@ -84,8 +86,15 @@ impl Blocks {
     pub(super) fn new(state: State, tip: BlockHash, slot: Slot) -> Self {
         let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() }, slot);
         let outages = Outages::default();
-        let finalized =
-            BlockInfo { slot, outlook, last: None, unbilled: 0, opens_period: true, outages };
+        let finalized = BlockInfo {
+            slot,
+            outlook,
+            last: None,
+            unbilled: 0,
+            opens_period: true,
+            outages,
+            key_since: None,
+        };
         Self { state, tip, finalized, executed: BTreeMap::new(), woken: BTreeMap::new() }
     }
 
@@ -146,7 +155,7 @@ impl Blocks {
         bill: Bill,
         max_gap: MaxGap,
     ) {
-        let Outcome { delta, effects, usages, .. } = outcome;
+        let Outcome { delta, commitments, effects, usages, .. } = outcome;
         let before = *self.info(&parent).expect("a block is executed on its parent");
         let Outlook { window_payer, betting_ends, .. } = before.outlook;
         let moves = delta.touches_tables_or_dice()
@@ -156,7 +165,13 @@ impl Blocks {
         let unbilled = if usages.is_empty() { before.unbilled + u64::from(!is_free) } else { 0 };
         let opens_period = slot.time.0 / PERIOD_MS > before.slot.time.0 / PERIOD_MS;
         let outages = before.outages.extend(before.slot.time, slot.time, max_gap);
-        let info = BlockInfo { slot, last: None, unbilled, opens_period, outages, ..before };
+        let has_new_key = delta.touches_generation()
+            && self
+                .overlay(&parent)
+                .is_some_and(|it| it.meta().dice_key_hash != commitments.dice_key);
+        let key_since = if has_new_key { Some(slot.time) } else { before.key_since };
+        let info =
+            BlockInfo { slot, last: None, unbilled, opens_period, outages, key_since, ..before };
         self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");

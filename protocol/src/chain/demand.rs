@@ -43,6 +43,8 @@ pub(super) struct Search {
     later: BTreeSet<(BlockTime, PeerId)>,
     /// When to check the tables again; `None` for never.
     tables_at: Option<BlockTime>,
+    /// The end of the wait for attestations, while rolls wait.
+    rolls_at: Option<BlockTime>,
     /// The cached result and its time. `true` stays valid at later times, because the passage of
     /// time only makes more transactions valid.
     answer: Option<(BlockTime, bool)>,
@@ -85,8 +87,10 @@ impl Chain {
         let Some(outlook) = self.blocks.info(parent).map(|info| info.outlook) else {
             return false;
         };
-        if self.search.parent != *parent {
+        let rolls_at = self.rolls_wait_until(parent);
+        if self.search.parent != *parent || self.search.rolls_at != rolls_at {
             self.begin_search(parent, time);
+            self.search.rolls_at = rolls_at;
         }
         match self.search.answer {
             Some((of, answer)) if of == time || (answer && of < time) => answer,
@@ -104,8 +108,9 @@ impl Chain {
 
     /// When the result of [`has_content`](Self::has_content) may next change through time alone.
     pub(crate) fn next_check(&self, parent: &BlockHash) -> Option<BlockTime> {
-        let Search { later, tables_at, .. } = &self.search;
-        let next = later.first().map(|(time, _)| *time).into_iter().chain(*tables_at).min();
+        let Search { later, tables_at, rolls_at, .. } = &self.search;
+        let sender_at = later.first().map(|(time, _)| *time);
+        let next = [sender_at, *tables_at, *rolls_at].into_iter().flatten().min();
         next.filter(|_| self.search.parent == *parent)
     }
 
@@ -175,6 +180,7 @@ impl Chain {
             parent: *parent,
             open: senders.iter().copied().collect(),
             tables_at: Some(BlockTime(0)),
+            idle: self.search.idle.filter(|_| self.search.parent == *parent),
             heavy: self.search.heavy,
             ..Search::default()
         };

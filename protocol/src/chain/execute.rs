@@ -13,6 +13,7 @@ use super::game::Movement;
 use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
+use super::policy::Policy;
 use super::state::{
     Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PendingRoll, StateEntry, StateKey, TableEntry,
 };
@@ -89,6 +90,7 @@ pub(super) struct Execution<'a> {
     pub(super) writes: Writes<'a>,
     pub(super) records: usize,
     pub(super) revival: Revival,
+    pub(super) policy: Policy,
     by_sender: BTreeMap<PeerId, usize>,
     new_accounts: usize,
     pub(super) work: Work,
@@ -100,6 +102,8 @@ pub(super) struct Execution<'a> {
 pub(super) struct Outcome {
     pub(super) delta: Delta,
     pub(super) commitments: Commitments,
+    /// Whether the block has rolls under a dice key that may still be retired.
+    pub(super) has_unconfirmed_rolls: bool,
     /// Whether the block revives a superseded change of validators.
     pub(super) revives_change: bool,
     /// The transactions and rolls that are paid from allowances.
@@ -116,6 +120,7 @@ impl<'a> Execution<'a> {
             below,
             records: 0,
             revival: Revival::Refused,
+            policy: Policy::default(),
             by_sender: BTreeMap::new(),
             new_accounts: 0,
             work: Work::default(),
@@ -153,7 +158,7 @@ impl<'a> Execution<'a> {
     /// The tables at which a house roll is due, according to the state before this block.
     pub(super) fn due(&self) -> Vec<TableId> {
         let meta = self.below.meta();
-        if meta.dice_key.is_none() || self.dice_rest() {
+        if meta.dice_key.is_none() || self.dice_rest() || self.rolls_wait() {
             return Vec::new();
         }
         let redraws = self.below.redraws();
@@ -300,6 +305,9 @@ impl<'a> Execution<'a> {
         let meta = self.writes.meta();
         let epoch = meta.epoch;
         let key_version = meta.dice_key.ok_or(Rejection::NoDiceKey)?;
+        if self.rolls_wait() {
+            return Err(Rejection::DiceRest);
+        }
         let is_carried = |roll: &PendingRoll| roll.table == table && roll.epoch < epoch;
         let is_redraw = by.is_none() && meta.pending.iter().any(is_carried);
         if !is_redraw && !self.has_room_for_roll() {
@@ -337,6 +345,7 @@ impl<'a> Execution<'a> {
     }
 
     pub(super) fn finish(mut self, transactions: Hash, memo: &mut Memo) -> Outcome {
+        let has_unconfirmed_rolls = !self.effects.rolled.is_empty() && self.is_key_unconfirmed();
         self.keep_up_tables();
         self.advance_generations(memo);
         self.advance_preparation();
@@ -353,7 +362,14 @@ impl<'a> Execution<'a> {
         );
         let commitments = Commitments { transactions, state, validators, dice_key, has_rolls };
         let revives_change = self.revival == Revival::Executed;
-        Outcome { delta, commitments, revives_change, usages: self.usages, effects: self.effects }
+        Outcome {
+            delta,
+            commitments,
+            has_unconfirmed_rolls,
+            revives_change,
+            usages: self.usages,
+            effects: self.effects,
+        }
     }
 
     fn operate(
@@ -490,6 +506,7 @@ impl<'a> Execution<'a> {
         let meta = self.writes.meta();
         let full = self.account(owner)?.tables >= OPEN_TABLES_PER_ACCOUNT
             || meta.open_tables >= OPEN_TABLES
+            || self.are_tables_reserved(owner)
             || meta.next_table == TableId(u32::MAX);
         if full { Err(Rejection::TooManyTables) } else { Ok(()) }
     }

@@ -38,8 +38,13 @@ impl Generation {
     }
 
     /// Whether a member can still complain about the current key, or has done so in this block.
-    fn may_be_retired(&self) -> bool {
+    pub(super) fn may_be_retired(&self) -> bool {
         self.attested.len() < self.members.len() || !self.counted.is_disjoint(&self.excluded)
+    }
+
+    /// Whether the current key is in force, and lacks an attestation.
+    pub(super) fn awaits_attestations(&self) -> bool {
+        self.is_active() && self.may_be_retired()
     }
 
     fn strands(&self, roll: &PendingRoll) -> bool {
@@ -66,6 +71,12 @@ impl State {
     pub fn stranded_rolls(&self) -> impl Iterator<Item = &PendingRoll> {
         let generation = self.generation();
         self.meta().pending.iter().filter(move |roll| generation.is_some_and(|it| it.strands(roll)))
+    }
+
+    /// Whether rolls are stranded, and all of them are frozen after the block of `view`.
+    pub(crate) fn is_frozen(&self, view: View) -> bool {
+        let newest = self.stranded_rolls().map(|roll| roll.view).max();
+        newest.is_some_and(|rolled| view.0 >= rolled.0.saturating_add(FREEZE_VIEWS))
     }
 
     /// The dealers that are to blame for a stranded roll.

@@ -103,8 +103,8 @@ pub enum Rejection {
     /// The proposed change is invalid.
     #[error(transparent)]
     BadChange(BadChange),
-    /// Rolls are paused while the validator set changes.
-    #[error("validators are changing: roll again shortly")]
+    /// Rolls are paused while the validator set changes, or confirms a new dice key.
+    #[error("validators are changing, or confirming the dice key: roll again shortly")]
     DiceRest,
     /// The sender changed its name less than a day ago.
     #[error("a name can be changed once a day: try again tomorrow")]

@@ -15,6 +15,10 @@ pub enum LimitGroup {
     BlockWork,
     /// The number of pending rolls.
     PendingRolls,
+    /// The wait for the attestations of a new dice key.
+    KeyWait,
+    /// The table slots that are not reserved.
+    TableSlots,
 }
 
 /// A limit, and its value in a simulation that scales down its group.

@@ -16,6 +16,7 @@ mod follower;
 mod push;
 mod reaction;
 mod recent;
+mod settlement;
 #[cfg(test)]
 mod tests;
 
@@ -37,6 +38,7 @@ pub use push::{DIRECTORY_ENTRIES, EntryProof, Push, PushMessage, SUBSCRIBED_KEYS
 pub(crate) use push::{PUSHED_RECEIPTS, is_page_endpoint};
 pub use reaction::{Objection, Reaction, Reason, Settled};
 pub use recent::Recent;
+pub(crate) use settlement::Settlement;
 
 /// Maximum headers per response. A node that is further behind receives only the latest header.
 pub const TRAIL: usize = 64;

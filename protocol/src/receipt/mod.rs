@@ -8,6 +8,9 @@
 //! the block, the coin shares, the coin, the dice, and the payouts under the rules. There is no
 //! checksum: every bit is significant and is verified.
 //!
+//! A receipt does not prove that its coin was recorded. If [`Receipt::may_be_redrawn`], only later
+//! state shows that these dice were paid; [`LightNode`](crate::node::LightNode) checks that.
+//!
 //! # File format
 //!
 //! [`MAGIC`], then the fields of [`Receipt`] in order, in the wire encoding (canonical postcard):
@@ -38,7 +41,7 @@ use crate::wire::{List, Malformed, decode, encode, limits};
 
 pub use history::History;
 pub use rolls::{BYTES, Material, NoReceipt, ROLLS, Rolls, Thrown};
-pub use verify::{Asked, Failed, Passed, Proven, Step, Trust, Verdict, Why};
+pub use verify::{Asked, Failed, Passed, Proven, REDRAW_CAVEAT, Step, Trust, Verdict, Why};
 
 /// The magic bytes of a version 1 receipt.
 pub const MAGIC: &[u8] = b"bitcraps receipt 1\n";

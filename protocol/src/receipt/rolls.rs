@@ -291,8 +291,18 @@ impl Rolls {
 
     /// Returns the data for a roll's receipt. Cheap; [`Material::receipt`] does the work.
     pub fn material(&self, table: TableId, round: Round) -> Result<Material, NoReceipt> {
+        self.material_with(table, round, None)
+    }
+
+    /// Like [`material`](Self::material), with a `coin` to use if the chain has recorded none.
+    pub(crate) fn material_with(
+        &self,
+        table: TableId,
+        round: Round,
+        coin: Option<Arc<CoinProof>>,
+    ) -> Result<Material, NoReceipt> {
         let kept = self.kept.get(&(table, round)).ok_or(NoReceipt::Unknown)?;
-        let coin = kept.coin.clone().ok_or(NoReceipt::Unsettled)?;
+        let coin = kept.coin.clone().or(coin).ok_or(NoReceipt::Unsettled)?;
         Ok(Material {
             table,
             round,

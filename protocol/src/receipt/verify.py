@@ -630,6 +630,8 @@ def steps(data, trusted, roll=None, player=None):
     expect("dice key", len(key["members"]) == n and key["threshold"] == quorum, "it does not match the validators")
     is_dealt = trusted.get("insecure") and epoch == 0
     warning = "; INSECURE: whoever made the network could know every roll" if is_dealt else ""
+    if quorum < n and not is_dealt:
+        warning = "; a receipt alone cannot exclude a later redraw"
     yield "dice key", f"version {key['version']}, {quorum} of {n} make a coin{warning}"
 
     if receipt["signed"] is None:

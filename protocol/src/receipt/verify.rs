@@ -18,6 +18,9 @@ use crate::craps::{Dice, Phase, RollTicket, Round, Settlement};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
 use crate::wire::Hash;
 
+/// Ends the summary of [`Step::DiceKey`] if the roll [may be redrawn](Receipt::may_be_redrawn).
+pub const REDRAW_CAVEAT: &str = "; a receipt alone cannot exclude a later redraw";
+
 /// The trust anchor for verifying a receipt.
 #[derive(Clone, Copy, Debug)]
 pub enum Trust<'a> {
@@ -190,6 +193,17 @@ impl Receipt {
         let mut check = Check { receipt: self, trust, passed: Vec::new() };
         let end = check.run(asked);
         Verdict { passed: check.passed, end }
+    }
+
+    /// Whether a valid receipt leaves open that its roll was frozen and then redrawn with other
+    /// dice. That takes a generated key which not all validators had to confirm.
+    pub fn may_be_redrawn(&self, trust: Trust<'_>) -> bool {
+        usize::from(self.dice_key.threshold) < self.validators.len() && !self.is_dealt(trust)
+    }
+
+    /// Whether the dice key is known to have come from the network's creator.
+    fn is_dealt(&self, trust: Trust<'_>) -> bool {
+        self.header.epoch == Epoch(0) && matches!(trust, Trust::Genesis(it) if it.is_insecure())
     }
 }
 
@@ -404,14 +418,15 @@ impl Check<'_> {
             return Err(Why::KeySize);
         }
         dice_key.table().map_err(Why::BadKey)?;
-        let dealer = match self.trust {
-            Trust::Genesis(genesis) if genesis.is_insecure() && header.epoch == Epoch(0) => {
-                "; INSECURE: whoever made the network could know every roll"
-            }
-            Trust::Genesis(_) | Trust::Header(_) | Trust::End(_) => "",
+        let caveat = if self.receipt.is_dealt(self.trust) {
+            "; INSECURE: whoever made the network could know every roll"
+        } else if self.receipt.may_be_redrawn(self.trust) {
+            REDRAW_CAVEAT
+        } else {
+            ""
         };
         let found = format!(
-            "version {}: {} of {members} make a coin{dealer}",
+            "version {}: {} of {members} make a coin{caveat}",
             dice_key.version, dice_key.threshold
         );
         Ok(((), found))

@@ -256,6 +256,10 @@ impl Hostile {
         let mut inner = (0..count)
             .map(|_| Node::simulated(setup(), &simulation, now, records.iter().cloned()))
             .collect::<Result<Vec<_>, _>>()?;
+        for node in &mut inner {
+            node.ignore_policies();
+            node.set_dealer_removal(false);
+        }
         if has_rule(On::Block) {
             inner[0].hold_blocks();
         }
@@ -481,6 +485,11 @@ impl Hostile {
         }
         if let Some(greeting) = self.stranding.as_ref().and_then(|it| it.greeting(&packet)) {
             return self.inner[0].release(now, Outgoing::new(outgoing.to, &greeting));
+        }
+        if let Some(answer) = self.stranding.as_ref().and_then(|it| it.void_receipt(&packet)) {
+            self.following = "bad-shares";
+            self.followed("offered the receipt of a pending roll");
+            return self.inner[0].release(now, Outgoing::new(outgoing.to, &answer));
         }
         let own = matches!(outgoing.to, To::Everybody { .. } | To::Reminder { .. });
         if own {

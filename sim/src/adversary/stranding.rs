@@ -1,15 +1,19 @@
 //! The dealer of the script `stranded-roll`. It gives an invalid share to one absent validator, and
 //! keeps its own share, so that it decides who learns each coin under that key, and when. It also
-//! claims not to support the rules that could redraw the rolls.
+//! claims not to support the rules that could redraw the rolls, and gives light nodes the receipts
+//! of coins that only it knows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::beacon::{CoinId, DiceKeyId, ShareSecret};
 use bitcraps_protocol::block::View;
-use bitcraps_protocol::chain::{PendingRoll, rules};
+use bitcraps_protocol::chain::{PendingRoll, TableId, rules};
 use bitcraps_protocol::consensus::{Message, Request};
+use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::light::{Found, LightAnswer, Subject};
 use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::receipt::Receipt;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
@@ -28,6 +32,8 @@ pub(super) struct Stranding {
     /// The choice for each view with a pending roll.
     choices: BTreeMap<View, u32>,
     released: BTreeSet<View>,
+    /// The receipts of stranded rolls, which a redraw makes void; `None` if shares are missing.
+    receipts: BTreeMap<(TableId, Round), Option<Receipt>>,
 }
 
 /// When a share of a coin is released, and to whom.
@@ -58,6 +64,14 @@ impl Stranding {
         !self.secrets.is_empty()
     }
 
+    /// Returns the response to send instead of `packet`, if that is about a stranded roll's receipt.
+    pub(super) fn void_receipt(&self, packet: &Packet) -> Option<Packet> {
+        let Packet::Light(answer) = packet else { return None };
+        let Subject::Receipt { table, round, player: None } = answer.subject else { return None };
+        let found = Found::Receipt(self.receipts.get(&(table, round))?.clone()?.into());
+        Some(Packet::Light(LightAnswer { found, ..answer.clone() }))
+    }
+
     /// Returns the greeting to send instead of `packet`, if that is one.
     pub(super) fn greeting(&self, packet: &Packet) -> Option<Packet> {
         let greeting = |rules: u32| {
@@ -77,6 +91,7 @@ impl Hostile {
             secrets: BTreeMap::new(),
             choices: BTreeMap::new(),
             released: BTreeSet::new(),
+            receipts: BTreeMap::new(),
         });
     }
 
@@ -93,14 +108,18 @@ impl Hostile {
                 let draw = |rng: &mut Rng| (rng.below(kinds as u64) | rng.below(256) << 8) as u32;
                 decisions.choose(self.place, &mut self.rng, draw)
             });
+            let PendingRoll { epoch, key_version, view, table, round } = roll;
+            let coin = CoinId { network: self.forger.context.network, epoch, key_version, view };
+            let share = || secret.coin_share(&coin.input());
+            let node = &self.inner[0];
+            if node.state().stranded_rolls().any(|it| *it == roll) {
+                let receipt = || node.receipt_with(&roll, (secret.index(), share()));
+                stranding.receipts.entry((table, round)).or_insert_with(receipt);
+            }
             if let Some(to) = self.recipient(&roll, choice)
                 && stranding.released.insert(roll.view)
             {
-                let PendingRoll { epoch, key_version, view, .. } = roll;
-                let coin =
-                    CoinId { network: self.forger.context.network, epoch, key_version, view };
-                let share = secret.coin_share(&coin.input());
-                let packet = Packet::Share { view, key, index: secret.index(), share };
+                let packet = Packet::Share { view, key, index: secret.index(), share: share() };
                 self.following = "bad-shares";
                 self.followed("released a withheld share");
                 self.inner[0].release(now, Outgoing::new(to, &packet));

@@ -38,8 +38,13 @@ impl Checks {
     /// older rules to some validators, which then refuse the block at once (`epochs.md`, "First change").
     pub(super) fn saw_proposal(&mut self, block: &Block) {
         if block.is_closing() && block.header.epoch == Epoch(0) && !self.faulty.is_empty() {
-            self.timeouts.entered.insert(block.header.view, None);
+            self.excuse_view(block.header.view);
         }
+    }
+
+    /// Exempts a view whose block sound validators may refuse at once.
+    pub(crate) fn excuse_view(&mut self, view: View) {
+        self.timeouts.entered.insert(view, None);
     }
 
     /// Checks a sound validator's vote to nullify a view.

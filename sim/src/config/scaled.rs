@@ -18,10 +18,21 @@ pub(crate) enum Scaled {
     Timers,
     /// The work in a block.
     BlockWork,
+    /// The wait for the attestations of a new dice key.
+    KeyWait,
+    /// The table slots that are not reserved.
+    TableSlots,
 }
 
 impl Scaled {
-    const ALL: [Self; 4] = [Self::Budgets, Self::Capacities, Self::Timers, Self::BlockWork];
+    const ALL: [Self; 6] = [
+        Self::Budgets,
+        Self::Capacities,
+        Self::Timers,
+        Self::BlockWork,
+        Self::KeyWait,
+        Self::TableSlots,
+    ];
 
     pub(crate) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.name() == name)
@@ -34,6 +45,8 @@ impl Scaled {
             Self::Capacities => Some(LimitGroup::Capacities),
             Self::Timers => Some(LimitGroup::Timers),
             Self::BlockWork => Some(LimitGroup::BlockWork),
+            Self::KeyWait => Some(LimitGroup::KeyWait),
+            Self::TableSlots => Some(LimitGroup::TableSlots),
         }
     }
 
@@ -43,6 +56,8 @@ impl Scaled {
             Self::Capacities => "small-capacities",
             Self::Timers => "short-timers",
             Self::BlockWork => "small-blocks",
+            Self::KeyWait => "short-key-wait",
+            Self::TableSlots => "few-table-slots",
         }
     }
 }

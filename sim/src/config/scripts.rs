@@ -18,11 +18,19 @@ pub(crate) enum Script {
     Overload,
     /// If no roll has been settled by the end of the recovery, a player makes one.
     FirstRoll,
+    /// Validators leave the removal of a faulty dealer to their owners.
+    ManualRemoval,
 }
 
 impl Script {
-    const ALL: [Self; 5] =
-        [Self::StrandedRoll, Self::KeySync, Self::KeyFork, Self::Overload, Self::FirstRoll];
+    const ALL: [Self; 6] = [
+        Self::StrandedRoll,
+        Self::KeySync,
+        Self::KeyFork,
+        Self::Overload,
+        Self::FirstRoll,
+        Self::ManualRemoval,
+    ];
 
     pub(crate) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.name() == name)
@@ -35,6 +43,7 @@ impl Script {
             Self::KeyFork => "key-fork",
             Self::Overload => "overload",
             Self::FirstRoll => "first-roll",
+            Self::ManualRemoval => "manual-removal",
         }
     }
 }

@@ -93,6 +93,10 @@ const MORE_STATES: &[&str] = &[
     "receipt of a redrawn roll verified",
     "released a withheld share",
     "dice withheld",
+    "roll under an unconfirmed key",
+    "dealer's removal approved automatically",
+    "dealer's removal left to the owners",
+    "offered the receipt of a pending roll",
     // Fallbacks that succeeded.
     "key fetched through a relay",
     "epoch ends fetched through a relay",
@@ -127,6 +131,8 @@ const MORE_STATES: &[&str] = &[
     "table abandoned",
     "settlement limit reached",
     "house roll limit reached",
+    "reserved table slot withheld",
+    "reserved table slot used",
 ];
 
 fn states() -> impl Iterator<Item = &'static str> {

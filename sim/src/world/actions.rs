@@ -68,6 +68,7 @@ impl World {
             }
             self.check_duties(place);
             self.note_withheld(place);
+            self.check_policies(place);
         }
         self.try_restart(place);
         self.rearm(place);
@@ -108,6 +109,10 @@ impl World {
                             let leads = self.checks.leader(place, vote.view()) == Some(place);
                             self.recorder.vote(self.now, place, &vote, leads);
                             if !faulty && matches!(vote.statement, Statement::Nullify { .. }) {
+                                if node.awaits_attestations() {
+                                    // Drifting clocks disagree about the end of a short wait.
+                                    self.checks.excuse_view(vote.view());
+                                }
                                 self.checks.gave_up(self.now, place, vote.view());
                             }
                         }

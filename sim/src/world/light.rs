@@ -75,6 +75,16 @@ impl World {
         outcome.err()
     }
 
+    /// Starts a query at a light node, if it is running.
+    pub(super) fn query(&mut self, place: usize, subject: Subject) {
+        let it = &mut self.places[place];
+        let Some(Process::Light(node)) = &mut it.process else { return };
+        if let Ok(question) = node.ask(it.clock.local(self.now), subject) {
+            it.client.questions.insert(question, subject);
+        }
+        self.carry_out(place);
+    }
+
     /// Subscribes to a light node's account, and to a table with its game and rolls. A third of the
     /// processes never subscribe.
     pub(super) fn subscribe(&mut self, place: usize) {

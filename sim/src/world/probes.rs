@@ -66,7 +66,11 @@ pub(super) fn require_first_roll(
         Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
     };
     let is_due = world.config.has_script(Script::FirstRoll) && !has_rolled(world);
-    let Some(player) = core.iter().copied().max_by_key(balance).filter(|_| is_due) else {
+    let has_slot = |place: &usize| {
+        !world.config.is_scaled(Scaled::TableSlots) || world.checks.validating().contains(place)
+    };
+    let richest = core.iter().copied().filter(has_slot).max_by_key(balance);
+    let Some(player) = richest.filter(|_| is_due) else {
         return Ok(());
     };
     world.count("roll probe started");

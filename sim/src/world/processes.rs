@@ -91,6 +91,7 @@ impl World {
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
             node.begin_with_rules(self.owners.first_rules);
+            node.set_dealer_removal(!self.config.has_script(Script::ManualRemoval));
             if self.config.offloading && self.jobs.draw_use() {
                 node.enable_offloading();
             }

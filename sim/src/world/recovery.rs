@@ -13,8 +13,8 @@ use bitcraps_protocol::node::Node;
 
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
-use super::stranded::{has_stranded_rolls, require_containment};
-use super::{MANY_PLACES, World, exclusion, probes};
+use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
+use super::{MANY_PLACES, World, exclusion, policies, probes};
 use crate::checks::{Check, Violation};
 use crate::config::Config;
 use crate::plan::{self, Roles};
@@ -54,9 +54,11 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     }
     require_room(world, &core)?;
     world.is_playing = false;
+    policies::require_end_of_key_wait(world, &core)?;
     require_dice(world, &core)?;
     require_closed(world, &core)?;
     probes::require_first_roll(world, &core)?;
+    world.query_stranded_receipts();
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
     exclusion::run(world, &mut core)
@@ -162,11 +164,14 @@ fn require_progress(
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);
+    let mut is_contained = false;
     while world.owners.waits(world) || has_stranded_rolls(world) {
         if has_stranded_rolls(world) && !world.owners.redraws() {
-            require_containment(world, core)?;
-            world.allow_redraws();
-            start = world.checks.tally.height;
+            if !std::mem::replace(&mut is_contained, true) || is_freezing(world) {
+                require_containment(world, core)?;
+                start = world.checks.tally.height;
+            }
+            require_removal(world, core)?;
         }
         let height = world.checks.tally.height;
         if world.owners.progress() != made {
@@ -190,7 +195,8 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
             }
         }
         Deadline::new(world, core, 0).wait(world, core, |world| {
-            let is_stuck = world.checks.tally.height == height && world.owners.waits(world);
+            let is_due = world.owners.waits(world) || has_stranded_rolls(world);
+            let is_stuck = world.checks.tally.height == height && is_due;
             is_stuck.then(|| "no block is made while the validators change".to_owned())
         })?;
     }

@@ -12,7 +12,7 @@ use crate::queue::Queue as _;
 use crate::recorder::Kind;
 
 /// Time between two reports of the wall clock to a node.
-const WALL_CLOCK_MICROS: u64 = 10_000_000;
+pub(super) const WALL_CLOCK_MICROS: u64 = 10_000_000;
 
 /// An event in the queue.
 #[derive(Clone, Debug)]

@@ -1,16 +1,21 @@
 //! The recovery step for rolls that wait for a retired dice key: they must not stop other tables,
-//! and only a quorum may have them redrawn.
+//! and only a quorum may have them redrawn. Validators do that by themselves, unless it is turned off.
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::chain::{Operation, State};
+use bitcraps_protocol::chain::{Operation, State, rules};
 use bitcraps_protocol::event::Command;
+use bitcraps_protocol::light::Subject;
 
 use super::World;
 use super::deadline::Deadline;
 use crate::checks::{Check, Violation};
+use crate::config::Script;
 use crate::oracle::FREEZE_VIEWS;
 use crate::owners::{chief, empty_change};
+
+/// The time for which validators must leave a frozen roll to their owners, if they are told to.
+const MANUAL_REMOVAL_US: u64 = 1_000_000;
 
 /// Waits until every stranded roll is settled or frozen. If the owners want no change, the hostile
 /// validators meanwhile propose their own removal, which must not make the next epoch ready.
@@ -24,6 +29,7 @@ pub(super) fn require_containment(
     for place in world.roles.byzantine.clone().into_iter().filter(|_| is_calm) {
         world.submit(place, Command::Operate(Operation::Propose { change: empty_change().into() }));
     }
+    world.query_stranded_receipts();
     while is_freezing(world) {
         let height = world.checks.tally.height;
         Deadline::new(world, core, 0).wait(world, core, |world| {
@@ -34,12 +40,67 @@ pub(super) fn require_containment(
             let is_ready = state.council().is_some_and(|it| it.is_ready(state.next_generation()));
             is_ready && state.meta().epoch == epoch
         });
-        if is_calm && stops_dice && has_stranded_rolls(world) {
+        let is_removal_due = is_removal_automatic(world) && !is_freezing(world);
+        if is_calm && stops_dice && has_stranded_rolls(world) && !is_removal_due {
             let message = "a faulty dealer has stopped the dice at every table".to_owned();
             return Err(world.failure(Check::Liveness, None, message));
         }
     }
     Ok(())
+}
+
+/// Requires that the validators approve the removal of a frozen roll's dealer by themselves. If that
+/// is turned off or needs an upgrade, requires that they do not, and lets the owners act.
+pub(super) fn require_removal(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let is_stuck = |world: &World| {
+        let is_preparing = newest(world).is_some_and(|it| it.next_generation().is_some());
+        has_stranded_rolls(world) && !is_freezing(world) && !is_preparing
+    };
+    let is_unattended = is_stuck(world) && !world.owners.waits(world);
+    let epoch = world.owners.epoch();
+    let has_begun = |world: &World| {
+        world.owners.epoch() > epoch
+            || newest(world).is_some_and(|it| it.next_generation().is_some())
+    };
+    if !is_removal_automatic(world) {
+        if is_unattended && world.config.has_script(Script::ManualRemoval) {
+            world.run_for(MANUAL_REMOVAL_US)?;
+            if has_stranded_rolls(world) && has_begun(world) {
+                let message = "validators remove a dealer although that is turned off".to_owned();
+                return Err(world.failure(Check::Client, None, message));
+            }
+            world.count("dealer's removal left to the owners");
+        }
+        world.allow_redraws();
+    } else if is_unattended {
+        Deadline::new(world, core, 0).wait(world, core, |world| {
+            is_stuck(world).then(|| "the validators do not remove a faulty dealer".to_owned())
+        })?;
+        if has_begun(world) {
+            world.count("dealer's removal approved automatically");
+        }
+    }
+    Ok(())
+}
+
+fn is_removal_automatic(world: &World) -> bool {
+    !world.config.has_script(Script::ManualRemoval)
+        && newest(world).is_some_and(|state| state.rules() >= rules::REDRAW)
+}
+
+impl World {
+    /// Lets the light nodes request the receipts of the rolls that are stranded or were redrawn. A
+    /// hostile dealer responds with those of their first coins.
+    pub(super) fn query_stranded_receipts(&mut self) {
+        let stranded = newest(self).into_iter().flat_map(State::stranded_rolls);
+        let mut rolls = self.unconfirmed.redrawn.clone();
+        rolls.extend(stranded.map(|roll| (roll.table, roll.round)));
+        for place in self.config.full_places()..self.config.member_places() {
+            for (table, round) in rolls.iter().copied() {
+                self.query(place, Subject::Receipt { table, round, player: None });
+            }
+        }
+    }
 }
 
 /// Whether a roll is stranded in the newest state of any sound node.
@@ -48,7 +109,7 @@ pub(crate) fn has_stranded_rolls(world: &World) -> bool {
 }
 
 /// Whether a stranded roll is not frozen yet.
-fn is_freezing(world: &World) -> bool {
+pub(super) fn is_freezing(world: &World) -> bool {
     chief(world).and_then(|place| world.node(place)).is_some_and(|node| {
         node.state().stranded_rolls().any(|it| node.header().view.0 < it.view.0 + FREEZE_VIEWS)
     })

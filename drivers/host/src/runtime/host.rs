@@ -103,7 +103,13 @@ impl Host {
         let lock = Lock::take(data_dir.directory())?;
         let (genesis, clock) = (options.genesis.clone(), Clock::start());
         let card = ValidatorCard::new(&options.keypair, options.proof);
-        let (machine, recovery) = load(options, &clock)?;
+        let (mut machine, recovery) = load(options, &clock)?;
+        if let Machine::Full(node) = &mut machine
+            && !data_dir.removes_dealers()?
+        {
+            node.set_dealer_removal(false);
+            tracing::info!("faulty dealers are not removed automatically; see --remove-dealers");
+        }
         let Some(recovery) = recovery else {
             return Self::run(machine, None, NO_JOURNAL, clock, data_dir, lock);
         };

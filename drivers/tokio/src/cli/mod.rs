@@ -93,6 +93,10 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
+    // The released configuration types have no room for it, so it is stored like the node's role.
+    if let Some(choice) = cli.node_flags().and_then(|flags| flags.remove_dealers.as_deref()) {
+        DataDir::new(&config.data_dir.value).set_removes_dealers(choice == "on")?;
+    }
     let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
     log::start(&config, is_quiet.then_some(QUIET_LOG));
     let runtime = start_runtime()?;

@@ -167,6 +167,23 @@ fn a_connection_lasts_no_longer_than_a_session_may() {
 
 /// Each value and where it comes from, in all the ways in which it can be set.
 #[test]
+fn the_choice_of_removing_dealers_is_remembered() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let is_off = |flags: &[&str]| {
+        let log = directory.path().join("log");
+        let mut node =
+            command(&home, &[&["node", "--listen", "off", "--lan", "off"], flags].concat());
+        node.stderr(std::fs::File::create(&log).unwrap());
+        assert_stops_in_time(Process::spawn_ready(&mut node));
+        std::fs::read_to_string(log).unwrap().contains("not removed automatically")
+    };
+    let starts = [&[][..], &["--remove-dealers", "off"], &[], &["--remove-dealers", "on"], &[]];
+    assert_eq!(starts.map(is_off), [false, true, true, false, false]);
+    assert_eq!(run(&home, &["node", "--remove-dealers", "no"]).status.code(), Some(2));
+}
+
+#[test]
 fn the_settings_say_where_they_come_from() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("bitcraps.toml"), "links = 7\nprofile = 'server'")

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::receipt::{Asked, Receipt, Step, Trust};
+use bitcraps_protocol::receipt::{Asked, REDRAW_CAVEAT, Receipt, Step, Trust};
 use serde_json::Value;
 
 use crate::cli::BITCRAPS;
@@ -75,9 +75,17 @@ fn kept_receipts_of_each_version_convince_both_verifiers() {
         let (text, code) =
             stdout_and_code(&[&["verify", file.to_str().unwrap()], &arguments[..]].concat());
         assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
+        let has_caveat = text.contains(REDRAW_CAVEAT);
+        assert_eq!(text.contains(&format!("`bitcraps receipt {roll} --anybody`")), has_caveat);
+        assert_eq!(
+            has_caveat,
+            text.contains("3 of 4 make") && !text.contains("INSECURE"),
+            "{text}"
+        );
         if let Some(python) = &python {
             let (text, code) = verify_in_python(python, &file, &arguments);
             assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
+            assert_eq!(text.contains(REDRAW_CAVEAT), has_caveat, "{text}");
         }
     }
 }

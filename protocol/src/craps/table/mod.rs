@@ -343,6 +343,12 @@ impl Table {
         Some(self.terms(bet).works(&wager))
     }
 
+    /// The dice of a round, if it is among the last [`Table::HISTORY`].
+    pub(crate) fn dice_of(&self, round: Round) -> Option<Dice> {
+        let age = usize::try_from(self.round.0.checked_sub(round.0)?).ok()?;
+        self.history.get(self.history.len().checked_sub(age)?).copied()
+    }
+
     /// The last [`Table::HISTORY`] rolls, oldest first.
     pub fn history(&self) -> impl Iterator<Item = Dice> {
         self.history.iter().copied()

@@ -113,8 +113,9 @@ impl Node {
     pub(super) fn assemble(setup: Setup, identity: LocalIdentity, hooks: Hooks, now: Time) -> Self {
         let Setup { genesis, keypair, proof, seed, config, keys, .. } = setup;
         let rng = Rng::new(seed);
-        let chain = Chain::with_hooks(&genesis, hooks.clone())
+        let mut chain = Chain::with_hooks(&genesis, hooks.clone())
             .with_idle_interval(config.consensus.idle_quiet);
+        chain.set_policies(true);
         let network = chain.network();
         let context = Context { network, epoch: Epoch(0) };
         let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();

@@ -97,6 +97,7 @@ impl Node {
 
     /// Executes a block, unless the chain has already done so.
     pub(super) fn execute(&mut self, block: &Block) -> Result<(), Invalid> {
+        self.chain.set_clock(self.wall_clock());
         let verdict = self.chain.check(&block.header, &block.body);
         #[cfg(feature = "simulation")]
         verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
@@ -151,5 +152,6 @@ impl Node {
         self.report_settled(effects.settled);
         self.submit_accusations();
         self.continue_upgrade();
+        self.continue_removal();
     }
 }

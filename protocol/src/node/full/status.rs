@@ -6,7 +6,9 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::Node;
+use super::epochs::removal::automatic_removal;
 use crate::beacon::generation::{Generation, Stage};
+use crate::beacon::threshold;
 use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
@@ -97,7 +99,15 @@ impl Node {
         if reason.is_empty() && self.is_at_stranded_table() {
             return describe_stranded(self.chain.state()).unwrap_or_default();
         }
-        reason
+        if reason.is_empty() { self.describe_key_wait().unwrap_or_default() } else { reason }
+    }
+
+    /// Describes the wait for the attestations of a new dice key, if rolls wait for them.
+    fn describe_key_wait(&self) -> Option<String> {
+        self.chain.rolls_wait_until(&self.chain.finalized().0)?;
+        let generation = self.chain.state().generation()?;
+        let missing = missing_validators(generation.members.len(), &generation.attested);
+        Some(format!("the dice wait up to a minute for {missing} to confirm the new dice key"))
     }
 
     fn is_at_stranded_table(&self) -> bool {
@@ -115,10 +125,22 @@ pub(super) fn describe_stranded(state: &State) -> Option<String> {
         0 => String::new(),
         count => format!(" (and at {count} more)"),
     };
-    let remedy = match state.rules() {
+    let mut remedy = match state.rules() {
         rules::REDRAW.. => format!("approve `bitcraps network change --remove {dealer}`"),
         _ => "run `bitcraps network upgrade`".to_string(),
     };
+    if let Some((change, council)) = automatic_removal(state).zip(state.council()) {
+        remedy.push_str(
+            ". Validators do so by themselves within about two minutes, unless they run release \
+             0.4.0 or `--remove-dealers off`",
+        );
+        let remaining = council.after(&change).map_or(0, |cards| cards.len());
+        if usize::from(threshold(remaining)) == remaining {
+            remedy.push_str(&format!(
+                ". The remaining {remaining} must then all stay online until you add a validator"
+            ));
+        }
+    }
     Some(format!(
         "the roll at table {}{others} is stuck, because validator {dealer} dealt an invalid share \
          of the dice key; it is redrawn once a quorum of validators {remedy}",
@@ -127,7 +149,7 @@ pub(super) fn describe_stranded(state: &State) -> Option<String> {
 }
 
 /// Returns the number of usable shares of a dice key, and a description of its state.
-fn describe_generation(generation: &Generation, members: usize, threshold: u16) -> (usize, String) {
+fn describe_generation(generation: &Generation, members: usize, needed: u16) -> (usize, String) {
     let attested = generation.attested.len();
     match generation.stage {
         Stage::Dealing { .. } => {
@@ -139,7 +161,7 @@ fn describe_generation(generation: &Generation, members: usize, threshold: u16) 
         }
         Stage::Active => {
             let mut state = format!(
-                "in use: {attested} of {members} validators have a usable share, and {threshold} \
+                "in use: {attested} of {members} validators have a usable share, and {needed} \
                  shares make a roll"
             );
             if attested < members {

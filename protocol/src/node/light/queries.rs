@@ -7,6 +7,8 @@
 //!
 //! Proofs of a later epoch cannot be verified until this epoch's end is known. While that is being
 //! requested, a query that every peer has failed waits, and starts again in the new epoch.
+//!
+//! A peer whose receipt may be of a redrawn roll must also prove the roll's table; see [`Settlement`].
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -15,11 +17,14 @@ use core::time::Duration;
 use super::LightNode;
 use super::outbox::POLL_INTERVAL;
 use crate::block::{Header, Height};
-use crate::chain::StateKey;
-use crate::event::{LinkId, Notice};
-use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Subject};
+use crate::chain::{StateEntry, StateKey};
+use crate::event::{Fault, LinkId, Notice};
+use crate::light::{
+    Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Settlement, Subject,
+};
 use crate::node::common::output::{LightOutput, NoProof, QuestionId};
 use crate::node::common::packet::{Packet, READS_SLICES};
+use crate::receipt::{Receipt, Trust};
 use crate::time::Time;
 
 /// The number of entries above which a full bucket is a wasteful proof of absence.
@@ -61,6 +66,11 @@ pub(super) struct Query {
     request: Option<(LinkId, Height, Time)>,
     tried: BTreeSet<LinkId>,
     last_error: NoProof,
+    /// The receipt whose table was requested last.
+    receipt: Option<Proven>,
+    /// Of the receipts that no table could confirm, that of the highest block, which supersedes the
+    /// others. It is the answer once all peers have been tried.
+    unconfirmed: Option<(Height, Proven)>,
 }
 
 impl LightNode {
@@ -92,6 +102,8 @@ impl LightNode {
             request: None,
             tried: BTreeSet::new(),
             last_error: NoProof::NoNeighbour,
+            receipt: None,
+            unconfirmed: None,
         };
         self.queries.insert(id, query);
         id
@@ -166,9 +178,9 @@ impl LightNode {
                 }
                 // The query has timed out, or all peers have been tried.
                 None if is_over || (query.last_error != NoProof::NoNeighbour && !awaits_end) => {
-                    let last_error = query.last_error;
+                    let answer = query.unconfirmed.take().map(|it| it.1).ok_or(query.last_error);
                     self.queries.remove(&id);
-                    self.answer(id, Err(last_error));
+                    self.answer(id, answer);
                 }
                 None => {}
             }
@@ -222,7 +234,7 @@ impl LightNode {
         match judged {
             Ok(Judged::Proven(proven)) => {
                 self.mutes.note(&subject, &proven);
-                ids.into_iter().for_each(|id| self.complete(id, &proven));
+                ids.into_iter().for_each(|id| self.complete(id, link, &proven));
             }
             Ok(Judged::Nothing(lack)) => self.retry_elsewhere(&ids, NoProof::Lack(lack)),
             Err(Lie::Unproven(fault)) => {
@@ -234,13 +246,26 @@ impl LightNode {
     }
 
     /// Answers a query with the proven response to its request.
-    fn complete(&mut self, id: QuestionId, proven: &Proven) {
+    fn complete(&mut self, id: QuestionId, link: LinkId, proven: &Proven) {
         if matches!(proven, Proven::Entry(_, None)) && self.internal.get(&id).is_some_and(is_end) {
             // This proves only that the epoch had not ended at this peer's height.
             return self.retry_elsewhere(&[id], NoProof::Lack(Lack::Behind));
         }
+        let is_unsure = matches!(proven, Proven::Receipt(it, _) if self.may_be_redrawn(it));
         let Some(query) = self.queries.get_mut(&id) else { return };
         let answer = match proven {
+            Proven::Receipt(_, roll) if is_unsure => {
+                let subject = Subject::Entry(StateKey::Table(roll.table));
+                query.asked = subject;
+                query.receipt = Some(proven.clone());
+                // Any state after the settlement will do.
+                query.request = Some((link, Height(0), self.now + REQUEST_TIMEOUT));
+                let above = self.follower.height();
+                return self.unicast(link, &Packet::AskLight(Question { above, subject }));
+            }
+            Proven::Entry(header, entry) if query.asked != query.subject => {
+                return self.confirm(id, link, header, entry.as_deref());
+            }
             Proven::Headers(header) if query.asked != query.subject => {
                 if request_for(query.subject, &self.follower) == query.subject {
                     // The rules have changed meanwhile.
@@ -253,6 +278,43 @@ impl LightNode {
         };
         self.queries.remove(&id);
         self.answer(id, Ok(answer));
+    }
+
+    /// Whether a valid receipt has to be compared with its table.
+    pub(super) fn may_be_redrawn(&self, receipt: &Receipt) -> bool {
+        receipt.may_be_redrawn(Trust::Genesis(self.follower.genesis()))
+    }
+
+    /// Compares a query's receipt with the `entry` of its table. Both are from `link`.
+    fn confirm(
+        &mut self,
+        id: QuestionId,
+        link: LinkId,
+        header: &Header,
+        entry: Option<&StateEntry>,
+    ) {
+        let Some(query) = self.queries.get_mut(&id) else { return };
+        let Some(Proven::Receipt(receipt, roll)) = query.receipt.take() else { return };
+        let settlement = Settlement::of(&roll, header, entry);
+        let height = roll.header.height;
+        let proven = Proven::Receipt(receipt, roll);
+        match settlement {
+            Settlement::Confirmed => {
+                self.queries.remove(&id);
+                self.answer(id, Ok(proven));
+            }
+            Settlement::Void => {
+                self.retry_elsewhere(&[id], NoProof::Lied);
+                self.penalise(link, Fault::BadBlock);
+            }
+            Settlement::Pending => self.retry_elsewhere(&[id], NoProof::Lack(Lack::Unsettled)),
+            Settlement::Unknown => {
+                if query.unconfirmed.as_ref().is_none_or(|(highest, _)| *highest < height) {
+                    query.unconfirmed = Some((height, proven));
+                }
+                self.retry_elsewhere(&[id], NoProof::Lack(Lack::Behind));
+            }
+        }
     }
 
     /// Requests compact proofs of absence from a peer, the first time that its response shows a
@@ -270,7 +332,11 @@ impl LightNode {
 
     /// Queries the end of the current epoch, unless that query is pending.
     pub(super) fn request_epoch_end(&mut self) {
-        let subject = Subject::Entry(StateKey::End(self.follower.epoch()));
+        self.request_once(Subject::Entry(StateKey::End(self.follower.epoch())));
+    }
+
+    /// Starts a query for this node's own use, unless it is pending.
+    pub(super) fn request_once(&mut self, subject: Subject) {
         if self.internal.values().all(|pending| *pending != subject) {
             let id = self.add_query(subject);
             self.internal.insert(id, subject);
@@ -325,7 +391,12 @@ impl LightNode {
         match self.internal.remove(&question) {
             // Any peer can start this query, and its failure would delay the outbox's queries.
             Some(subject) if is_end(&subject) => {}
-            Some(subject) => self.outbox.on_proof(&subject, &answer),
+            Some(subject) => {
+                self.outbox.on_proof(&subject, &answer);
+                if let Ok(proven) = answer {
+                    self.subscriber.report_receipt(subject, proven);
+                }
+            }
             None => self.outputs.push_back(LightOutput::Answer { question, answer }),
         }
     }

@@ -15,8 +15,8 @@ use crate::chain::{StateEntry, StateKey, TableId};
 use crate::craps::{Round, Table};
 use crate::event::{Fault, LinkId};
 use crate::light::{
-    Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Subject,
-    Subscription, is_page_endpoint,
+    Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Settlement,
+    Subject, Subscription, is_page_endpoint,
 };
 use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::PUSH_PROBE;
@@ -30,10 +30,15 @@ const LEASE: Duration = Duration::from_secs(15);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The work charged to a link for a receipt, in multiples of a header's: a quorum's signatures.
 const RECEIPT_COST: usize = 3;
+/// The work charged for a receipt that causes a query: what full nodes charge this node for it.
+const QUERY_COST: u64 = 1000;
 /// The work charged for a directory. A full node sends at most one per second.
 const DIRECTORY_COST: u64 = 500;
 /// The number of rounds that are remembered, and of receipts that wait for the driver.
 const ROUNDS: usize = 2 * Table::HISTORY;
+
+/// The entries of a push, by key; `None` for an absent one.
+type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
 
 /// The subscribed subjects, and their state at each peer.
 #[derive(Debug, Default)]
@@ -103,7 +108,18 @@ impl Subscriber {
         self.keys.is_empty() && self.table.is_none()
     }
 
-    fn report_receipt(&mut self, subject: Subject, round: Round, proven: Proven) {
+    /// Whether a round of the subscribed table is neither reported nor too old.
+    fn is_new(&self, round: Round) -> bool {
+        let is_forgotten = self.rounds.len() == ROUNDS && self.rounds.first() > Some(&round);
+        !is_forgotten && !self.rounds.contains(&round)
+    }
+
+    /// Reports a proof, if it is a new receipt of the subscribed table.
+    pub(super) fn report_receipt(&mut self, subject: Subject, proven: Proven) {
+        let Subject::Receipt { table, round, .. } = subject else { return };
+        if self.table != Some(table) || !self.is_new(round) {
+            return;
+        }
         self.rounds.insert(round);
         if self.rounds.len() > ROUNDS {
             self.rounds.pop_first();
@@ -157,7 +173,8 @@ impl LightNode {
     ///
     /// The entries of all keys are reported together, with one header, whether or not they have
     /// changed. They replace entries that were not polled, and are never older than earlier ones.
-    /// Each receipt is reported once.
+    /// Each receipt is reported once. With four or more validators, it takes a query unless the
+    /// table's key is subscribed too.
     pub fn poll_update(&mut self) -> Option<(Subject, Proven)> {
         self.subscriber.updates.pop_front()
     }
@@ -271,39 +288,58 @@ impl LightNode {
         let entries = proofs.map(|(proof, key)| proof.verify(key, &root, previous.next()));
         let entries: Vec<_> = entries.collect::<Option<_>>().ok_or(invalid)?;
         (feed.sequence, feed.previous) = (Some(sequence + 1), Some((root, entries.clone())));
-        let entries = feed.keys.iter().copied().zip(entries).collect();
+        let entries: Entries = feed.keys.iter().copied().zip(entries).collect();
         if header.height >= feed.least {
             (feed.least, feed.has_lease) = (self.follower.height(), true);
             feed.renew_at = Some(self.now + LEASE);
         }
-        receipts.into_vec().into_iter().try_for_each(|it| self.on_pushed_receipt(it))?;
+        for receipt in receipts.into_vec() {
+            self.on_pushed_receipt(link, receipt, &header, &entries)?;
+        }
         self.subscriber.saw_no_roll |= self.subscriber.rounds.is_empty();
         self.report_entries(&header, entries);
         Ok(())
     }
 
-    fn on_pushed_receipt(&mut self, receipt: Receipt) -> Result<(), Lie> {
+    fn on_pushed_receipt(
+        &mut self,
+        link: LinkId,
+        receipt: Receipt,
+        header: &Header,
+        entries: &Entries,
+    ) -> Result<(), Lie> {
         let (table, round, it) = (receipt.claim.table, receipt.claim.round, &self.subscriber);
         if it.table != Some(table) {
             return Err(Lie::Unproven(Fault::Unsolicited));
         }
-        let is_forgotten = it.rounds.len() == ROUNDS && it.rounds.first() > Some(&round);
-        if is_forgotten || it.rounds.contains(&round) {
+        if !it.is_new(round) {
             return Ok(());
         }
         let subject = Subject::Receipt { table, round, player: None };
         let answer = LightAnswer { subject, trail: None, found: Found::Receipt(Box::new(receipt)) };
-        if let Judged::Proven(proven) = self.follower.judge(&subject, Height(0), answer)? {
-            self.subscriber.report_receipt(subject, round, proven);
+        let Judged::Proven(proven) = self.follower.judge(&subject, Height(0), answer)? else {
+            return Ok(());
+        };
+        let settlement = match &proven {
+            Proven::Receipt(receipt, roll) if self.may_be_redrawn(receipt) => {
+                let entry = entries.get(&StateKey::Table(table));
+                entry.map_or(Settlement::Unknown, |it| Settlement::of(roll, header, it.as_deref()))
+            }
+            Proven::Headers(_) | Proven::Entry(..) | Proven::Receipt(..) => Settlement::Confirmed,
+        };
+        match settlement {
+            Settlement::Confirmed => self.subscriber.report_receipt(subject, proven),
+            Settlement::Void => return Err(Lie::Unproven(Fault::BadBlock)),
+            Settlement::Unknown if self.internal.len() < ROUNDS => {
+                self.mesh.charge(self.now, link, Work::Requests, QUERY_COST);
+                self.request_once(subject);
+            }
+            Settlement::Pending | Settlement::Unknown => {}
         }
         Ok(())
     }
 
-    fn report_entries(
-        &mut self,
-        header: &Header,
-        mut entries: BTreeMap<StateKey, Option<Box<StateEntry>>>,
-    ) {
+    fn report_entries(&mut self, header: &Header, mut entries: Entries) {
         let it = &mut self.subscriber;
         if header.height < it.height || (header.height == it.height && it.has_reported) {
             return;

@@ -36,6 +36,10 @@ impl Aim {
 }
 
 const STRANDED_ROLL: Aim = Aim::new("stranded roll", &["frozen roll carried over"]);
+const DEALER_REMOVAL: Aim = Aim::new(
+    "stranded roll",
+    &["frozen roll carried over", "dealer's removal approved automatically"],
+);
 const KEY_SYNC: Aim =
     Aim::new("key sync", &["key fetched through a relay", "epoch ends fetched through a relay"]);
 const MISSED_KEY: Aim = Aim::new("missed key", &["key verified with fetched epoch ends"]);
@@ -68,7 +72,8 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
     let seed = drawn.seed;
     let rng = &mut root(seed).fork("drawn aim");
     Some(match seed % SLOTS * STRIDE % SLOTS {
-        0 | 12 => (stranded_roll(drawn, rules::NEWEST, rng), STRANDED_ROLL),
+        0 => (automatic_removal(drawn, rng), DEALER_REMOVAL),
+        12 => (removal_by_owners(drawn, rng), STRANDED_ROLL),
         24 => (stranded_roll(drawn, rules::HOSTED, rng), STRANDED_ROLL),
         36 => (stranded_roll(drawn, rules::COUNCIL, rng), STRANDED_ROLL),
         48 => (stranded_roll(drawn, rules::FIRST, rng), STRANDED_ROLL),
@@ -142,6 +147,20 @@ fn stranded_roll(drawn: &Config, first_rules: u32, rng: &mut Rng) -> Config {
     let roles = Roles::drawn(&config, &root(config.seed));
     let place = plan::first_honest(&roles) as u16;
     config.timeline = vec![(0, TimedFault::Crash { place, kept_permille: 0, lied: 0 })];
+    config
+}
+
+/// The validators free the roll without their owners. A light node asks for its receipt.
+fn automatic_removal(drawn: &Config, rng: &mut Rng) -> Config {
+    Config { changes: 0, light: 1, players: 2, ..stranded_roll(drawn, rules::NEWEST, rng) }
+}
+
+/// The owners free the roll: they have turned the automatic removal off, or race it with a change.
+fn removal_by_owners(drawn: &Config, rng: &mut Rng) -> Config {
+    let mut config = stranded_roll(drawn, rules::NEWEST, rng);
+    if config.changes == 0 {
+        config.add_script(Script::ManualRemoval);
+    }
     config
 }
 

@@ -32,6 +32,10 @@ impl Config {
         };
         config.offloading = root(seed).fork("drawn offloading").below(2) == 0;
         config.add_script(Script::FirstRoll);
+        // Other runs are over before the real wait, and would have no rolls.
+        if !config.has_script(Script::StrandedRoll) {
+            config.scale(Scaled::KeyWait);
+        }
         (config, aim)
     }
 
@@ -157,6 +161,8 @@ impl Config {
         }
         if rng.below(4) == 0 && is_hosted {
             self.scale(Scaled::BlockWork);
+        } else if rng.below(3) == 0 && self.players > 0 && self.byzantine + self.changes == 0 {
+            self.scale(Scaled::TableSlots);
         }
     }
 

@@ -84,8 +84,9 @@ pub struct Options {
     #[arg(long = "strategy", value_name = "NAME")]
     pub strategies: Vec<String>,
     /// Inject this flaw into the core of every node; see `canary`. Also takes limits to scale down:
-    /// small-budgets, small-capacities, short-timers or small-blocks; and scripts that lead to a rare
-    /// state: stranded-roll, key-sync, key-fork, overload or first-roll
+    /// small-budgets, small-capacities, short-timers, small-blocks, short-key-wait or
+    /// few-table-slots; and scripts that lead to a rare state: stranded-roll, manual-removal,
+    /// key-sync, key-fork, overload or first-roll
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
     /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or

@@ -12,6 +12,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event};
 
 use super::deadline::LOOK_EVERY_US;
+use super::policies::key_wait_us;
 use super::stranded::{has_stranded_rolls, newest};
 use super::{Step, World};
 use crate::adversary;
@@ -53,6 +54,11 @@ fn strand_rolls(world: &mut World) -> Result<(), Violation> {
     let victim = plan::first_honest(&world.roles);
     if victim >= usize::from(world.config.nodes) {
         return Ok(());
+    }
+    // The victim stays away for longer than the dice wait for it.
+    let has_key = |state: &State| state.meta().dice_key.is_some();
+    if wait_for(world, |world| newest(world).is_some_and(has_key))? {
+        without_play(world, |world| world.run_for(key_wait_us(world)))?;
     }
     let has_rolls = |state: &State| !state.meta().pending.is_empty();
     if !wait_for(world, |world| newest(world).is_some_and(has_rolls))? {

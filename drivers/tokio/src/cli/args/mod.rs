@@ -61,14 +61,19 @@ impl Cli {
             .unwrap_or_else(|error| error.format(&mut command).exit())
     }
 
+    /// Returns the node's options, if the command runs one.
+    pub(crate) fn node_flags(&self) -> Option<&node::NodeFlags> {
+        match &self.command {
+            Command::Host(arguments) => Some(&arguments.flags),
+            Command::Node(arguments) => Some(&arguments.flags),
+            Command::Join(JoinAs { join, .. }) | Command::Relay(join) => Some(&join.flags),
+            _ => None,
+        }
+    }
+
     /// Returns the settings given on the command line.
     pub(crate) fn flags(&self) -> Flags {
-        let layer = match &self.command {
-            Command::Host(arguments) => arguments.flags.layer(),
-            Command::Node(arguments) => arguments.flags.layer(),
-            Command::Join(JoinAs { join, .. }) | Command::Relay(join) => join.flags.layer(),
-            _ => Layer::default(),
-        };
+        let layer = self.node_flags().map_or_else(Layer::default, node::NodeFlags::layer);
         let without_data_dir = matches!(
             self.command,
             Command::Dev(_)

@@ -117,6 +117,10 @@ pub(crate) struct NodeFlags {
     /// BITCRAPS_SECURITY=] [default: development]
     #[arg(long, value_name = "development|staging|production|high")]
     pub(crate) security: Option<String>,
+    /// As a validator, vote to remove a validator whose invalid share of the dice key has frozen a
+    /// roll, without waiting for you. Remembered for later starts [default: on]
+    #[arg(long, value_name = "on|off", value_parser = ["on", "off"], hide_possible_values = true)]
+    pub(crate) remove_dealers: Option<String>,
     /// Maximum open tables that this node may own [env: BITCRAPS_MAX_GAMES=] [default: off]
     #[arg(long, value_name = "N")]
     pub(crate) max_games: Option<String>,

@@ -4,13 +4,17 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_host::api::{self, FailedView, ReceiptView, TrustView, TrustedVerdict, check};
+use bitcraps_host::api::{
+    self, FailedView, ReceiptView, TrustView, TrustedVerdict, VerdictView, check,
+};
 use bitcraps_host::saved_text::decoded;
 use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Step, Trust};
+use bitcraps_protocol::receipt::{
+    Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, REDRAW_CAVEAT, Step, Trust,
+};
 use bitcraps_protocol::wire::{decode, is_cut_short};
 use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
@@ -155,7 +159,19 @@ fn verdict_words(TrustedVerdict { verdict, trust, .. }: &TrustedVerdict) -> Stri
     }
     let shows =
         verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
-    format!("{text}{shows}{}", trust_line(trust.as_ref()))
+    format!("{text}{shows}{}{}", redraw_line(verdict), trust_line(trust.as_ref()))
+}
+
+/// Says how to exclude a redraw, if the receipt is valid and cannot.
+fn redraw_line(verdict: &VerdictView) -> String {
+    let has_caveat = verdict.passed.iter().any(|it| it.found.ends_with(REDRAW_CAVEAT));
+    verdict.shows.as_ref().filter(|_| has_caveat).map_or(String::new(), |view| {
+        format!(
+            "If a faulty dealer had this roll redrawn, other dice were paid. To exclude that, compare \
+             with `bitcraps receipt {}:{} --anybody` on your own node.\n",
+            view.table, view.round
+        )
+    })
 }
 
 fn trust_line(trust: Option<&TrustView>) -> String {

@@ -69,6 +69,11 @@ impl DiceState {
     }
 
     #[cfg(feature = "simulation")]
+    pub(crate) fn shares(&self, key: DiceKeyId, view: View) -> Vec<(ValidatorIndex, CoinShare)> {
+        self.beacons.shares(key, view)
+    }
+
+    #[cfg(feature = "simulation")]
     pub(crate) const fn disable_key_generation(&mut self) {
         self.keygen.disable();
     }

@@ -34,6 +34,8 @@ pub(crate) struct Epochs {
     outdated: BTreeMap<PeerId, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
+    /// Whether this node votes by itself to remove a dealer that has frozen a roll.
+    removes_dealers: bool,
 }
 
 impl Epochs {
@@ -46,6 +48,7 @@ impl Epochs {
             accusations: BTreeMap::new(),
             outdated: BTreeMap::new(),
             requested_rules: None,
+            removes_dealers: true,
         }
     }
 
@@ -70,6 +73,14 @@ impl Epochs {
     /// The requested rules version; `None` once the `current` one has reached it.
     pub(super) fn requested_rules(&self, current: u32) -> Option<u32> {
         self.requested_rules.filter(|version| *version > current)
+    }
+
+    pub(super) const fn set_removes_dealers(&mut self, removes: bool) {
+        self.removes_dealers = removes;
+    }
+
+    pub(super) const fn removes_dealers(&self) -> bool {
+        self.removes_dealers
     }
 
     pub(crate) const fn current(&self) -> Epoch {

@@ -80,10 +80,14 @@ impl Node {
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
         let approval = self.approval(version, |it| !it.approvals.contains(&own));
-        let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) else {
-            return;
-        };
-        // A refused transaction is retried after the next block. Nobody waits for the result.
+        if let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) {
+            self.submit_unattended(operation);
+        }
+    }
+
+    /// Submits an operation whose result nobody waits for. If it is refused, the caller retries
+    /// after the next block.
+    pub(super) fn submit_unattended(&mut self, operation: Operation) {
         if let Ok(id) = self.sign(operation).and_then(|signed| self.submit_local(signed)) {
             self.pending.remove_command(&id);
         }

@@ -211,8 +211,7 @@ impl Effects {
         let of_table = (table, Round(0))..=(table, Round(u64::MAX));
         let rolls: Vec<Round> = self.rolls.range(of_table).map(|((_, round), _)| *round).collect();
         for round in rolls {
-            let rolls_since = entry.map(|entry| entry.table.round().0.saturating_sub(round.0));
-            if rolls_since == Some(0) {
+            if entry.is_some_and(|entry| entry.table.round() <= round) {
                 self.rolls.insert((table, round), height);
                 continue;
             }
@@ -220,9 +219,7 @@ impl Effects {
             if entry.is_none() {
                 self.at_closed_tables.insert((table, round));
             }
-            if let Some(dice) =
-                entry.zip(rolls_since).and_then(|(entry, age)| past_dice(entry, age))
-            {
+            if let Some(dice) = entry.and_then(|entry| entry.table.dice_of(round)) {
                 notices.push(Notice::Settled { table, round, dice });
             }
         }
@@ -251,11 +248,4 @@ impl Search {
         }
         Self::Checking { table: TableId(table.0 - 1), remaining }
     }
-}
-
-/// Returns the dice of a past roll; `age` 1 is the latest.
-fn past_dice(entry: &TableEntry, age: u64) -> Option<Dice> {
-    let history: Vec<Dice> = entry.table.history().collect();
-    let index = history.len().checked_sub(usize::try_from(age).ok()?)?;
-    history.get(index).copied()
 }

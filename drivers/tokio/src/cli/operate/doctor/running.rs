@@ -82,7 +82,8 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
 }
 
 fn dice(condition: &ConditionView) -> Finding {
-    let next = "ask the validators' operators to do so; the table's bets stay locked until then";
+    let next = "if the roll stays stuck, ask the validators' operators to do so; the table's bets \
+                stay locked until then";
     match &condition.stranded_rolls {
         Some(rolls) => Err((rolls.clone(), next)),
         None => Ok(condition.status.dice.state.clone()),

@@ -1,0 +1,121 @@
+//! Checks what honest validators keep out of the chain although it is valid: early rolls under a dice
+//! key that lacks attestations, and other players' tables in the reserved slots. Hostile validators
+//! ignore both policies.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::{PendingRoll, State};
+use bitcraps_protocol::node::Node;
+use bitcraps_protocol::time::BlockTime;
+
+use super::World;
+use super::deadline::Deadline;
+use super::decision::TimedFault;
+use super::steps::WALL_CLOCK_MICROS;
+use crate::checks::{Check, Violation};
+use crate::config::Scaled;
+
+/// The table slots that are not reserved, with `few-table-slots`.
+const UNRESERVED_TABLES: usize = 1;
+
+/// What is known about the age of the newest dice key.
+#[derive(Debug, Default)]
+pub(super) struct KeyAge {
+    /// The newest header that was checked.
+    header: Option<Header>,
+    /// The time of a block before the one that put the key in force.
+    since: BlockTime,
+    /// Whether the first roll under the key was checked.
+    has_rolled: bool,
+}
+
+impl World {
+    /// Checks the final state of a sound node, if no other has reached it yet.
+    pub(super) fn check_policies(&mut self, place: usize) {
+        let Some(header) = self.node(place).map(|node| *node.header()) else { return };
+        let before = self.key_age.header;
+        if before.is_some_and(|it| header.height <= it.height) {
+            return;
+        }
+        if before.is_none_or(|it| it.commitments.dice_key != header.commitments.dice_key) {
+            let since = before.map(|it| it.time).unwrap_or_default();
+            self.key_age = KeyAge { since, ..KeyAge::default() };
+        }
+        self.key_age.header = Some(header);
+        self.check_key_wait(place);
+        self.check_table_slots(place);
+    }
+
+    fn check_key_wait(&mut self, place: usize) {
+        let has_rolls = self.node(place).map(Node::state).is_some_and(has_unconfirmed_rolls);
+        if !has_rolls || std::mem::replace(&mut self.key_age.has_rolled, true) {
+            return;
+        }
+        // A validator whose clock has jumped, or which began with a snapshot, may vote earlier.
+        let has_jumps = self.timed.iter().any(|(_, it)| matches!(it, TimedFault::Jump { .. }));
+        if has_jumps || self.config.snapshot_blocks > 0 {
+            return;
+        }
+        self.count("roll under an unconfirmed key");
+        let now = self.places.iter().map(|it| it.clock.unix_ms(self.now)).max().unwrap_or(0);
+        // Between two readings of the wall clock, nodes follow their drifting monotonic clocks.
+        let drift_us = self.now.as_micros().min(WALL_CLOCK_MICROS)
+            * u64::from(self.config.faults.drift_ppm)
+            / 1_000_000;
+        let age_ms = (now + drift_us.div_ceil(1_000)).saturating_sub(self.key_age.since.0);
+        // Voters wait for five sixths of the time.
+        if age_ms < key_wait_us(self) / 1_000 * 5 / 6 {
+            let message =
+                format!("a roll is final under an unconfirmed key that is {age_ms} ms old");
+            self.violate(Check::Dice, place, message);
+        }
+    }
+
+    fn check_table_slots(&mut self, place: usize) {
+        // Hostile leaders ignore the reserve, and former validators keep their tables.
+        let applies = self.config.is_scaled(Scaled::TableSlots)
+            && self.config.byzantine + self.config.changes == 0;
+        let Some(state) = self.node(place).map(Node::state).filter(|_| applies) else { return };
+        let validators = &self.genesis.validators;
+        let is_unprivileged = |owner| {
+            validators.iter().all(|it| it.address.peer != owner) && state.game(&owner).is_none()
+        };
+        let count = state.tables().filter(|(_, entry)| is_unprivileged(entry.owner)).count();
+        if count > UNRESERVED_TABLES {
+            self.violate(
+                Check::Bounds,
+                place,
+                format!("players own {count} tables, in reserved slots"),
+            );
+        } else if state.tables().count() > UNRESERVED_TABLES {
+            self.count("reserved table slot used");
+        }
+    }
+}
+
+/// Requires that the dice stop waiting for attestations in time.
+pub(super) fn require_end_of_key_wait(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+) -> Result<(), Violation> {
+    // A clock that is behind agreed time runs up to a sixth slower.
+    Deadline::new(world, core, key_wait_us(world) * 6 / 5).wait(world, core, |world| {
+        let waits = |place: &&usize| world.node(**place).is_some_and(Node::awaits_attestations);
+        core.iter().find(waits).map(|place| format!("node {place} still waits for attestations"))
+    })
+}
+
+/// How long leaders wait for the attestations of a new dice key, in microseconds.
+pub(super) fn key_wait_us(world: &World) -> u64 {
+    if world.config.is_scaled(Scaled::KeyWait) { 1_500_000 } else { 60_000_000 }
+}
+
+/// Whether a roll is pending under the current key, although that lacks an attestation.
+fn has_unconfirmed_rolls(state: &State) -> bool {
+    state.generation().filter(|key| key.attested.len() < key.members.len()).is_some_and(|key| {
+        let is_under_key =
+            |it: &PendingRoll| (it.epoch, it.key_version) == (key.epoch, key.version);
+        state.meta().pending.iter().any(is_under_key)
+    })
+}
