@@ -20,16 +20,19 @@ pub(crate) enum Script {
     FirstRoll,
     /// After the recovery, up to three validators go back in time, several times.
     Rollback,
+    /// Validators leave the removal of a faulty dealer to their owners.
+    ManualRemoval,
 }
 
 impl Script {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::StrandedRoll,
         Self::KeySync,
         Self::KeyFork,
         Self::Overload,
         Self::FirstRoll,
         Self::Rollback,
+        Self::ManualRemoval,
     ];
 
     pub(crate) fn named(name: &str) -> Option<Self> {
@@ -44,6 +47,7 @@ impl Script {
             Self::Overload => "overload",
             Self::FirstRoll => "first-roll",
             Self::Rollback => "rollback",
+            Self::ManualRemoval => "manual-removal",
         }
     }
 }

@@ -117,6 +117,10 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     if let Command::Game(GameCommand::Restore { target, .. }) = &cli.command {
         backup::warn_of_target(&config, target.as_deref());
     }
+    // The released configuration types have no room for it, so it is stored like the node's role.
+    if let Some(choice) = cli.node_flags().and_then(|flags| flags.remove_dealers.as_deref()) {
+        DataDir::new(&config.data_dir.value).set_removes_dealers(choice == "on")?;
+    }
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
         let command = if tables.is_empty() {
