@@ -1,4 +1,4 @@
-//! Proofs of validator misbehaviour, and their consequences (`docs/epochs.md`, V1 to V4).
+//! Proofs of validator misbehaviour, and their consequences (`docs/epochs.md`, V1 to V5).
 //!
 //! A proof consists of statements that the validator signed and that no honest validator signs in
 //! any state, so it can be verified without context.

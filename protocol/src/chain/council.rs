@@ -96,8 +96,9 @@ pub enum BadChange {
     OldRules(u32),
 }
 
-/// The handling of an approval that revives a superseded change (`docs/epochs.md`, C6). Rules 2
-/// allow it, but honest validators neither propose it nor vote for it.
+/// The handling of an approval that revives a superseded change (`docs/epochs.md`, C6), or of an
+/// accusation that may stem from a restore (V5). The rules allow it, but honest validators neither
+/// propose it nor vote for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Revival {
     /// It is rejected, because this node is choosing the transactions.

@@ -97,6 +97,13 @@ const MORE_STATES: &[&str] = &[
     "dealer's removal approved automatically",
     "dealer's removal left to the owners",
     "offered the receipt of a pending roll",
+    // Going back in time.
+    "validator started from an old copy",
+    "validator restored from a backup",
+    "validator returned to an abandoned branch",
+    "lost blocks fetched",
+    "newcomer met a lost branch",
+    "restored validator accused",
     // Fallbacks that succeeded.
     "key fetched through a relay",
     "epoch ends fetched through a relay",
