@@ -60,6 +60,11 @@ impl Ballot {
         self.cast.finalized.is_none_or(|(last, _)| last < view) && !promised_not_to && !other
     }
 
+    /// The block for which this validator last voted to notarize.
+    pub(super) fn last_notarized(&self) -> Option<BlockHash> {
+        self.cast.notarized.map(|(_, block)| block)
+    }
+
     /// Records a vote of this validator.
     pub(super) fn record(&mut self, vote: &Vote) {
         match vote.statement {

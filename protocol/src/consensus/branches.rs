@@ -7,6 +7,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use core::time::Duration;
 
 use super::{Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
 use crate::block::{Header, Height, View};
@@ -20,6 +21,9 @@ pub const RESTORED_GAME: &str = "the game was probably restored from a backup: i
 
 /// The minimum number of views in a jump. Timeouts never skip as many.
 pub(super) const MIN_JUMP: u64 = 1 << 20;
+
+/// How long a node below a jump relies on its validators alone. A former validator may never answer.
+const DISTRUST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether there may be a jump between these views.
 pub(crate) const fn is_jump(from: View, to: View) -> bool {
@@ -126,6 +130,20 @@ impl Consensus {
         if self.signer.is_some() {
             return self.is_between_branches();
         }
+        self.distrusts_until.is_none_or(|until| self.now < until) && self.is_below_jump()
+    }
+
+    /// Starts the timeout of [`trusts_only_validators`](Self::trusts_only_validators), or resets it
+    /// once this node has caught up with all its neighbours.
+    pub(super) fn time_distrust(&mut self) {
+        if self.signer.is_none() && self.is_below_jump() {
+            self.distrusts_until.get_or_insert(self.now + DISTRUST_TIMEOUT);
+        } else if self.sync.claimed() <= Some(self.tree.root().height) {
+            self.distrusts_until = None;
+        }
+    }
+
+    fn is_below_jump(&self) -> bool {
         let root = self.tree.root().view;
         let may_have_jumped =
             |link| self.sync.announced_view(link).is_none_or(|it| is_jump(root, it));

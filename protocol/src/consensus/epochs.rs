@@ -193,6 +193,7 @@ impl Consensus {
         }
         self.overridden = before.overridden && ended.remembers;
         self.jump = before.jump.renewed();
+        self.distrusts_until = before.distrusts_until;
         // Views continue from the last ordinary block, which undoes a jump among closing blocks.
         if is_jump(closing.last.view, ended.end.block.header.view) {
             self.jump.require(Doubt::Restart);

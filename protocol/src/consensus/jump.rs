@@ -52,6 +52,8 @@ pub(super) struct Jump {
     doubt: Option<Doubt>,
     /// Whether this process has yet to jump, and would do so with other validators.
     is_offered: bool,
+    /// Whether this process began after a known loss, and has not helped to finalize a block since.
+    is_restored: bool,
     made_at: Option<Time>,
     resumed_at: Time,
     /// The number of lost blocks that each peer has sent, and when the last one arrived.
@@ -64,6 +66,7 @@ impl Jump {
         Self {
             doubt: None,
             is_offered: false,
+            is_restored: false,
             made_at: None,
             resumed_at: now,
             fetched: BTreeMap::new(),
@@ -81,7 +84,12 @@ impl Jump {
         self.doubt = None;
     }
 
+    pub(super) const fn on_final_block(&mut self) {
+        self.is_restored &= self.doubt.is_some();
+    }
+
     pub(super) const fn resume(&mut self, now: Time) {
+        self.is_restored = matches!(self.doubt, Some(Doubt::Loss));
         self.resumed_at = now;
         self.fetched_at = now;
     }
@@ -148,19 +156,21 @@ impl Consensus {
         let is_agreed = self.jump.is_offered
             && self.offers_jump()
             && self.sync.offers_to_jump(&self.validators) + 1 >= self.validators.quorum()
-            && self.can_jump_jointly();
+            && self.can_jump_jointly()
+            // Votes that are on their way could give the epoch a second end.
+            && self.tree.block(&self.tip().hash).is_none_or(|tip| !tip.is_closing());
         if is_due || is_agreed {
             let target = self.draw_target();
             self.jump_to(target);
         }
     }
 
-    /// Whether this validator sends its [`OFFER`] to the others. Where faults are tolerated, only an
-    /// operator's override suggests that a whole quorum has gone back.
+    /// Whether this validator sends its [`OFFER`] to the others. Where faults are tolerated, only a
+    /// recent override does: one faulty validator's offer could otherwise make a minority jump.
     pub(super) fn offers_jump(&self) -> bool {
         self.signer.is_some()
             && self.validators.len() > 1
-            && (self.validators.faults() == 0 || self.overridden)
+            && (self.validators.faults() == 0 || self.overridden && self.jump.is_restored)
             && self.is_intact()
             && (self.jump.is_offered || self.is_jumping())
     }
@@ -174,7 +184,8 @@ impl Consensus {
             && view.0 <= self.view.0.max(MAX_TARGET) + MIN_JUMP + SPREAD
             && self.index().is_some_and(|own| own != vote.voter);
         // Otherwise one faulty validator could lure this one away from the quorum for good.
-        let is_trusted = self.validators.faults() == 0 || self.is_jumping() || self.just_jumped();
+        let is_trusted =
+            self.validators.faults() == 0 || self.is_jumping() || self.is_between_branches();
         if !(is_ahead && is_trusted && self.can_jump_jointly()) {
             return true;
         }
@@ -189,11 +200,8 @@ impl Consensus {
 
     /// Whether this validator has jumped with others, and no block is final since.
     pub(super) fn is_between_branches(&self) -> bool {
-        self.just_jumped() && is_jump(self.tree.root().view, self.view)
-    }
-
-    fn just_jumped(&self) -> bool {
         self.jump.made_at.is_some_and(|at| self.now < at + JOINT_TIMEOUT)
+            && is_jump(self.tree.root().view, self.view)
     }
 
     /// Whether this validator has jumped, and has no certificate for that yet.
@@ -230,7 +238,18 @@ impl Consensus {
 
     fn jump_to(&mut self, view: View) {
         self.jump.is_offered = false;
-        self.jump.made_at = Some(self.now);
+        if !self.is_between_branches() {
+            self.jump.made_at = Some(self.now);
+        }
+        // S5: fetched blocks are journaled only once they are final, and no peer need send them again.
+        for hash in self.tree.path(&self.tip().hash).unwrap_or_default() {
+            let block = self.tree.block(&hash).map(|block| Entry::Block((**block).clone()));
+            let notarization =
+                self.tree.notarization(&hash).cloned().map(Certificate::Notarization);
+            for entry in block.into_iter().chain(notarization.map(Entry::Certificate)) {
+                self.persist(entry);
+            }
+        }
         self.candidate = None;
         self.building = false;
         self.restore_view(view, None);
@@ -273,17 +292,18 @@ impl Consensus {
             self.has_jumped() && vote.view() >= self.oldest_kept_view() && !self.is_counted(vote)
         };
         let Some(vote) = vote.filter(is_unknown) else { return };
+        // Only a certificate can be journaled. Replay takes just its view, which the jump after the
+        // operator's override then passes.
+        let Message::Certificate(mut certificate) = message else {
+            return self.request_certificate(link);
+        };
         if vote.verify(&self.validators, &self.context).is_none() {
             return self.blame(link, Fault::BadSignature);
         }
-        // Replay takes only its view, which the jump after the operator's override then passes.
-        match message {
-            Message::Certificate(Certificate::Nullification(it, _)) => {
-                self.persist(Entry::Certificate(Certificate::Nullification(it, None)));
-            }
-            Message::Certificate(certificate) => _ = self.persist(Entry::Certificate(certificate)),
-            _ => {}
+        if let Certificate::Nullification(_, highest) = &mut certificate {
+            *highest = None;
         }
+        self.persist(Entry::Certificate(certificate));
         self.on_impersonation();
     }
 

@@ -110,11 +110,11 @@ impl Consensus {
         self.skips = None;
         self.journal = Journal::holding(records);
         self.pacemaker = Pacemaker::new(self.config, now);
-        self.jump.resume(now);
         if records > 0 {
             self.jump.require(Doubt::Restart);
         }
         self.apply_past(past);
+        self.jump.resume(now);
         self.outputs.push_back(Output::Entered(self.view));
         // A sole validator finds its quorum in the journal, and receives no vote that would trigger
         // counting.
@@ -204,7 +204,7 @@ impl Consensus {
             self.entered_by = by;
             let oldest = self.oldest_kept_view();
             self.rounds = self.rounds.split_off(&oldest);
-            self.tree.prune(oldest);
+            self.tree.prune(oldest, self.ballot.last_notarized());
         }
     }
 }

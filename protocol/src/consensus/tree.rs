@@ -177,9 +177,11 @@ impl Tree {
         self.root = root;
     }
 
-    /// Drops blocks of views before `view` that are not notarized.
-    pub(super) fn prune(&mut self, view: View) {
-        self.entries
-            .retain(|_, entry| entry.block.header.view >= view || entry.notarization.is_some());
+    /// Drops blocks of views before `view` that are not notarized, except `voted`: after a jump, its
+    /// notarization may still arrive when no other node has the block.
+    pub(super) fn prune(&mut self, view: View, voted: Option<BlockHash>) {
+        self.entries.retain(|hash, entry| {
+            entry.block.header.view >= view || entry.notarization.is_some() || voted == Some(*hash)
+        });
     }
 }

@@ -84,6 +84,29 @@ fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
 }
 
 #[test]
+fn old_overrides_and_a_false_offer_make_nobody_jump() {
+    let mut net = playing(4);
+    for index in [1, 2] {
+        let backup = back_up(&net);
+        for past in [Past::Overridden, Past::Lost] {
+            net.crash(index);
+            if past == Past::Overridden {
+                net.hosts[index].durable = backup.len();
+                net.hosts[index].journal.clone_from(&backup);
+            }
+            net.hosts[index].past = past;
+            net.start(index);
+            net.run_for(MINUTE);
+        }
+    }
+    let offer = Message::Request(crate::consensus::Request::Certificate { above: View(u64::MAX) });
+    let epoch = net.node(0).validators().1.epoch;
+    send_from(&mut net, 0, &Packet::of_agreement(epoch, Agreement::Consensus(offer)));
+    wait(&mut net);
+    assert!((1..4).all(|index| status(&net, index).view < View(1_000)));
+}
+
+#[test]
 fn one_of_four_validators_cannot_lure_another_into_a_jump() {
     let mut net = playing(4);
     let (_, context) = net.node(0).validators();
