@@ -64,6 +64,8 @@ const OVERLOADED_STAR: Aim = Aim::new(
 const CONGESTION: Aim = Aim::new("congestion", &["light node's frames held"]);
 const RE_SIGNING: Aim = Aim::new("re-signing", &["hostile player re-signed a transaction"]);
 const RELAY_BUDGET: Aim = Aim::new("relay's budget", &["relay's gossip throttled"]);
+const TABLE_SLOTS: Aim =
+    Aim::new("table slots", &["reserved table slot withheld", "reserved table slot used"]);
 const CROWD: Aim = Aim::new("large bucket", &["state fetched"]);
 
 /// Returns the aimed configuration of a seed, if it has one. It keeps those features of `drawn`
@@ -85,6 +87,7 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
         20 | 52 => (congestion(seed, rng), CONGESTION),
         28 => (re_signing(seed, rng), RE_SIGNING),
         44 | 56 => (relay_budget(seed, rng), RELAY_BUDGET),
+        60 => (few_table_slots(seed), TABLE_SLOTS),
         _ if rng.below(96) == 0 => (crowded(seed), CROWD),
         _ => return None,
     })
@@ -257,6 +260,16 @@ fn loaded(seed: u64, first_rules: u32) -> Config {
     config.link.clear = true;
     config.workload.every_ms = 40;
     config.workload.lively = false;
+    config
+}
+
+/// Players and honest validators want more tables than there are unreserved slots.
+fn few_table_slots(seed: u64) -> Config {
+    let mut config = Config { seed, players: 4, rules: Some(rules::NEWEST), ..Config::default() };
+    config.dice_key = DiceKeySource::Chain;
+    config.link.clear = true;
+    config.workload.tables = 16;
+    config.scale(Scaled::TableSlots);
     config
 }
 

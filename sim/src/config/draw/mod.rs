@@ -161,8 +161,6 @@ impl Config {
         }
         if rng.below(4) == 0 && is_hosted {
             self.scale(Scaled::BlockWork);
-        } else if rng.below(3) == 0 && self.players > 0 && self.byzantine + self.changes == 0 {
-            self.scale(Scaled::TableSlots);
         }
     }
 
