@@ -29,7 +29,7 @@ const HOST: &str = "
 
 const STORE: &str = "
     rescue
-    backup history identity role
+    backup dealer_removal history identity role
     journal
     data_dir lock
     access files secret tilde

@@ -339,7 +339,21 @@ impl Epochs {
                 let (peer, proof) = (self.peer(*who), self.proof(*who, *how));
                 self.guilty.insert(peer);
                 let can_be_marked = self.council().can_mark(&peer);
-                assert_eq!(self.accuse(*who, proof).is_ok(), can_be_marked);
+                // V5.
+                let sizes = self.net.state().ends().map(|it| it.as_end().unwrap().validators.len());
+                let sizes: Vec<_> = sizes.collect();
+                let is_small = |epoch: u64| {
+                    sizes.get(epoch.saturating_sub(1) as usize).is_some_and(|it| *it < 4)
+                };
+                let Epoch(epoch) = proof.epoch().unwrap();
+                let is_excused = match proof {
+                    Accusation::Votes { .. } => is_small(epoch),
+                    Accusation::TwoDeals { .. } => {
+                        is_small(epoch) || is_small(epoch.saturating_sub(1))
+                    }
+                    Accusation::BadDeal { .. } => false,
+                };
+                assert_eq!(self.accuse(*who, proof).is_ok(), can_be_marked && !is_excused);
             }
             Deed::Slander { who } => {
                 let can_be_marked = self.council().can_mark(&self.peer(*who));

@@ -406,6 +406,9 @@ impl LightNode {
                     self.outputs.push_back(LightOutput::Submitted { submission, answer });
                 }
                 outbox::Output::Notify(notice) => self.notify(notice),
+                // A proof of inclusion may be valid on the peer's branch.
+                outbox::Output::Penalise(link, Fault::BadBlock)
+                    if self.may_be_on_other_branch(link) => {}
                 outbox::Output::Penalise(link, fault) => self.penalise(link, fault),
             }
         }

@@ -16,8 +16,9 @@ use core::time::Duration;
 
 use super::LightNode;
 use super::outbox::POLL_INTERVAL;
-use crate::block::{Header, Height};
+use crate::block::{Header, Height, View};
 use crate::chain::{StateEntry, StateKey};
+use crate::consensus::branches::is_jump;
 use crate::event::{Fault, LinkId, Notice};
 use crate::light::{
     Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Settlement, Subject,
@@ -260,6 +261,13 @@ impl LightNode {
         self.follower.validators().faults() == 0
             && !self.is_validator_link(link)
             && self.peers.iter().any(is_awaited)
+    }
+
+    /// Whether there is a sign that validators which tolerate no fault have left this node's branch,
+    /// or this peer's.
+    pub(super) fn may_be_on_other_branch(&self, link: LinkId) -> bool {
+        let has_jumped = self.follower.tip().is_some_and(|it| is_jump(View(it.height.0), it.view));
+        self.follower.validators().faults() == 0 && (has_jumped || self.is_validator_link(link))
     }
 
     pub(super) fn is_validator_link(&self, link: LinkId) -> bool {

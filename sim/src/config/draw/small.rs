@@ -5,6 +5,7 @@
 use bitcraps_protocol::chain::rules;
 
 use super::{Aim, HOUR_MS};
+use crate::adversary;
 use crate::config::{Config, DiceKeySource, Script, root};
 use crate::topology::Topology;
 
@@ -23,7 +24,13 @@ const FEW_VALIDATORS: Aim = Aim::new("few validators", &["all validators went ba
 /// Returns a small network instead of `drawn` for some seeds, including the first of a swarm.
 pub(super) fn draw(drawn: Config) -> (Config, Option<Aim>) {
     let rng = &mut root(drawn.seed).fork("drawn small network");
-    let percent = if drawn.byzantine == 0 { 70 } else { 12 };
+    // Generic strategies need many runs to reach every rejection.
+    let is_generic = |name: &String| adversary::named(name).is_some_and(|it| it.is_generic());
+    let percent = match drawn.byzantine {
+        0 => 80,
+        _ if drawn.strategies.iter().any(is_generic) => 0,
+        _ => 30,
+    };
     let is_first = drawn.seed == 1;
     if !is_first && (rng.below(100) >= percent || drawn.faulty_ms >= HOUR_MS) {
         return (drawn, None);

@@ -13,7 +13,6 @@ Examples:
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game rebuy anna              pay anna the usual buy-in
   bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
-  bitcraps game forget --absent         make room in a game that has 128 members
   bitcraps game last-hand               close the table after the seven-out
 
 remove, readmit, skip, mute, unmute, pause, resume and last-hand work at any table that you own,

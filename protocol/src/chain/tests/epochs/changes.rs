@@ -90,14 +90,19 @@ fn marked_validators_leave_without_approval() {
     epochs.settle();
     assert_eq!(left(&epochs), [epochs.peer(0), epochs.peer(3), epochs.peer(1)]);
     assert!(epochs.council().marks.is_empty());
+    // Three validators may have gone back in time.
+    for how in [Offence::TwoVotes, Offence::TwoDeals] {
+        epochs.carry_out(&Deed::Cheat { who: 0, how });
+    }
+    assert!(epochs.council().marks.is_empty());
     // The last validator stays, whatever it did.
     for who in [0, 1, 3] {
-        epochs.carry_out(&Deed::Cheat { who, how: Offence::TwoDeals });
+        epochs.carry_out(&Deed::Cheat { who, how: Offence::BadDeal });
     }
     epochs.carry_out(&Deed::Propose { who: 3, leave: vec![], join: vec![] });
     epochs.settle();
     assert_eq!(left(&epochs), [epochs.peer(0)]);
-    assert_eq!(epochs.council().mark(&epochs.peer(0)), Some(Offence::TwoDeals));
+    assert_eq!(epochs.council().mark(&epochs.peer(0)), Some(Offence::BadDeal));
 }
 
 #[test]

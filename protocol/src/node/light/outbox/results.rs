@@ -59,8 +59,7 @@ impl Outbox {
                 let item = Item::Transaction(sent.transaction.signed());
                 if item.is_in(&header.commitments.transactions, proof) {
                     proved.push((*id, *height));
-                } else if follower.validators().faults() > 0 {
-                    // With fewer validators, the two nodes may be on different branches.
+                } else {
                     outputs.push_back(Output::Penalise(*link, Fault::BadBlock));
                 }
                 false

@@ -11,6 +11,7 @@ fn start_from(net: &mut Network, copy: &[Record]) {
     host.journal = copy.to_vec();
     host.durable = copy.len();
     host.notices.clear();
+    host.seed[0] += 1;
     net.start(HOST);
 }
 
