@@ -161,7 +161,7 @@ impl Consensus {
     pub(super) fn compare_status(&mut self, link: LinkId, status: Status) -> Status {
         let Header { view, height, .. } = *self.tree.root();
         if self.has_jumped() && status.view > self.view {
-            self.request_certificate(link);
+            self.request_lost_notarization(link);
         }
         if self.has_jumped() || is_jump(status.view, view) {
             let finalized = status.finalized.min(height);

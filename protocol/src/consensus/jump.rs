@@ -295,7 +295,7 @@ impl Consensus {
         // Only a certificate can be journaled. Replay takes just its view, which the jump after the
         // operator's override then passes.
         let Message::Certificate(mut certificate) = message else {
-            return self.request_certificate(link);
+            return self.request_lost_notarization(link);
         };
         if vote.verify(&self.validators, &self.context).is_none() {
             return self.blame(link, Fault::BadSignature);
@@ -305,6 +305,12 @@ impl Consensus {
         }
         self.persist(Entry::Certificate(certificate));
         self.on_impersonation();
+    }
+
+    /// Asks for the proof that this sole validator has voted in a view that it has not passed. Unlike
+    /// the certificate of its view, a neighbour keeps that across restarts.
+    pub(super) fn request_lost_notarization(&mut self, link: LinkId) {
+        self.ask(link, Request::Notarization { at_least: self.view });
     }
 
     /// Sends this validator's [`OFFER`], if the neighbour is a validator too.

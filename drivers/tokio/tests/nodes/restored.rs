@@ -97,10 +97,11 @@ async fn newcomer_that_met_a_lost_branch_joins_again_by_itself() {
     let mut ben =
         Terminal::start(directory, "ben", &["join", &link, "--name", "ben", "--listen", &bens]);
     ben.prints("your name is").await;
-    let lost = ben.client.status().await.unwrap().view;
+    let lost = ben.client.status().await.unwrap().height;
     host.process.kill().await.unwrap();
     let lea = Terminal::join(directory, "lea", &link, &["--peers", &bens]);
-    reaches_view(&lea.home, lost).await;
+    let has_all = async || (lea.client.status().await.ok()?.height >= lost).then_some(());
+    until("the newcomer has the lost blocks", has_all).await;
     ben.process.kill().await.unwrap();
 
     std::fs::remove_dir_all(&home).unwrap();

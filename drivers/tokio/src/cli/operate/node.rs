@@ -1,7 +1,7 @@
 //! `node`, `join` and `relay`: run a node until it receives a signal.
 
 use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{TrustView, apply_on_start};
@@ -20,6 +20,7 @@ use bitcraps_tokio::internet::Via;
 use bitcraps_tokio::runtime::{Claim, Identity, Running};
 use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
 use bitcraps_tokio::web::fingerprint;
+use jiff::Timestamp;
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -36,9 +37,6 @@ use crate::cli::sys::{Signals, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The time for which a new node has no blocks worth keeping, because it has just fetched them.
-const NEWCOMER_TIME: Duration = Duration::from_secs(60);
 
 /// The time limit for the queries behind the warnings of a stopping node.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -78,7 +76,7 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
     if let Some(path) = &arguments.network_key {
         data_dir.adopt_key_in(path)?;
     }
-    serve(config, arguments.accept_lost_journal, None, output).await
+    serve(config, arguments.accept_lost_journal, None, output, |_| {}).await
 }
 
 pub(crate) async fn join(
@@ -122,16 +120,19 @@ pub(crate) async fn join(
     if validate {
         apply_on_start(&data_dir)?;
     }
-    let started = Instant::now();
-    let served = serve(config.clone(), false, name.clone(), output).await;
-    let is_newcomer = is_new && started.elapsed() < NEWCOMER_TIME;
-    if !is_newcomer || !old_branch::is_marked(data_dir.directory()) {
+    let started_ms = Timestamp::now().as_millisecond().cast_unsigned();
+    let mut handle = None;
+    let on_start = |running: &Running| handle = Some(running.handle().clone());
+    let served = serve(config.clone(), false, name.clone(), output, on_start).await;
+    // Blocks from before its start have nothing of this player's, and their sender keeps them.
+    let is_unused = handle.is_some_and(|it| it.status().time.as_millis() < started_ms);
+    if !(is_new && is_unused && old_branch::is_marked(data_dir.directory())) {
         return served;
     }
     aside("note: a peer has sent blocks that the game's host no longer has; joining again");
     reset(&data_dir, false)?;
     accept()?;
-    serve(config, false, name, output).await
+    serve(config, false, name, output, |_| {}).await
 }
 
 /// Fetches the genesis from the nodes in the settings and in the ticket. It stores nothing, so a
@@ -227,8 +228,12 @@ async fn serve(
     accept_lost_journal: bool,
     name: Option<String>,
     output: Output,
+    on_start: impl FnOnce(&Running),
 ) -> anyhow::Result<()> {
-    let work = async |running: &Running| play(running, name, output).await;
+    let work = async |running: &Running| {
+        on_start(running);
+        play(running, name, output).await
+    };
     let start = Start { hosts: false, accepts_loss: accept_lost_journal };
     let prepare = |identity: &Identity| advice::check_start(&config, &identity.keypair, start);
     serve_with(config.clone(), accept_lost_journal, output, prepare, work, async |_| {}).await
