@@ -169,7 +169,9 @@ fn last_advice<'a>(said: &'a str, label: &str) -> &'a str {
 
 /// Runs a printed command in a shell, and returns all that it prints.
 fn shell(command: &str) -> String {
-    let done = std::process::Command::new("/bin/sh").args(["-c", command]).output().unwrap();
+    let mut shell = std::process::Command::new("/bin/sh");
+    // A node would warn that the tests' own variable is no setting.
+    let done = shell.args(["-c", command]).env_remove("BITCRAPS_PYTHON").output().unwrap();
     let said = text(&done.stderr) + &text(&done.stdout);
     println!("$ {command}\n{said}");
     assert!(done.status.success());
