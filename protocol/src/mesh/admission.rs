@@ -258,9 +258,10 @@ impl Mesh {
 
     /// Removes a link; returns whether it existed.
     pub(super) fn remove(&mut self, now: Time, link: LinkId, ending: Ending) -> bool {
-        let Some(known) = self.links.remove(&link) else { return false };
+        let Some(mut known) = self.links.remove(&link) else { return false };
         self.clients.remove(&link);
-        self.check_at = self.check_at.filter(|_| !self.links.is_empty());
+        self.timers.cancel(link, &mut known);
+        self.backlogged.remove(&link);
         self.tell_membership(now, membership::Input::LinkDown { link, ending });
         if let Some(peer) = known.peer() {
             if let Entry::Occupied(mut links) = self.linked.entry(peer.address.peer) {

@@ -199,6 +199,7 @@ impl Mesh {
     pub(super) fn unpack(&mut self) -> bool {
         let Some((link, packet)) = self.batching.unpacking.pop_front() else { return false };
         self.packet(self.now, link, &packet);
+        self.schedule_check(link);
         self.keep_time(self.now);
         true
     }

@@ -127,6 +127,10 @@ impl Lanes {
         self.queued_bytes(lane) > 0
     }
 
+    pub(super) fn has_broadcasts(&self) -> bool {
+        !self.broadcasts.is_empty()
+    }
+
     fn queued_bytes(&self, lane: Lane) -> usize {
         self.lanes.as_ref().map_or(0, |lanes| lanes[lane.index()].bytes)
     }
@@ -226,10 +230,6 @@ impl Lanes {
 
     /// Drops messages of `series` before `below`.
     pub(super) fn pass(&mut self, series: u8, below: u64) {
-        // Fast path: this is called for every link and view.
-        if self.broadcasts.is_empty() {
-            return;
-        }
         for message in self.lanes.iter().flat_map(|it| it.iter()).flat_map(|it| &it.messages) {
             if message.serial.is_some_and(|serial| serial.is_before(series, below))
                 && let Some(id) = message.id

@@ -32,6 +32,10 @@ impl Neighbourhood {
         self.0.len() * Shorthand::BYTES
     }
 
+    pub(super) fn as_slice(&self) -> &[Shorthand] {
+        &self.0
+    }
+
     pub(super) fn contains(&self, peer: Shorthand) -> bool {
         self.0.binary_search(&peer).is_ok()
     }
@@ -136,7 +140,7 @@ impl Announcement {
 
 /// Schedules this node's neighbour announcements. Each lists n neighbours and goes to all n, so
 /// the delay backs off exponentially while they keep changing, up to one interval for every
-/// [`NEIGHBOURS_AN_INTERVAL`].
+/// [`NEIGHBOURS_AN_INTERVAL`], and one more for every neighbour above [`MANY_NEIGHBOURS`].
 #[derive(Debug)]
 pub(super) struct Schedule {
     interval: Duration,
@@ -146,8 +150,9 @@ pub(super) struct Schedule {
 }
 
 const NEIGHBOURS_AN_INTERVAL: usize = 8;
+const MANY_NEIGHBOURS: usize = 128;
 /// The maximum delay, in intervals. Until then, peers do not relay to cover for a lost link.
-const MOST_INTERVALS: usize = 16;
+const MOST_INTERVALS: usize = 100;
 
 impl Schedule {
     pub(super) const fn new(interval: Duration) -> Self {
@@ -167,7 +172,8 @@ impl Schedule {
     /// Whether an announcement is due, given the neighbour count. If so, records it as sent.
     pub(super) fn take(&mut self, now: Time, neighbours: usize) -> bool {
         let Some(due) = self.due.take_if(|due| *due <= now) else { return false };
-        let most = (neighbours / NEIGHBOURS_AN_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
+        let most = neighbours / NEIGHBOURS_AN_INTERVAL + neighbours.saturating_sub(MANY_NEIGHBOURS);
+        let most = most.clamp(1, MOST_INTERVALS) as u32;
         let recent = self.last.filter(|(at, _)| due.since(*at) <= self.interval * most);
         self.last = Some((now, recent.map_or(1, |(_, pause)| most.min(2 * pause))));
         true
@@ -194,6 +200,7 @@ mod tests {
         assert_eq!(announced(7, &|at| at < 350), [0, 100, 200, 300, 400]);
         let twice = |at| at < 3000 || (8000..8050).contains(&at);
         assert_eq!(announced(99, &twice), [0, 100, 300, 700, 1500, 2700, 3900, 8000, 8100]);
+        assert_eq!(announced(200, &|_| true), [0, 100, 300, 700, 1500, 3100, 6300]);
     }
 
     fn peer(number: u8) -> PeerId {

@@ -3,8 +3,6 @@
 //! Third parties decide how much a node has to relay. A link that nears its peer's limits therefore
 //! pauses, and messages wait in their lanes. It assumes that the peer has this node's allowance.
 
-use alloc::vec::Vec;
-
 use super::Mesh;
 use super::batch::extra_frames;
 use super::budget::{Allowance, Meter, Rate};
@@ -73,12 +71,10 @@ impl Pacer {
 }
 
 impl Mesh {
-    /// Resumes sending on the links whose pause has ended.
-    pub(super) fn resume_links(&mut self, now: Time) {
-        let resumed = self.links.iter_mut().filter_map(|(link, known)| {
-            known.pacer.paused_until.take_if(|until| *until <= now).map(|_| *link)
-        });
-        for link in resumed.collect::<Vec<LinkId>>() {
+    /// Resumes sending on a link if its pause has ended.
+    pub(super) fn resume(&mut self, now: Time, link: LinkId) {
+        let pacer = self.links.get_mut(&link).map(|known| &mut known.pacer);
+        if pacer.and_then(|it| it.paused_until.take_if(|until| *until <= now)).is_some() {
             self.flush(now, link);
         }
     }

@@ -5,7 +5,10 @@ mod cache;
 mod message;
 mod missing;
 mod plumtree;
+mod sampling;
 mod seen;
+#[cfg(test)]
+mod tests;
 
 pub(super) use message::{Broadcast, Hops, ID_BYTES, MessageId, Tree};
 pub(super) use missing::ANNOUNCED_BYTES;

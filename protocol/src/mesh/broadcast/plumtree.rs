@@ -11,7 +11,8 @@
 //!
 //! The author of a light node's transaction has no neighbours. If a validator publishes it, relays
 //! skip the validator's neighbours instead. A validator that falsely claims to be the publisher can
-//! delay a transaction only until it is offered again.
+//! delay a transaction only until it is offered again. Anybody can be a player, so the neighbours
+//! of any other publisher are skipped only if they are many, and a few validators among them never.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,6 +24,7 @@ use bytes::Bytes;
 use super::cache::{Cache, Cached};
 use super::message::{Broadcast, Hops, MessageId, Tree, Trees};
 use super::missing::{Arrival, Missing};
+use super::sampling::{Subset, Validators};
 use super::seen::{Novelty, Seen};
 use crate::identity::PeerId;
 use crate::link::LinkId;
@@ -36,6 +38,8 @@ use crate::time::Time;
 /// seconds behind.
 const DIGEST_PAUSE: Duration = Duration::from_millis(20);
 const MOST_DIGEST_PAUSE: Duration = Duration::from_millis(250);
+/// Above this many links, the delay is at least a millisecond for each, because a batch may go to all.
+const MANY_LINKS: usize = 64;
 /// The batch size at which announcements are sent immediately.
 pub(in crate::mesh) const DIGESTS: usize = 64;
 /// How long a grafted link is protected from pruning in its tree.
@@ -44,6 +48,11 @@ const GRAFT_HOLDS: Duration = Duration::from_secs(10);
 /// than a node in a partial mesh has, and keeps a full mesh of hundreds from sending its first
 /// messages, before neighbours are known, over all links.
 const EAGER_LINKS: usize = 12;
+/// The number of a publisher's neighbours from which a relay skips them, although the publisher is no
+/// validator, and the number of validators among them to which it still relays. One that gets the
+/// transaction only that way relays it to all.
+const MANY_COVERED: usize = 16;
+const SAMPLED_VALIDATORS: usize = 2;
 /// The delay before messages are pushed on a link that may still be refused for lack of room.
 const SETTLES: Duration = Duration::from_millis(2_500);
 /// Duplicates allowed per new message that a link delivers.
@@ -131,6 +140,9 @@ pub(in crate::mesh) struct Plumtree {
     edges: BTreeMap<LinkId, Box<Edge>>,
     neighbourhoods: Neighbourhoods,
     validators: BTreeSet<PeerId>,
+    ordered_validators: Validators,
+    /// The validators that this node has links to.
+    linked: Subset,
     /// The message that was last delivered, which is relayed if it is valid.
     latest: Option<Latest>,
     announce_at: Option<Time>,
@@ -155,6 +167,10 @@ struct Edge {
     peer: PeerId,
     /// The peer and its neighbours.
     hears: Neighbourhood,
+    /// The validators among those.
+    linked: Subset,
+    /// The peer's position among the validators, if it is one.
+    index: Option<usize>,
     /// Trees over which messages are only announced here.
     lazy: Trees,
     /// While the link may be refused: the trees that the peer has pruned.
@@ -179,6 +195,8 @@ impl Plumtree {
             edges: BTreeMap::new(),
             neighbourhoods: Neighbourhoods::new(),
             validators: BTreeSet::new(),
+            ordered_validators: Validators::NONE,
+            linked: Subset::NONE,
             latest: None,
             announce_at: None,
             settling: VecDeque::new(),
@@ -206,6 +224,7 @@ impl Plumtree {
                 if let Some(edge) = self.edges.get_mut(&link) {
                     self.neighbourhoods.remove(link, &edge.hears);
                     edge.hears = self.neighbourhoods.add(link, hears);
+                    edge.linked = self.ordered_validators.among(&edge.hears);
                 }
             }
             Input::Received { link, attempt, hops, tree, body } => {
@@ -242,7 +261,14 @@ impl Plumtree {
     }
 
     pub(in crate::mesh) fn set_validators(&mut self, validators: BTreeSet<PeerId>) {
+        self.ordered_validators = Validators::of(&validators);
         self.validators = validators;
+        self.linked = Subset::NONE;
+        for edge in self.edges.values_mut() {
+            edge.linked = self.ordered_validators.among(&edge.hears);
+            edge.index = self.ordered_validators.index(edge.peer);
+            edge.index.into_iter().for_each(|index| self.linked.set(index, true));
+        }
     }
 
     /// This link's peer, if it is a validator.
@@ -285,6 +311,8 @@ impl Plumtree {
         let edge = Edge {
             peer,
             hears: self.neighbourhoods.add(link, Neighbourhood::of([Shorthand::of(peer)])),
+            linked: Subset::NONE,
+            index: self.ordered_validators.index(peer),
             lazy: Trees::all(),
             unsettled: Some(Trees::default()),
             holds_until: None,
@@ -292,6 +320,7 @@ impl Plumtree {
             pulls: Bucket::new(now, self.limits.pulled),
             repeats: Bucket::new(now, self.limits.repeated),
         };
+        edge.index.into_iter().for_each(|index| self.linked.set(index, true));
         self.edges.insert(link, Box::new(edge));
         if is_extra {
             self.settling.push_back((now + SETTLES, link));
@@ -328,8 +357,12 @@ impl Plumtree {
         self.neighbourhoods.remove(link, &gone.hears);
         self.missing.link_down(link);
         // Another link to the same peer may have been pruned because of this one.
-        let others = self.edges.values_mut().filter(|edge| edge.peer == gone.peer);
-        others.for_each(|edge| edge.lazy = Trees::default());
+        let mut is_linked = false;
+        for edge in self.edges.values_mut().filter(|edge| edge.peer == gone.peer) {
+            edge.lazy = Trees::default();
+            is_linked = true;
+        }
+        gone.index.into_iter().for_each(|index| self.linked.set(index, is_linked));
     }
 
     fn received(
@@ -432,14 +465,12 @@ impl Plumtree {
         if let Some(edge) = from.and_then(|from| self.edges.get_mut(&from)) {
             edge.lazy.remove(tree);
         }
+        let is_published = lane == Lane::Transactions && arrived_after == Some(Hops(0));
+        let sender = from.and_then(|from| Some(self.edges.get(&from)?.peer));
+        let publisher = sender.filter(|it| is_published && author.is_some_and(|by| by != *it));
         let receivers: Vec<LinkId> = match from {
             None => self.edges.keys().copied().collect(),
-            Some(from) => {
-                let is_published = lane == Lane::Transactions && arrived_after == Some(Hops(0));
-                let publisher = author.filter(|_| is_published).and(self.validator_at(from));
-                let lack = self.neighbourhoods.without(publisher.or(author)).iter();
-                lack.copied().filter(|it| *it != from).collect()
-            }
+            Some(from) => self.relay_links(from, author, publisher),
         };
         // All neighbours got it from the author.
         if from.is_some() && receivers.is_empty() {
@@ -447,6 +478,11 @@ impl Plumtree {
         }
         let packet = Packet::Gossip { attempt, hops, tree, body }.encode();
         let cached = Cached { packet, lane, tree, author, serial, at: now };
+        // The other validators among the neighbours get the message too, and can announce it.
+        let mut relays = self.linked;
+        for index in receivers.iter().filter_map(|link| self.edges.get(link)?.index) {
+            relays.set(index, false);
+        }
         for link in receivers {
             let Some(edge) = self.edges.get(&link) else { continue };
             if from.is_some() && holders.contains(&link) {
@@ -456,9 +492,51 @@ impl Plumtree {
                 self.outputs.push_back(push(link, id, &cached));
                 continue;
             }
-            self.announce_soon(now, link, id);
+            // A validator in the sample of a publisher's neighbours may have no other source.
+            let is_sampled = publisher.is_some_and(|it| edge.hears.contains(Shorthand::of(it)));
+            if is_sampled || self.ordered_validators.announces(now, &relays, link, &edge.linked) {
+                self.announce_soon(now, link, id);
+            }
         }
         self.cache.insert(id, cached);
+    }
+
+    /// The links on which to relay a message. A `publisher` claims to have sent it to all its
+    /// neighbours.
+    fn relay_links(
+        &mut self,
+        from: LinkId,
+        author: Option<PeerId>,
+        publisher: Option<PeerId>,
+    ) -> Vec<LinkId> {
+        let mut links = Vec::new();
+        let mut source = author;
+        if let Some(peer) = publisher {
+            let covered = self.edges.len() - self.neighbourhoods.without(publisher).len();
+            if self.validators.contains(&peer) {
+                source = publisher;
+            } else if covered > MANY_COVERED {
+                source = publisher;
+                // Nodes receive different numbers of messages, and so sample different validators.
+                let first = (self.tally.new % self.edges.len() as u64) as usize;
+                let edges = self.edges.iter().skip(first).chain(self.edges.iter().take(first));
+                let sample = edges.filter(|(_, edge)| {
+                    edge.index.is_some() && edge.hears.contains(Shorthand::of(peer))
+                });
+                links.extend(sample.map(|(link, _)| *link).take(SAMPLED_VALIDATORS));
+            }
+        }
+        links.extend(self.neighbourhoods.without(source).iter().filter(|it| **it != from));
+        links
+    }
+
+    /// Whether all neighbours have a link to `author`. If so, counts its message as relayed.
+    pub(in crate::mesh) fn skip_relay(&mut self, author: PeerId, bytes: usize) -> bool {
+        let is_skipped = self.neighbourhoods.without(Some(author)).is_empty();
+        if is_skipped {
+            self.tally.flood_bytes += (bytes * self.edges.len().saturating_sub(1)) as u64;
+        }
+        is_skipped
     }
 
     /// Announces an earlier message again.
@@ -484,8 +562,9 @@ impl Plumtree {
             let ids = core::mem::take(&mut edge.digests).into_iter().collect();
             self.outputs.push_back(Output::Announce { link, ids });
         }
-        let pause = (self.missing.lateness() / 8).clamp(DIGEST_PAUSE, MOST_DIGEST_PAUSE);
-        self.announce_at.get_or_insert(now + pause);
+        let links = if self.edges.len() > MANY_LINKS { self.edges.len() } else { 0 };
+        let pause = (self.missing.lateness() / 8).max(Duration::from_millis(links as u64));
+        self.announce_at.get_or_insert(now + pause.clamp(DIGEST_PAUSE, MOST_DIGEST_PAUSE));
     }
 
     fn keep_time(&mut self, now: Time) {

@@ -1,0 +1,70 @@
+//! The links' timers. A node may have hundreds of links, so an expiry must not visit them all.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::link::{Due, Link};
+use super::packet::Packet;
+use super::{Config, Lane, Mesh};
+use crate::link::{CloseReason, LinkId};
+use crate::time::Time;
+
+/// When to check each link: at its deadline, or earlier if traffic has postponed that since.
+#[derive(Debug, Default)]
+pub(super) struct Timers(BTreeSet<(Time, LinkId)>);
+
+impl Timers {
+    pub(super) fn deadline(&self) -> Option<Time> {
+        self.0.first().map(|(at, _)| *at)
+    }
+
+    /// Brings a link's check forward to its deadline. Call it whenever that may have become earlier.
+    pub(super) fn schedule(&mut self, link: LinkId, known: &mut Link, config: &Config) {
+        let deadline = known.deadline(config);
+        if known.check_at.is_none_or(|at| deadline < at) {
+            self.cancel(link, known);
+            known.check_at = Some(deadline);
+            self.0.insert((deadline, link));
+        }
+    }
+
+    pub(super) fn cancel(&mut self, link: LinkId, known: &mut Link) {
+        if let Some(at) = known.check_at.take() {
+            self.0.remove(&(at, link));
+        }
+    }
+}
+
+impl Mesh {
+    /// Schedules a check of this link for its deadline.
+    pub(super) fn schedule_check(&mut self, link: LinkId) {
+        if let Some(known) = self.links.get_mut(&link) {
+            self.timers.schedule(link, known, &self.config);
+        }
+    }
+
+    /// Resumes, pings, resends or times out links where it is due.
+    pub(super) fn check_links(&mut self, now: Time) {
+        let expired = self.timers.0.iter().take_while(|(at, _)| *at <= now);
+        let mut links: Vec<LinkId> = expired.map(|(_, link)| *link).collect();
+        links.sort_unstable();
+        links.iter().for_each(|link| self.resume(now, *link));
+        links.iter().for_each(|link| self.check_liveness(now, *link));
+        let due = |link| Some((link, self.links.get(&link)?.due(now, &self.config)?));
+        for (link, due) in links.into_iter().filter_map(due).collect::<Vec<_>>() {
+            match due {
+                Due::TimeOut => self.close(now, link, CloseReason::TimedOut),
+                Due::Datagram => self.flush(now, link),
+                Due::Ping => self.push(now, link, Lane::Control, Packet::Ping.encode().into()),
+            }
+        }
+        // Postpone checks until the first is really due, so that the node does not wake in vain.
+        while let Some(&(at, link)) = self.timers.0.first()
+            && let Some(known) = self.links.get_mut(&link)
+            && known.deadline(&self.config) > at
+        {
+            self.timers.cancel(link, known);
+            self.timers.schedule(link, known, &self.config);
+        }
+    }
+}
