@@ -110,8 +110,15 @@ impl Network {
             if arrives > self.now {
                 self.advance_to(arrives);
             }
-            let message = decode(&bytes, bytes.len()).expect("it was encoded");
-            self.handle(to, Input::Received { link: LinkId(from as u64), message });
+            let link = LinkId(from as u64);
+            match decode(&bytes, bytes.len()).expect("it was encoded") {
+                // As a node does in a full mesh.
+                Message::Vote(vote) => {
+                    self.validators[to].handle_unrelayed_vote(self.now, link, vote);
+                    self.drain(to);
+                }
+                message => self.handle(to, Input::Received { link, message }),
+            }
         }
     }
 
@@ -126,6 +133,10 @@ impl Network {
 
     fn handle(&mut self, index: usize, input: Input) {
         self.validators[index].handle(self.now, input);
+        self.drain(index);
+    }
+
+    fn drain(&mut self, index: usize) {
         while let Some(output) = self.validators[index].poll() {
             if let Some(response) = self.perform(index, output) {
                 self.validators[index].handle(self.now, response);

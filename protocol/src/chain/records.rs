@@ -2,6 +2,7 @@
 //! a conflicting one is rejected and serves as evidence.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -65,7 +66,7 @@ pub enum Offence {
 /// The pending records.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Records {
-    waiting: BTreeMap<(ValidatorIndex, Kind), (Hash, VerifiedRecord)>,
+    waiting: BTreeMap<(ValidatorIndex, Kind), (Hash, Arc<VerifiedRecord>)>,
 }
 
 impl Offence {
@@ -87,7 +88,7 @@ impl Chain {
     /// This epoch's members are fixed, so a record may be one version ahead. A later version of the
     /// next epoch's key may have other members, so its records cannot be verified yet.
     pub(super) fn is_premature(&self, signed: &SignedRecord) -> bool {
-        let Ok(record) = signed.read() else { return false };
+        let Some(record) = signed.heading() else { return false };
         let exceeds = |generation: Option<&Generation>, lead: u32| {
             let generation = generation.filter(|it| it.epoch == record.epoch);
             generation.is_some_and(|it| record.version.saturating_sub(it.version) > lead)
@@ -95,6 +96,31 @@ impl Chain {
         let state = self.state();
         (exceeds(state.generation(), 1) || exceeds(state.next_generation(), 0))
             && !self.terms.hooks.has(Flaw::EarlyRecordsTrusted)
+            && signed.read().is_ok()
+    }
+
+    /// Compares the records of a valid block with the pending deals. Relays skip a dealer's
+    /// neighbours, so two deals that it sent to different ones meet only here.
+    pub(super) fn find_second_deals(&mut self, body: &Body) {
+        let state = self.blocks.state();
+        let generations = [state.generation(), state.next_generation()];
+        let compare = |signed: &SignedRecord| {
+            let heading = signed.heading()?;
+            let is_next = heading.epoch != state.meta().epoch;
+            let records = if is_next { &self.next_records } else { &self.records };
+            let pending = records.get(heading.author, Kind::Deal)?;
+            if pending.signed() == signed || pending.record().epoch != heading.epoch {
+                return None;
+            }
+            let included = self.memo.record_of(signed, self.terms.network, generations)?.ok()?;
+            contradiction(pending, &included)
+        };
+        self.second_deals = body.key_generation.iter().filter_map(compare).collect();
+    }
+
+    /// Takes the evidence that the last checked block has completed.
+    pub(crate) fn take_second_deals(&mut self) -> Vec<Evidence> {
+        core::mem::take(&mut self.second_deals)
     }
 
     /// Drops the pending record that made a locally built body invalid, if a record was the cause.
@@ -113,7 +139,7 @@ impl Chain {
 
 impl Records {
     pub(super) fn iter(&self) -> impl Iterator<Item = &VerifiedRecord> {
-        self.waiting.values().map(|(_, record)| record)
+        self.waiting.values().map(|(_, record)| &**record)
     }
 
     pub(super) fn contains(&self, id: &Hash) -> bool {
@@ -122,13 +148,13 @@ impl Records {
 
     /// The pending record of this kind by this validator.
     pub(super) fn get(&self, author: ValidatorIndex, kind: Kind) -> Option<&VerifiedRecord> {
-        self.waiting.get(&(author, kind)).map(|(_, record)| record)
+        self.waiting.get(&(author, kind)).map(|(_, record)| &**record)
     }
 
     /// Adds `record`; `judged` is the result of checking it against the finalized state.
     pub(super) fn insert(
         &mut self,
-        record: VerifiedRecord,
+        record: Arc<VerifiedRecord>,
         judged: Result<(), BadRecord>,
     ) -> Result<(), RecordRefusal> {
         let said = record.record();

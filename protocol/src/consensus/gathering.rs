@@ -2,12 +2,18 @@
 //! broadcasts the certificate: n messages instead of n², at the cost of two more hops to finality.
 //!
 //! Signed and stored data are unaffected. A silent, slow or Byzantine gatherer costs one view
-//! timeout: nullify votes and all retransmitted votes are broadcast.
+//! timeout. Nullify votes go to several gatherers, and all retransmitted votes are broadcast.
+
+use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::branches::is_jump;
 use super::pacemaker::is_active;
-use super::{Consensus, Finalization, Message, Notarization, Output, Statement, Vote};
+use super::{
+    Certificate, Consensus, Finalization, Message, Notarization, Nullification, Output, Statement,
+    Vote,
+};
 use crate::block::{ValidatorIndex, View};
 use crate::hooks::Flaw;
 use crate::identity::Epoch;
@@ -55,36 +61,76 @@ impl Quorum {
 /// [`INACTIVE_AFTER`](super::pacemaker::INACTIVE_AFTER) views is skipped as leader.
 const SHOWS_BEFORE: u64 = 5;
 
+/// The number of leaders that gather a view's nullify votes. If a third of the validators is faulty,
+/// all of them are in one view of 27.
+const NULLIFY_GATHERERS: usize = 3;
+
 impl Consensus {
-    pub(super) fn gathers(&self) -> bool {
+    pub(crate) fn gathers(&self) -> bool {
         // Releases without vote aggregation may take part in epoch 0.
         self.validators.len() >= self.config.gathers_from
             && (self.config.gathers_early || self.epoch() > Epoch(0))
     }
 
-    /// The gatherer for `view`: the first or second active leader after it.
-    fn gatherer(&self, view: View, turn: Turn) -> Option<ValidatorIndex> {
-        let later = (1..=self.validators.len() as u64).map(|turn| View(view.0 + turn));
+    /// The active leaders after `view`, in order.
+    fn gatherers(&self, view: View) -> impl Iterator<Item = ValidatorIndex> {
+        let later = (1..=self.validators.len() as u64).map(move |turn| View(view.0 + turn));
         let leaders = later.map(|view| (view, self.validators.leader(view)));
-        let present = |(_, leader): &(View, ValidatorIndex)| {
+        let present = move |(_, leader): &(View, ValidatorIndex)| {
             self.index() == Some(*leader) || is_active(self.seen[usize::from(leader.0)], view)
         };
-        leaders.filter(present).nth(turn as usize).map(|(_, leader)| leader)
+        leaders.filter(present).map(|(_, leader)| leader)
     }
 
-    /// The link to the gatherer of `vote`; `None` if the vote is to be broadcast.
-    pub(super) fn gathering_link(&self, vote: &Vote) -> Option<LinkId> {
-        let shows = self.validators.leader(View(vote.view().0 + SHOWS_BEFORE)) == vote.voter;
+    /// Sends an own vote to its gatherers. Returns `false` if it has to be broadcast instead.
+    pub(super) fn send_to_gatherers(&mut self, vote: Vote) -> bool {
+        let Some(links) = self.gathering_links(&vote) else { return false };
+        if let Statement::Nullify { view, .. } = vote.statement {
+            self.gathered_nullify = Some(view);
+        }
+        self.outputs.extend(links.into_iter().map(|link| Output::Hand { link, vote }));
+        true
+    }
+
+    fn gathering_links(&self, vote: &Vote) -> Option<Vec<LinkId>> {
+        let view = vote.view();
+        let shows = self.validators.leader(View(view.0 + SHOWS_BEFORE)) == vote.voter;
         if !self.gathers() || shows {
             return None;
         }
-        let turn = match vote.statement {
-            Statement::Notarize { .. } => Turn::First,
-            Statement::Finalize { .. } => Turn::Second,
-            Statement::Nullify { .. } => return None,
+        let (skipped, count) = match vote.statement {
+            Statement::Notarize { .. } => (Turn::First as usize, 1),
+            Statement::Finalize { .. } => (Turn::Second as usize, 1),
+            // Every validator follows the leader's nullify vote, and may follow a jump.
+            Statement::Nullify { highest, .. }
+                if self.validators.leader(view) == vote.voter || is_jump(highest, view) =>
+            {
+                return None;
+            }
+            Statement::Nullify { .. } => (0, NULLIFY_GATHERERS),
         };
-        let gatherer = self.gatherer(vote.view(), turn)?;
-        self.sync.link_to(self.validators.peer(gatherer)?)
+        let gatherers = self.gatherers(view).skip(skipped).take(count);
+        let link = |gatherer| self.sync.link_to(self.validators.peer(gatherer)?);
+        let links: Option<Vec<_>> = gatherers.filter(|it| *it != vote.voter).map(link).collect();
+        links.filter(|links| !links.is_empty())
+    }
+
+    /// Sends all neighbours a nullification that this node has gathered. Older releases know no
+    /// broadcast for it. Nodes further away find it in the next proposal.
+    pub(super) fn send_gathered_nullification(&mut self, nullification: &Nullification) {
+        let view = nullification.view;
+        let is_own = |gatherer| self.index() == Some(gatherer);
+        if !self.gathers()
+            || view < self.view
+            || !self.gatherers(view).take(NULLIFY_GATHERERS).any(is_own)
+        {
+            return;
+        }
+        self.validators.hooks().count("nullification gathered");
+        // A neighbour that lacks the notarization requests it.
+        let message = Message::Certificate(Certificate::Nullification(nullification.clone(), None));
+        let send = |link| Output::Send { link, message: message.clone() };
+        self.outputs.extend(self.sync.links().map(send));
     }
 
     /// Broadcasts the certificate of `view` if this node is its gatherer.
@@ -95,7 +141,7 @@ impl Consensus {
         quorum: impl FnOnce() -> Quorum,
     ) {
         let Some(by) = self.index().filter(|_| self.gathers()) else { return };
-        if self.gatherer(view, turn) == Some(by) {
+        if self.gatherers(view).nth(turn as usize) == Some(by) {
             let message = Message::Gathered(Gathered { by, quorum: quorum() });
             self.outputs.push_back(Output::Broadcast { message, attempt: 0 });
         }

@@ -4,13 +4,18 @@
 use core::iter::successors;
 
 use super::{Consensus, Demand};
-use crate::block::{BlockHash, Header};
+use crate::block::{BlockHash, Header, View};
 use crate::time::Time;
 
 impl Consensus {
     /// Whether this node leads the current view.
     pub(crate) fn is_leader(&self) -> bool {
         self.index() == Some(self.validators.leader(self.view))
+    }
+
+    /// Whether this node leads one of the next `views` views, including the current one.
+    pub(crate) fn leads_within(&self, views: u64) -> bool {
+        (0..views).any(|it| self.index() == Some(self.validators.leader(View(self.view.0 + it))))
     }
 
     /// Whether this demand for a block on `tip` would change anything.

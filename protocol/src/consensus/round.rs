@@ -6,7 +6,27 @@ use alloc::vec::Vec;
 
 use super::{Finalization, Notarization, Nullification, Statement, Verified, Vote};
 use crate::block::{BlockHash, ValidatorIndex, View};
-use crate::link::Suspicion;
+use crate::link::{LinkId, Suspicion};
+
+/// The kind of a vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Notarize,
+    Nullify,
+    Finalize,
+}
+
+impl Kind {
+    pub(super) const ALL: [Self; 3] = [Self::Notarize, Self::Nullify, Self::Finalize];
+
+    pub(super) const fn of(vote: &Vote) -> Self {
+        match vote.statement {
+            Statement::Notarize { .. } => Self::Notarize,
+            Statement::Nullify { .. } => Self::Nullify,
+            Statement::Finalize { .. } => Self::Finalize,
+        }
+    }
+}
 
 /// The votes and certificates of one view: for each validator the first vote of each kind.
 #[derive(Debug, Default)]
@@ -15,6 +35,9 @@ pub(super) struct Round {
     notarize: Vec<Vote>,
     nullify: Vec<Vote>,
     finalize: Vec<Vote>,
+    /// Unverified votes by kind, each with its link, sorted by voter. They take the places that
+    /// their authors have not filled above.
+    deferred: [Vec<(LinkId, Vote)>; 3],
     /// The block of the leader's first proposal, which is in the tree.
     pub(super) proposal: Option<BlockHash>,
     /// The leader signed two proposals, so this node does not finalize the view.
@@ -60,10 +83,71 @@ impl Round {
 
     /// The stored vote of the same kind and voter.
     pub(super) fn kept(&self, vote: &Vote) -> Option<&Vote> {
-        match vote.statement {
-            Statement::Notarize { .. } => find(&self.notarize, vote.voter),
-            Statement::Nullify { .. } => find(&self.nullify, vote.voter),
-            Statement::Finalize { .. } => find(&self.finalize, vote.voter),
+        find(self.verified(Kind::of(vote)), vote.voter)
+    }
+
+    fn verified(&self, kind: Kind) -> &[Vote] {
+        [&self.notarize, &self.nullify, &self.finalize][kind as usize]
+    }
+
+    /// Whether this is its author's first vote of its kind, and within the author's budget.
+    pub(super) fn has_room_for(&self, vote: &Vote) -> bool {
+        self.kept(vote).is_none()
+            && self.find_deferred(Kind::of(vote), vote.voter).is_err()
+            && !self.is_over_budget(vote.voter, false)
+    }
+
+    /// Holds an unverified vote, unless there is one of its kind and voter.
+    pub(super) fn defer(&mut self, link: LinkId, vote: Vote) {
+        let kind = Kind::of(&vote);
+        if let Err(position) = self.find_deferred(kind, vote.voter) {
+            self.deferred[kind as usize].insert(position, (link, vote));
+        }
+    }
+
+    /// Drops the unverified vote of the same kind and voter.
+    pub(super) fn remove_deferred(&mut self, vote: &Vote) {
+        let kind = Kind::of(vote);
+        if let Ok(position) = self.find_deferred(kind, vote.voter) {
+            self.deferred[kind as usize].remove(position);
+        }
+    }
+
+    pub(super) fn take_deferred(&mut self, kind: Kind) -> Vec<(LinkId, Vote)> {
+        core::mem::take(&mut self.deferred[kind as usize])
+    }
+
+    /// All unverified votes of this validator.
+    pub(super) fn deferred_of(
+        &self,
+        voter: ValidatorIndex,
+    ) -> impl Iterator<Item = (LinkId, Vote)> {
+        let of =
+            move |kind| Some(self.deferred[kind as usize][self.find_deferred(kind, voter).ok()?]);
+        Kind::ALL.into_iter().filter_map(of)
+    }
+
+    fn find_deferred(&self, kind: Kind, voter: ValidatorIndex) -> Result<usize, usize> {
+        self.deferred[kind as usize].binary_search_by_key(&voter, |(_, vote)| vote.voter)
+    }
+
+    /// The numbers of verified and of unverified votes of a kind.
+    pub(super) fn counts(&self, kind: Kind) -> (usize, usize) {
+        (self.verified(kind).len(), self.deferred[kind as usize].len())
+    }
+
+    /// The validators that have sent a vote of this kind, verified or not.
+    pub(super) fn heard_from(&self, kind: Kind) -> impl Iterator<Item = ValidatorIndex> {
+        let deferred = self.deferred[kind as usize].iter().map(|(_, vote)| vote);
+        self.verified(kind).iter().chain(deferred).map(|vote| vote.voter)
+    }
+
+    /// Whether there is a certificate of this kind of votes.
+    pub(super) const fn is_certified(&self, kind: Kind) -> bool {
+        match kind {
+            Kind::Notarize => self.notarization.is_some(),
+            Kind::Nullify => self.nullification.is_some(),
+            Kind::Finalize => self.finalization.is_some(),
         }
     }
 
@@ -95,6 +179,7 @@ impl Round {
     /// Stores a vote, unless there is one of its kind and voter. Returns whether it is new.
     pub(super) fn keep(&mut self, vote: Verified<Vote>) -> bool {
         let vote = vote.into_inner();
+        self.remove_deferred(&vote);
         let votes = match vote.statement {
             Statement::Notarize { .. } => &mut self.notarize,
             Statement::Nullify { .. } => &mut self.nullify,

@@ -16,7 +16,7 @@ use crate::rng::Rng;
 use crate::wire::{Hash, encode, limits};
 
 /// The votes that share an inversion. It limits the checks that follow a forged vote.
-const VOTES_AT_ONCE: usize = 16;
+pub(super) const VOTES_AT_ONCE: usize = 16;
 
 /// The validators of one epoch, in index order.
 #[derive(Clone, Debug)]

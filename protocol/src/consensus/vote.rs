@@ -1,5 +1,7 @@
 //! Votes: a validator's signed statements about a view.
 
+use alloc::vec::Vec;
+
 use serde::{Deserialize, Serialize};
 
 use super::ValidatorSet;
@@ -79,6 +81,18 @@ impl Vote {
     /// The view that the vote is about.
     pub const fn view(&self) -> View {
         self.statement.view()
+    }
+}
+
+impl Verified<Vote> {
+    /// Verifies votes together, which is faster than one by one. Fails if any is invalid.
+    pub(super) fn all(
+        votes: Vec<Vote>,
+        validators: &ValidatorSet,
+        context: &Context,
+    ) -> Option<impl Iterator<Item = Self> + use<>> {
+        validators.verify(&votes, context).ok()?;
+        Some(votes.into_iter().map(Self))
     }
 }
 

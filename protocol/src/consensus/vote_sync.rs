@@ -63,6 +63,7 @@ impl Consensus {
         let mut views = vec![self.view];
         views.extend(self.unfinalized.keys().rev().filter(|view| **view != self.view));
         views.truncate(VIEWS_HELD);
+        views.iter().for_each(|view| self.verify_all_deferred(*view));
         let held = views.into_iter().map(|view| {
             let voters = match self.rounds.get(&view) {
                 Some(round) => round.voters().map(Voters::of),
@@ -82,6 +83,7 @@ impl Consensus {
         if !self.sync.may_be_sent_votes(link, self.now, self.pacemaker.reply_timeout() / 2) {
             return;
         }
+        held.iter().for_each(|held| self.verify_all_deferred(held.view));
         let lacked = held.iter().flat_map(|held| {
             let round = self.rounds.get(&held.view);
             round.into_iter().flat_map(|round| round.lacked_by(&held.voters)).copied()

@@ -321,6 +321,23 @@ impl Hooks {
         self.shared.same(name, make)
     }
 
+    /// The result of a pure function of what `name` stands for.
+    #[cfg(not(feature = "simulation"))]
+    #[expect(clippy::unused_self, reason = "the simulation asks itself")]
+    pub(crate) fn cached<T>(&self, _: impl FnOnce() -> Hash, make: impl FnOnce() -> T) -> Arc<T> {
+        Arc::new(make())
+    }
+
+    /// The result of a pure function of what `name` stands for, which simulated nodes compute once.
+    #[cfg(feature = "simulation")]
+    pub(crate) fn cached<T: Any + Send + Sync>(
+        &self,
+        name: impl FnOnce() -> Hash,
+        make: impl FnOnce() -> T,
+    ) -> Arc<T> {
+        self.shared.cached(name, make)
+    }
+
     /// Returns `value`, in the memory of a simulated node that has an equal one under this `name`.
     pub(crate) fn intern<T>(&self, name: impl FnOnce() -> Hash, value: Arc<T>) -> Arc<T>
     where

@@ -1,7 +1,7 @@
 //! What the nodes of simulated worlds find out once for all of them. Each finding is a pure function
 //! of what names it, so that remembering or forgetting one changes nothing but the time it takes.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 use core::any::Any;
@@ -30,7 +30,12 @@ struct Values {
     by_name: BTreeMap<Hash, Weak<dyn Any + Send + Sync>>,
     /// The number that remained when the unused ones were last removed.
     live: usize,
+    /// The newest values that are kept although nobody may have them.
+    cached: VecDeque<Arc<dyn Any + Send + Sync>>,
 }
+
+/// The number of those: the records and the decoded deals of two key generations.
+const CACHED: usize = 1024;
 
 /// The least number of names at which those of unused values are removed.
 const VALUES: usize = 1024;
@@ -77,6 +82,25 @@ impl Shared {
         let shared: Arc<dyn Any + Send + Sync> = value.clone();
         values.by_name.insert(name, Arc::downgrade(&shared));
         value
+    }
+
+    /// Like [`same`](Self::same), for a value that nodes need at different times and do not keep.
+    pub(super) fn cached<T: Any + Send + Sync>(
+        &self,
+        name: impl FnOnce() -> Hash,
+        make: impl FnOnce() -> T,
+    ) -> Arc<T> {
+        self.same(name, || {
+            let value = Arc::new(make());
+            if let Some(known) = &self.0 {
+                let mut values = known.values.lock().unwrap_or_else(PoisonError::into_inner);
+                if values.cached.len() == CACHED {
+                    values.cached.pop_front();
+                }
+                values.cached.push_back(value.clone());
+            }
+            value
+        })
     }
 
     /// The bytes of the one coin that `name` stands for.

@@ -104,6 +104,11 @@ const MORE_STATES: &[&str] = &[
     "lost blocks fetched",
     "newcomer met a lost branch",
     "restored validator accused",
+    // Deferred and gathered votes.
+    "late vote contradicted",
+    "deferred vote forged",
+    "nullification gathered",
+    "gathered nullify vote broadcast",
     // Fallbacks that succeeded.
     "key fetched through a relay",
     "epoch ends fetched through a relay",

@@ -4,6 +4,7 @@
 //! member's share encrypted to that member. The key is the sum of the qualified deals' polynomials
 //! (Pedersen 1991, "joint Feldman"), which nobody knows as long as one dealer is honest.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use curve25519_dalek::ristretto::RistrettoPoint;
@@ -19,6 +20,7 @@ use crate::beacon::sealing::{
 };
 use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
+use crate::hooks::Hooks;
 use crate::identity::{Epoch, Keypair, NetworkId};
 use crate::wire::{Hash, List, encode};
 
@@ -191,11 +193,23 @@ impl Deal {
         receiver: ValidatorIndex,
         secret: &SealingSecret,
     ) -> Result<Zeroizing<Scalar>, Complaint> {
+        self.open_by(&Hooks::default(), run, dealer, receiver, secret)
+    }
+
+    /// Like [`open`](Self::open), with a simulation's hooks.
+    pub(super) fn open_by(
+        &self,
+        hooks: &Hooks,
+        run: &RunId,
+        dealer: ValidatorIndex,
+        receiver: ValidatorIndex,
+        secret: &SealingSecret,
+    ) -> Result<Zeroizing<Scalar>, Complaint> {
         let letter = run.letter(dealer, receiver);
         let sealed = self.sealed.get(usize::from(receiver.0));
         sealed
             .and_then(|sealed| secret.open(self.one_time, &letter, sealed).ok())
-            .filter(|share| self.fits(receiver, share))
+            .filter(|share| self.fits(hooks, receiver, share))
             .ok_or_else(|| {
                 let (revealed, proof) = secret.reveal(self.one_time);
                 Complaint { dealer, revealed: *revealed.bytes(), proof }
@@ -203,9 +217,19 @@ impl Deal {
     }
 
     /// Whether `share` is the polynomial's value at `receiver`.
-    fn fits(&self, receiver: ValidatorIndex, share: &Scalar) -> bool {
-        let Some(points) = self.points() else { return false };
-        shamir::evaluate_hidden(&points, receiver) == RistrettoPoint::mul_base(share)
+    fn fits(&self, hooks: &Hooks, receiver: ValidatorIndex, share: &Scalar) -> bool {
+        let Some(points) = &*self.points_by(hooks) else { return false };
+        shamir::evaluate_hidden(points, receiver) == RistrettoPoint::mul_base(share)
+    }
+
+    /// The decoded commitments, which simulated nodes share.
+    pub(super) fn points_by(&self, hooks: &Hooks) -> Arc<Option<Vec<RistrettoPoint>>> {
+        let name = || {
+            let mut hasher = Hash::hasher("bitcraps 2026 shared commitments");
+            hasher.update(self.commitments.as_flattened());
+            Hash::from(&mut hasher)
+        };
+        hooks.cached(name, || self.points())
     }
 
     pub(super) fn points(&self) -> Option<Vec<RistrettoPoint>> {
@@ -233,7 +257,7 @@ impl Complaint {
             .sealed
             .get(usize::from(receiver.0))
             .and_then(|sealed| sealed.open(&revealed, deal.one_time, key, &letter).ok());
-        !opened.is_some_and(|share| deal.fits(receiver, &share))
+        !opened.is_some_and(|share| deal.fits(&Hooks::default(), receiver, &share))
     }
 
     /// Tries to decrypt another deal's share with this complaint, to test that it fails.
@@ -250,7 +274,7 @@ impl Complaint {
         let letter = run.letter(dealer, receiver);
         let sealed = deal.sealed.get(usize::from(receiver.0))?;
         let share = sealed.open(&revealed, deal.one_time, key, &letter).ok()?;
-        deal.fits(receiver, &share).then_some(share)
+        deal.fits(&Hooks::default(), receiver, &share).then_some(share)
     }
 }
 

@@ -228,6 +228,16 @@ impl Generation {
         }
     }
 
+    /// Whether the stage has enough records, so that it ends at its deadline if not before.
+    pub(crate) fn awaits_deadline(&self) -> bool {
+        let count = match self.stage {
+            Stage::Dealing { .. } => self.deals.len(),
+            Stage::Attesting { .. } => self.attested.len(),
+            Stage::Active | Stage::Exhausted => return false,
+        };
+        count >= usize::from(self.threshold())
+    }
+
     /// The run's dealers against which there is no valid complaint.
     pub fn qualified(&self) -> impl Iterator<Item = ValidatorIndex> + '_ {
         self.deals.keys().copied().filter(|dealer| !self.excluded.contains(dealer))

@@ -15,6 +15,7 @@ use super::{
 use crate::beacon::key::{DiceKeyId, ShareSecret};
 use crate::beacon::sealing::SealingSecret;
 use crate::block::ValidatorIndex;
+use crate::hooks::Hooks;
 use crate::identity::{Keypair, NetworkId};
 use crate::wire::List;
 
@@ -29,6 +30,7 @@ pub struct Participant {
     opened: BTreeMap<u32, BTreeMap<ValidatorIndex, Opened>>,
     /// The key versions whose share has been returned.
     done: BTreeSet<u32>,
+    hooks: Hooks,
 }
 
 type Opened = Result<Zeroizing<Scalar>, Complaint>;
@@ -56,7 +58,12 @@ impl Participant {
             sealing: SealingSecret::of(keypair),
             opened: BTreeMap::new(),
             done: BTreeSet::new(),
+            hooks: Hooks::default(),
         }
+    }
+
+    pub(crate) fn with_hooks(self, hooks: &Hooks) -> Self {
+        Self { hooks: hooks.clone(), ..self }
     }
 
     /// The member's index.
@@ -86,7 +93,7 @@ impl Participant {
         }
         if let Some((version, dealer, deal)) = self.unopened(generation, deals) {
             let run = generation.run_of(self.network, version);
-            let opened = deal.open(&run, dealer, self.index, &self.sealing);
+            let opened = deal.open_by(&self.hooks, &run, dealer, self.index, &self.sealing);
             self.opened.entry(version).or_default().insert(dealer, opened);
             return Step::Opened;
         }

@@ -10,7 +10,7 @@ use super::{Generation, MEMBERS};
 use crate::block::ValidatorIndex;
 use crate::hooks::{Flaw, Hooks};
 use crate::identity::{Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature};
-use crate::wire::{Hash, List, Malformed, decode, encode};
+use crate::wire::{Hash, List, Malformed, decode, decode_prefix, encode};
 
 /// Maximum size of a record: enough for a deal for [`MEMBERS`] members, or for an attestation with
 /// complaints about all of them.
@@ -27,6 +27,14 @@ pub struct Record {
     pub author: ValidatorIndex,
     /// The content.
     pub statement: Statement,
+}
+
+/// The first fields of a [`Record`].
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub(crate) struct Heading {
+    pub(crate) epoch: Epoch,
+    pub(crate) version: u32,
+    pub(crate) author: ValidatorIndex,
 }
 
 /// The content of a record. A validator may submit each kind once per run.
@@ -124,6 +132,11 @@ impl SignedRecord {
     /// Decodes the record, without checking anything else.
     pub fn read(&self) -> Result<Record, Malformed> {
         decode(&self.bytes, RECORD_BYTES)
+    }
+
+    /// Decodes the first fields only, which is much cheaper than decoding a deal.
+    pub(crate) fn heading(&self) -> Option<Heading> {
+        decode_prefix(&self.bytes).ok()
     }
 
     /// Decodes the record if `peer` signed it, whatever its index in the run.

@@ -5,11 +5,13 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use curve25519_dalek::ristretto::RistrettoPoint;
+use serde::Serialize;
 
 use super::{Deal, Deals, Generation};
 use crate::beacon::key::DiceKey;
 use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
+use crate::hooks::Hooks;
 use crate::wire::{Hash, List};
 
 /// The number of coefficients processed per step, but at least one deal or member: a millisecond or
@@ -32,7 +34,7 @@ pub struct Sum {
 }
 
 /// Identifies the inputs of a key.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 struct Summands {
     version: u32,
     threshold: u16,
@@ -73,17 +75,24 @@ impl Sum {
 
     /// Performs one step. `deals` must hold the deals to add, which have passed [`Deal::check`].
     pub fn step(&mut self, deals: &Deals<'_>) {
+        self.step_by(&Hooks::default(), deals);
+    }
+
+    /// Like [`step`](Self::step), with a simulation's hooks.
+    pub(crate) fn step_by(&mut self, hooks: &Hooks, deals: &Deals<'_>) {
         let mut budget = PIECE;
         while budget > 0 && self.end.is_none() {
             budget = budget.saturating_sub(usize::from(self.of.threshold));
             if let Some(dealer) = self.left.pop_first() {
-                self.add(deals(self.of.version, dealer).expect("every deal of the run is stored"));
+                let deal = deals(self.of.version, dealer).expect("every deal of the run is stored");
+                self.add(hooks, deal);
             } else if self.members.len() < usize::from(self.of.members) {
                 let index = u16::try_from(self.members.len()).expect("at most 128");
-                let public = shamir::evaluate_hidden(&self.coefficients, ValidatorIndex(index));
-                self.members.push(public.compress().to_bytes());
+                let name = || Hash::of("bitcraps 2026 shared member key", &(&self.of, index));
+                let public = || shamir::evaluate_hidden(&self.coefficients, ValidatorIndex(index));
+                self.members.push(*hooks.cached(name, || public().compress().to_bytes()));
             } else {
-                self.finish();
+                self.finish(hooks);
             }
         }
     }
@@ -94,21 +103,22 @@ impl Sum {
         self.end.clone().flatten()
     }
 
-    fn add(&mut self, deal: &Deal) {
-        let points = deal.points().expect("a deal that was checked");
+    fn add(&mut self, hooks: &Hooks, deal: &Deal) {
+        let points = deal.points_by(hooks);
+        let points = points.as_deref().expect("a deal that was checked");
         self.coefficients.resize(points.len(), RistrettoPoint::default());
         for (total, point) in self.coefficients.iter_mut().zip(points) {
             *total += point;
         }
     }
 
-    fn finish(&mut self) {
+    fn finish(&mut self, hooks: &Hooks) {
         let members = List::new(core::mem::take(&mut self.members));
         let key = DiceKey {
             version: self.of.version,
             threshold: self.of.threshold,
             members: members.expect("within the member limit"),
         };
-        self.end = Some(key.table().is_ok().then_some(key));
+        self.end = Some(key.table_by(hooks).is_ok().then_some(key));
     }
 }

@@ -58,7 +58,7 @@ pub(super) struct Sync {
     /// The single outstanding request for the certificate of a higher view.
     view_request: Option<ViewRequest>,
     status_at: Time,
-    /// The group of validators that was last sent the status.
+    /// The number of times that the status was sent, which selects the next group.
     status_turn: usize,
     /// The last status that was sent to the neighbours, and when.
     last_status: Option<(Status, Time)>,
@@ -133,6 +133,10 @@ const SILENCE: u32 = 5;
 
 /// The approximate number of validators to which a validator sends its status per interval.
 const TOLD_AT_ONCE: usize = 16;
+
+/// The number of other neighbours above which they too are sent the status in groups. Each of them
+/// still gets it at once when its own shows that it lags.
+const MANY_NEIGHBOURS: usize = 64;
 
 /// Maximum number of missing blocks that are requested concurrently.
 const WANTED: usize = 16;
@@ -282,6 +286,10 @@ impl Sync {
         validators.indexes().filter(|index| validators.peer(*index).is_some_and(offers)).count()
     }
 
+    pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
+        self.links.keys().copied()
+    }
+
     /// A direct link to this peer.
     pub(super) fn link_to(&self, peer: PeerId) -> Option<LinkId> {
         self.links.iter().find(|(_, link)| link.peer == peer).map(|(link, _)| *link)
@@ -376,6 +384,11 @@ impl Consensus {
         }
     }
 
+    /// Whether a neighbour claims that the block of this height is final.
+    pub(crate) fn claims_height(&self, link: LinkId, height: Height) -> bool {
+        self.sync.links.get(&link).is_some_and(|known| known.has_reached(height))
+    }
+
     fn status(&self) -> Status {
         Status { view: self.view, finalized: self.tree.root().height }
     }
@@ -391,14 +404,19 @@ impl Consensus {
     pub(super) fn spread_status(&mut self) {
         self.sync.status_at = self.now + self.config.status_interval;
         self.sync.last_status = Some((self.status(), self.now));
-        let links = self.sync.links.iter().map(|(id, it)| (*id, self.validators.index(&it.peer)));
-        let links: Vec<_> = links.collect();
-        let validators = links.iter().filter(|(_, index)| index.is_some()).count();
-        let turns = validators.div_ceil(TOLD_AT_ONCE).max(1);
-        self.sync.status_turn = (self.sync.status_turn + 1) % turns;
-        for (link, index) in links {
-            let turn = index.zip(self.index()).map(|(it, own)| usize::from(it.0 + own.0) % turns);
-            if turn.is_none_or(|turn| turn == self.sync.status_turn) {
+        self.sync.status_turn = self.sync.status_turn.wrapping_add(1);
+        let own_byte = self.key.as_ref().map_or(0, |key| key.peer().0[0]);
+        let (mut validators, mut others) = (Vec::new(), Vec::new());
+        for (link, Link { peer, .. }) in &self.sync.links {
+            match self.index().and_then(|own| Some(self.validators.index(peer)?.0 + own.0)) {
+                Some(sum) => validators.push((*link, usize::from(sum))),
+                None => others.push((*link, usize::from(peer.0[0]) + usize::from(own_byte))),
+            }
+        }
+        for (links, most) in [(validators, TOLD_AT_ONCE), (others, MANY_NEIGHBOURS)] {
+            let turns = if links.len() > most { links.len().div_ceil(TOLD_AT_ONCE) } else { 1 };
+            let turn = self.sync.status_turn % turns;
+            for (link, _) in links.into_iter().filter(|(_, group)| group % turns == turn) {
                 self.send_status(link);
             }
         }

@@ -8,8 +8,9 @@ use core::time::Duration;
 
 use proptest::prelude::*;
 
-use super::world::{World, machine, messages};
-use crate::block::ValidatorIndex;
+use super::steps::drain;
+use super::world::{World, machine, messages, validators};
+use crate::block::{ValidatorIndex, View};
 use crate::consensus::{Gathered, Input, Message, Output, Quorum, Statement};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
@@ -60,6 +61,53 @@ fn many_validators_are_told_the_status_in_turn_and_other_neighbours_every_time()
         all.extend(told);
     }
     assert_eq!(all.len(), 100);
+}
+
+#[test]
+fn many_players_are_sent_the_status_in_turn() {
+    let mut node = machine(4, 0, Time::ZERO);
+    for index in 10..110 {
+        let link = LinkId(index.into());
+        node.handle(Time::ZERO, Input::LinkUp { link, peer: PeerId([index; 32]) });
+    }
+    drain(&mut node);
+    let turn = |_| {
+        node.spread_status();
+        drain(&mut node).len()
+    };
+    let counts: Vec<usize> = (0..7).map(turn).collect();
+    assert!(counts.iter().all(|count| *count <= 16), "{counts:?}");
+    assert_eq!(counts.iter().sum::<usize>(), 100);
+}
+
+/// Returns the nullify votes sent until view 1, whose leader is silent, has ended everywhere, and
+/// the time that this took. The leaders of the next `deaf` views get no nullify votes at first.
+fn fail_first_view(mut world: World<'_>, deaf: u64) -> (usize, Time) {
+    let set = validators(64);
+    let leader = move |view| usize::from(set.leader(View(view)).0);
+    let nullify_votes = &*Box::leak(Box::new(Cell::new(0)));
+    world.network = Box::new(move |from, to, message, _| {
+        let is_nullify = matches!(message, Message::Vote(vote)
+            if matches!(vote.statement, Statement::Nullify { view: View(1), .. }));
+        nullify_votes.set(nullify_votes.get() + usize::from(is_nullify));
+        let is_deaf = is_nullify && (2..2 + deaf).any(|view| leader(view) == to);
+        (from != leader(1) && !is_deaf).then_some(HOP)
+    });
+    let has_ended = |world: &World<'_>| world.nodes.iter().flatten().all(|it| it.view() > View(1));
+    while !has_ended(&world) && world.now < Time::ZERO + 30 * SECOND {
+        world.run(HOP);
+    }
+    (nullify_votes.get(), world.now)
+}
+
+#[test]
+fn nullify_votes_are_gathered_and_broadcast_only_if_three_gatherers_fail() {
+    let fail = |deaf| fail_first_view(World::gathering(64, &[], 5), deaf);
+    let (votes, ended) = fail(2);
+    assert!(votes < 6 * 64, "{votes}");
+    let (votes, ended_late) = fail(3);
+    assert!(votes > 60 * 63, "{votes}");
+    assert!(ended < ended_late && ended_late < ended + 2 * SECOND, "{ended:?} {ended_late:?}");
 }
 
 #[test]

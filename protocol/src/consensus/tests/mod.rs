@@ -3,6 +3,7 @@
 
 mod catch_up;
 mod coin_lock;
+mod deferred;
 mod epochs;
 mod gathering;
 mod guards;

@@ -102,6 +102,7 @@ impl Node {
         #[cfg(feature = "simulation")]
         verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
         self.learn_coins();
+        self.chain.take_second_deals().into_iter().for_each(|it| self.on_bad_deal(it));
         verdict
     }
 

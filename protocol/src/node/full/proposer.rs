@@ -6,6 +6,7 @@ use alloc::string::String;
 use core::ops::Range;
 use core::time::Duration;
 
+use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Header, Height, View};
 use crate::chain::{Body, Chain, Invalid};
 use crate::consensus::{Consensus, Demand, Input};
@@ -82,6 +83,9 @@ impl Proposer {
                 let counts_blocks = || is_brisk && chain.unrecorded(&hash).is_empty();
                 content =
                     content || tip.has_content && (consensus.wants_successor() || counts_blocks());
+                // A stage of a large DKG waits for a silent member for about a hundred blocks,
+                // which is long enough even without pauses between them.
+                content = content || is_brisk && consensus.gathers() && awaits_dkg_deadline(chain);
                 let is_moderate = MODERATE_BYTES.contains(&tip.bytes) && !chain.is_congested();
                 let until = consensus.batch_until();
                 if content && is_moderate && !has_coin && now < until {
@@ -144,4 +148,9 @@ impl Proposer {
     pub(super) fn failures(&self) -> (u64, Option<&str>) {
         (self.failures, self.last_failure.as_deref())
     }
+}
+
+fn awaits_dkg_deadline(chain: &Chain) -> bool {
+    let state = chain.state();
+    state.generation().into_iter().chain(state.next_generation()).any(Generation::awaits_deadline)
 }

@@ -12,6 +12,7 @@
 use bytes::Bytes;
 
 use super::Node;
+use crate::consensus::{self, Message, Vote};
 use crate::event::{Fault, LinkId, Notice};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::KeyId;
@@ -211,6 +212,22 @@ impl Node {
             Packet::AskEnds(from) => self.serve_ends(link, from),
             Packet::Ends(ends) => self.on_ends(link, &ends),
             Packet::Relayed { peer, message } => self.on_relayed(link, peer, message),
+        }
+    }
+
+    /// Passes a vote to consensus, which may defer its verification unless it has to be relayed.
+    pub(super) fn on_vote(&mut self, link: LinkId, vote: Vote) {
+        // The mesh does not know circuits, whose far end is not authenticated by a handshake.
+        let peer = self.mesh.peer(link);
+        self.gossip.take_if(|Gossip { author, message, .. }| {
+            peer.filter(|_| peer == *author)
+                .is_some_and(|author| self.mesh.skip_relay(self.now, link, author, message.len()))
+        });
+        if peer.is_some() && self.gossip.is_none() {
+            self.consensus.handle_unrelayed_vote(self.now, link, vote);
+        } else {
+            let message = Message::Vote(vote);
+            self.consensus.handle(self.now, consensus::Input::Received { link, message });
         }
     }
 

@@ -344,6 +344,20 @@ fn is_marked(net: &mut Network) {
 }
 
 #[test]
+fn among_many_validators_only_the_next_leaders_accuse() {
+    let mut net = Network::validators(17).start();
+    net.await_dice_key();
+    equivocate(&mut net);
+    let guilty = net.peer(3);
+    let mut most_pending = 0;
+    net.wait_until(MINUTE, |net| {
+        most_pending = most_pending.max(net.node(0).chain.mempool_len());
+        net.running().all(|node| node.standing().marked.iter().any(|it| it.peer == guilty))
+    });
+    assert!((1..=6).contains(&most_pending), "{most_pending}");
+}
+
+#[test]
 fn an_equivocating_validator_is_marked_and_removed_without_a_vote() {
     let mut net = playing(rules::NEWEST, 1);
     equivocate(&mut net);

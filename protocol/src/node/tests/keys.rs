@@ -222,3 +222,20 @@ fn conflicting_deals_and_false_complaints_produce_evidence() {
     assert_eq!(guards::faults_seen_by(&net, 2), []);
     net.assert_equal_states();
 }
+
+#[test]
+fn deals_sent_to_different_validators_are_evidence_once_one_is_in_a_block() {
+    let mut net = Network::generating_key(4, 0..3);
+    let one = net.deal(3);
+    let mut sealed = one.sealed.to_vec();
+    sealed.swap(2, 3);
+    let other = Deal { sealed: List::new(sealed).unwrap(), ..one.clone() };
+    for (index, deal) in [(0, one), (1, other)] {
+        let signed = net.signed_by(3, Statement::Deal(Box::new(deal)));
+        assert_eq!(net.tell(index, signed), Ok(()));
+    }
+    net.wait_until(MINUTE, |net| {
+        let is_reported = |index| net.accused(index).contains(&(3, Offence::TwoDeals.what()));
+        is_reported(0) || is_reported(1)
+    });
+}

@@ -403,7 +403,11 @@ impl Model {
                 let pause = REPEAT_EACH * it.peers.keys.len() as u32;
                 require(it.now.since(at) >= pause, "it repeats a vote within n × 100 ms")
             }
-            Some((_, None)) => require(attempt.is_some(), "it does not broadcast a repeated vote"),
+            Some((at, None)) => {
+                let has_several_gatherers = matches!(vote.statement, Statement::Nullify { .. });
+                let is_repeated = at < it.now || !has_several_gatherers;
+                require(attempt.is_some() || !is_repeated, "it does not broadcast a repeated vote")
+            }
             None => {
                 self.active = it.now;
                 Ok(())

@@ -188,7 +188,7 @@ fn a_pending_record_for_other_members_is_not_proposed() {
     let deal = Deal::make(&run, author, &replaced.sealing_keys(), replaced.threshold(), key);
     let record = Record { epoch, version, author, statement: Said::Deal(Box::new(deal)) };
     let verified = record.sign(key, network).verify(network, &replaced).unwrap();
-    epochs.net.chain.next_records.insert(verified, Ok(())).unwrap();
+    epochs.net.chain.next_records.insert(verified.into(), Ok(())).unwrap();
     epochs.block();
     assert_eq!(epochs.net.state().next_generation().unwrap().deals.len(), 0);
 }

@@ -11,7 +11,7 @@ use crate::beacon::generation::{BadRecord, SignedRecord, Step, Untrue};
 use crate::beacon::{self, Beacon, CoinProof, CoinShare, DiceKeyId, SealingSecret};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
 use crate::chain::{Chain, Offence, RecordRefusal, TableId};
-use crate::consensus::{self, Message, Proposal, Statement, Vote, Voters};
+use crate::consensus::{Message, Proposal, Statement, Vote, Voters};
 use crate::craps::{Dice, Round};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Flaw;
@@ -238,8 +238,7 @@ impl Node {
                 self.gossip = None;
             }
         }
-        let message = Message::Vote(vote);
-        self.consensus.handle(self.now, consensus::Input::Received { link, message });
+        self.on_vote(link, vote);
     }
 
     /// Sends a peer the shares of a coin that it lacks.
@@ -252,7 +251,7 @@ impl Node {
     }
 
     pub(super) fn schedule_key_generation(&mut self) {
-        self.dice.keygen.schedule(self.now, self.chain.state(), &self.signer);
+        self.dice.keygen.schedule(self.now, self.chain.state(), &self.signer, &self.hooks);
     }
 
     pub(super) fn step_key_generation(&mut self) {
@@ -280,6 +279,7 @@ impl Node {
     pub(super) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
         // In signature checks: one signature, two proofs, and group elements in proportion to size.
         let cost = 3 + signed.size() as u64 / 512;
+        let heading = signed.heading();
         let outcome = self.chain.submit_record(signed);
         #[cfg(feature = "simulation")]
         crate::node::simulated::count_record(&outcome, &self.hooks.coverage);
@@ -287,7 +287,15 @@ impl Node {
             self.charge_for(Work::Validators, link, cost);
         }
         match outcome {
-            Ok(()) | Err(RecordRefusal::Known) => self.relay(),
+            Ok(()) | Err(RecordRefusal::Known) => {
+                // Without an author, every node would offer the record to every other.
+                if let Some(author) = heading.and_then(|it| self.dealer(it.epoch, it.author))
+                    && let Some(gossip) = &mut self.gossip
+                {
+                    gossip.set_author(author);
+                }
+                self.relay();
+            }
             Err(RecordRefusal::Untrue(untrue)) => match untrue {
                 Untrue::Malformed(malformed) => self.penalise(link, malformed.into()),
                 Untrue::NotAMember => self.penalise(link, Fault::NotAValidator),

@@ -8,6 +8,12 @@ use crate::event::Notice;
 use crate::identity::{Epoch, PeerId};
 use crate::node::full::Node;
 
+/// The largest validator set in which everybody submits an accusation at once. In a larger one, each
+/// waits until it leads one of the next [`ACCUSING_LEADERS`] views, by when another has usually
+/// had the offender marked.
+const FEW_VALIDATORS: usize = 16;
+const ACCUSING_LEADERS: u64 = 4;
+
 impl Node {
     /// Returns the validator with this index in the current epoch; `None` if consensus is already
     /// in a later one.
@@ -56,7 +62,7 @@ impl Node {
 
     /// Returns the member with this index in the key generation for `epoch`, the current or the
     /// next.
-    fn dealer(&self, epoch: Epoch, index: ValidatorIndex) -> Option<PeerId> {
+    pub(crate) fn dealer(&self, epoch: Epoch, index: ValidatorIndex) -> Option<PeerId> {
         let state = self.chain.state();
         let mut generations = [state.generation(), state.next_generation()].into_iter().flatten();
         Some(generations.find(|it| it.epoch == epoch)?.member(index)?.peer)
@@ -72,6 +78,10 @@ impl Node {
     /// Submits each queued accusation once. Those that the chain cannot verify yet stay queued:
     /// votes under the original rules, and deals for the next epoch.
     pub(crate) fn submit_accusations(&mut self) {
+        let is_large = self.consensus.validators().len() > FEW_VALIDATORS;
+        if is_large && !self.consensus.leads_within(ACCUSING_LEADERS) {
+            return;
+        }
         let current = self.chain.state().meta().epoch;
         for (validator, accusation) in self.epochs.take_accusations() {
             let is_early = accusation.epoch().is_some_and(|epoch| epoch > current);

@@ -110,6 +110,7 @@ impl Node {
         }
         let input = if epoch == self.consensus.epoch() {
             match agreement {
+                Agreement::Consensus(Message::Vote(vote)) => return self.on_vote(link, vote),
                 Agreement::Consensus(message) => consensus::Input::Received { link, message },
                 // It could not be expanded, so the mempool lacks some of its transactions.
                 Agreement::Compact(compact) if compact.is_consistent() => {

@@ -4,7 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::SnapshotConfig;
-use crate::block::{BlockHash, Closing};
+use crate::block::{BlockHash, Closing, Height};
 use crate::chain::download::{self, Download};
 use crate::chain::{Offer, is_closing_header};
 use crate::consensus::{Certified, Consensus, Decided, ValidatorSet};
@@ -15,6 +15,8 @@ use crate::time::Time;
 
 /// The maximum number of doublings of the interval at which a download looks for more sources.
 const MAX_REFRESH_DOUBLINGS: u32 = 4;
+/// The number of links up to which all are asked for offers.
+const MANY_LINKS: usize = 64;
 
 #[derive(Debug)]
 pub(super) struct Fetcher {
@@ -100,6 +102,16 @@ impl Fetcher {
         let Progress { request_at, refresh_at, .. } = self.progress;
         let due = |it: &Download| if it.has_sources() { refresh_at } else { request_at };
         self.download.as_ref().is_some_and(|download| due(download) <= now)
+    }
+
+    /// Selects the links to request offers from. Among many, only peers that claim to be far enough
+    /// ahead are asked, or one false claim would make every node ask every other.
+    pub(super) fn candidates(&self, consensus: &Consensus, mut links: Vec<LinkId>) -> Vec<LinkId> {
+        if links.len() > MANY_LINKS && !consensus.needs_state() {
+            let height = Height(consensus.finalized().height.0 + self.config.threshold / 4);
+            links.retain(|link| consensus.claims_height(*link, height));
+        }
+        links
     }
 
     /// Starts a request for offers. Returns the links to send it to: those that are not sources.

@@ -178,7 +178,8 @@ impl Node {
             self.drive_download(download::Input::Tick);
         }
         if self.sync.fetcher.is_request_due(self.now) {
-            for link in self.sync.fetcher.request_offers(self.now, self.links_and_circuits()) {
+            let links = self.sync.fetcher.candidates(&self.consensus, self.links_and_circuits());
+            for link in self.sync.fetcher.request_offers(self.now, links) {
                 self.unicast(link, &Packet::AskSnapshot);
             }
         }
