@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
-use bitcraps_sim::checks::Caught;
 use bitcraps_sim::config::Config;
 use bitcraps_sim::coverage::{self, is_variant};
 use bitcraps_sim::failure::Failure;
@@ -21,6 +20,7 @@ use bitcraps_sim::{sometimes, verdict};
 use serde::Serialize;
 
 use super::files::replay_command;
+use super::progress::Observed;
 use super::resources::Resources;
 use super::summary;
 
@@ -28,7 +28,7 @@ use super::summary;
 pub(super) struct Printed<'a> {
     pub(super) report: &'a Report,
     pub(super) summary: &'a Summary,
-    pub(super) caught: &'a Caught,
+    pub(super) observed: &'a Observed,
     pub(super) resources: Resources,
     /// The file in which the run is saved if it failed.
     pub(super) kept: &'a Path,
@@ -38,14 +38,14 @@ pub(super) struct Printed<'a> {
 
 /// Formats the report of one run, beginning with the verdict.
 pub(super) fn report(printed: &Printed<'_>) -> String {
-    let Printed { report, summary, caught, resources, kept, has_details } = *printed;
+    let Printed { report, summary, observed, resources, kept, has_details } = *printed;
     let Report { config, tally, .. } = report;
     let mut text = summary::verdict(report, summary, kept) + &vacuous(summary);
     for warning in verdict::warnings(report) {
         let _ = writeln!(text, "WARNING: {warning}");
     }
     text += &Tested::of([report]).to_string();
-    text += &summary::attacks(report, caught);
+    text += &summary::attacks(report, &observed.caught);
     let _ = writeln!(
         text,
         "\nseed {}: {} validators, {} of them hostile, {}; topology {}, {}",
@@ -77,6 +77,10 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
         latency(report.timing.to_final),
         latency(report.timing.to_dice)
     );
+    if let Some(first) = observed.first_roll {
+        let time = seconds(first.simulated_us);
+        let _ = writeln!(text, "first roll settled at height {}, after {time}", first.height);
+    }
     if let Some(Views { least, most, diameter, connected }) = report.views {
         let apart = if connected { "" } else { "; not all honest nodes are connected" };
         let _ = writeln!(text, "links: {least} to {most} per node, diameter {diameter}{apart}");

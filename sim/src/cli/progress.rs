@@ -7,9 +7,12 @@ use std::time::{Duration, Instant};
 use bitcraps_sim::checks::Caught;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::Report;
-use bitcraps_sim::world::World;
+use bitcraps_sim::world::{FirstRoll, World};
 
 use super::print::seconds;
+
+/// The most characters of a phase that are shown: it may list hundreds of nodes.
+const PHASE_CHARS: usize = 70;
 
 thread_local! {
     /// Progress of the run on this thread.
@@ -21,12 +24,19 @@ pub(super) fn show(world: &World) {
     RUN.with(|run| run.borrow_mut().runs(world));
 }
 
-/// Removes the progress line when the run is over. Returns the nodes that were caught in it.
-pub(super) fn finish() -> Caught {
+/// Removes the progress line when the run is over. Returns what its report does not hold.
+pub(super) fn finish() -> Observed {
     RUN.with_borrow(|run| {
         run.end();
-        run.caught.clone()
+        run.observed.clone()
     })
+}
+
+/// Results of a run that are not in its report, whose fields are fixed.
+#[derive(Clone, Default)]
+pub(super) struct Observed {
+    pub(super) caught: Caught,
+    pub(super) first_roll: Option<FirstRoll>,
 }
 
 /// The progress of a long command, on standard error: a line that is updated on a terminal,
@@ -41,7 +51,7 @@ pub(super) struct Progress {
     started: Instant,
     said: Instant,
     terminal: bool,
-    caught: Caught,
+    observed: Observed,
 }
 
 impl Progress {
@@ -60,7 +70,7 @@ impl Progress {
             started,
             said: started,
             terminal,
-            caught: Caught::default(),
+            observed: Observed::default(),
         }
     }
 
@@ -90,7 +100,8 @@ impl Progress {
     }
 
     fn runs(&mut self, world: &World) {
-        self.caught.clone_from(&world.checks.caught);
+        self.observed.caught.clone_from(&world.checks.caught);
+        self.observed.first_roll = world.first_roll();
         if !self.is_due() {
             return;
         }
@@ -98,14 +109,15 @@ impl Progress {
         let (now, rolls) = (world.now.as_micros(), tally.rolls.iter().sum::<u64>());
         let goal = match (config.workload.rolls, config.faulty_ms * 1_000) {
             (0, end) if now <= end => format!("of {}  rolls {rolls}", seconds(end)),
-            (0, _) => format!("in recovery  rolls {rolls}"),
+            (0, _) => format!("simulated  rolls {rolls}"),
             (goal, _) => format!(
                 "simulated  bets {}  rolls {rolls}/{goal}",
                 tally.bets.values().sum::<u64>()
             ),
         };
+        let phase: String = world.phase().chars().take(PHASE_CHARS).collect();
         self.print(&format!(
-            "{} {goal}  height {}  view {}  {} events",
+            "{} {goal}  height {}  view {}  {} events  {phase}",
             seconds(now),
             tally.height,
             tally.view,
@@ -134,7 +146,8 @@ impl Progress {
         self.said = Instant::now();
         // A command does not fail because its progress cannot be shown.
         let _ = match self.terminal {
-            true => write!(io::stderr(), "\r\x1b[K{line}"),
+            // Wrapping is off meanwhile, or a long line could not be overwritten.
+            true => write!(io::stderr(), "\r\x1b[K\x1b[?7l{line}\x1b[?7h"),
             false => writeln!(io::stderr(), "{line}"),
         };
     }

@@ -9,6 +9,7 @@ use bitcraps_sim::run::{self, Report, Watch};
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
+use bitcraps_sim::world::FirstRoll;
 use bitcraps_sim::{show, verdict};
 use clap::Args;
 use serde::Serialize;
@@ -69,6 +70,8 @@ pub(super) struct Json<'a> {
     vacuous: Option<&'a [String]>,
     #[serde(skip_serializing_if = "Option::is_none")]
     caught: Option<&'a Caught>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_roll: Option<FirstRoll>,
     #[serde(flatten)]
     resources: Option<Resources>,
 }
@@ -86,6 +89,7 @@ impl<'a> Json<'a> {
             swarm: None,
             vacuous: None,
             caught: None,
+            first_roll: None,
             resources: None,
         }
     }
@@ -112,7 +116,7 @@ impl Run {
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
         let execute = if is_network_only { run::run_network } else { run::run };
         let outcome = execute(&config, None, watch(trace, html));
-        let caught = &progress::finish();
+        let observed = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.
             match base.digest().filter(|_| config == base.config) {
@@ -130,16 +134,16 @@ impl Run {
         let out = out.or(save).unwrap_or(Path::new("fail.sim"));
         let text = if self.json {
             let (vacuous, resources) = (Some(&summary.vacuous[..]), Some(resources));
-            let caught = Some(caught);
             serde_json::to_string(&Json {
                 vacuous,
-                caught,
+                caught: Some(&observed.caught),
+                first_roll: observed.first_roll,
                 resources,
                 ..Json::of(report, &requested)
             })?
         } else {
             let (summary, has_details) = (&summary, self.details);
-            print::report(&Printed { report, summary, caught, resources, kept: out, has_details })
+            print::report(&Printed { report, summary, observed, resources, kept: out, has_details })
         };
         print_line(&text)?;
 

@@ -77,7 +77,7 @@ impl Replay {
         print_line(&print::report(&Printed {
             report: &outcome.report,
             summary: &summary,
-            caught: &progress::finish(),
+            observed: &progress::finish(),
             resources: Resources::used(),
             kept: &self.file,
             has_details: self.details,

@@ -52,6 +52,9 @@ const SMALL_PLACES: usize = 64;
 /// every vote, which takes n³ frames.
 const WARM_UP_US: u64 = 1_000_000;
 
+/// Time between two checks of whether waiting players can roll.
+const DICE_POLL_US: u64 = 100_000;
+
 /// Mean time between two turns of the player who fills small blocks.
 const RUSH_MS: u64 = 500;
 
@@ -101,6 +104,12 @@ impl Player {
         let is_large = world.config.full_places() > SMALL_PLACES;
         if is_large && workload.rolls > 0 && world.now.as_micros() < WARM_UP_US {
             return WARM_UP_US - world.now.as_micros();
+        }
+        // Generating a key takes hundreds of blocks if a dealer is silent. Once the faults are over,
+        // a large network's players wait for it, as people would.
+        let is_calm = world.now.as_micros() >= world.config.faulty_ms * 1_000;
+        if is_large && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
+            return DICE_POLL_US;
         }
         let place = rng.below(world.config.member_places() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others

@@ -265,6 +265,7 @@ impl World {
             Notice::Settled { table, round, dice } => {
                 if sound {
                     self.checks.settled(self.now, place, table, round, dice);
+                    self.note_settled(place);
                     self.check_released(place, table, round);
                     self.check_receipt(place, table, round, dice);
                 }

@@ -125,6 +125,7 @@ impl Deadline {
                 let message = format!("after {} ms, {what}", self.elapsed_us(world) / 1_000);
                 return Err(world.failure(Check::Liveness, None, message));
             }
+            world.phase.recovery = Some(what);
             is_over = self.advance(world, core)?;
         }
         Ok(())

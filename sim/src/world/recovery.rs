@@ -130,6 +130,7 @@ fn require_progress(
     let pending = transfers(world, &full);
     let mut deadline = Deadline::new(world, core, 0);
     let mut seen = Vec::new();
+    world.phase.recovery = Some(format!("every node must reach height {goal}"));
     let result = loop {
         let is_over = match deadline.advance(world, core) {
             Ok(is_over) => is_over,
