@@ -115,8 +115,8 @@ impl Consensus {
         links.filter(|links| !links.is_empty())
     }
 
-    /// Sends all neighbours a nullification that this node has gathered. Older releases know no
-    /// broadcast for it. Nodes further away find it in the next proposal.
+    /// Sends all neighbours a new nullification if this node is one of its gatherers. Older releases
+    /// know no broadcast for it. Nodes further away find it in the next proposal.
     pub(super) fn send_gathered_nullification(&mut self, nullification: &Nullification) {
         let view = nullification.view;
         let is_own = |gatherer| self.index() == Some(gatherer);

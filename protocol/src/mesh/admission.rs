@@ -271,6 +271,10 @@ impl Mesh {
                 }
             }
             self.outputs.push_back(Output::PeerDown { link, peer: peer.address.peer });
+            let is_lost = matches!(ending, Ending::Lost | Ending::Closed(CloseReason::TimedOut));
+            if is_lost && self.plumtree.validator_at(link).is_some() {
+                self.announcing.lost_validator(now);
+            }
             self.tell_plumtree(now, broadcast::Input::LinkDown { link });
             self.announcing.changed(now);
         }

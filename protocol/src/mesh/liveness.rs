@@ -151,6 +151,9 @@ impl Mesh {
         let is_dispensable =
             self.is_client && (self.linked.len() > 1 || !self.membership.has_dialled(link));
         self.tell_membership(now, membership::Input::Stalled { link });
+        if self.plumtree.validator_at(link).is_some() {
+            self.announcing.lost_validator(now);
+        }
         self.announcing.changed(now);
         if is_replaced || is_dispensable {
             self.close(now, link, CloseReason::TimedOut);

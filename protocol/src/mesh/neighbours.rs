@@ -153,6 +153,8 @@ const NEIGHBOURS_AN_INTERVAL: usize = 8;
 const MANY_NEIGHBOURS: usize = 128;
 /// The maximum delay, in intervals. Until then, peers do not relay to cover for a lost link.
 const MOST_INTERVALS: usize = 100;
+/// The same, if the lost link is a validator's.
+const MOST_URGENT_INTERVALS: u32 = 16;
 
 impl Schedule {
     pub(super) const fn new(interval: Duration) -> Self {
@@ -163,6 +165,14 @@ impl Schedule {
     pub(super) fn changed(&mut self, now: Time) {
         let earliest = self.last.map_or(now, |(at, pause)| at + self.interval * pause);
         self.due.get_or_insert(earliest.max(now));
+    }
+
+    /// Records that a validator's link was lost. Its votes now depend on relays, so players that keep
+    /// reconnecting must not delay the announcement for long.
+    pub(super) fn lost_validator(&mut self, now: Time) {
+        self.changed(now);
+        let latest = self.last.map_or(now, |(at, _)| at + self.interval * MOST_URGENT_INTERVALS);
+        self.due = self.due.min(Some(latest.max(now)));
     }
 
     pub(super) const fn deadline(&self) -> Option<Time> {
@@ -201,6 +211,19 @@ mod tests {
         let twice = |at| at < 3000 || (8000..8050).contains(&at);
         assert_eq!(announced(99, &twice), [0, 100, 300, 700, 1500, 2700, 3900, 8000, 8100]);
         assert_eq!(announced(200, &|_| true), [0, 100, 300, 700, 1500, 3100, 6300]);
+    }
+
+    #[test]
+    fn churn_delays_the_announcement_of_a_lost_validator_by_at_most_16_intervals() {
+        let at = |millis: u64| Time::from_micros(millis * 1000);
+        let mut schedule = Schedule::new(Duration::from_millis(100));
+        for millis in 0..7000 {
+            schedule.changed(at(millis));
+            schedule.take(at(millis), 200);
+        }
+        assert_eq!(schedule.deadline(), Some(at(6300 + 6400)));
+        schedule.lost_validator(at(7000));
+        assert_eq!(schedule.deadline(), Some(at(6300 + 1600)));
     }
 
     fn peer(number: u8) -> PeerId {

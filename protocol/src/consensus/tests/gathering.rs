@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
+use core::ops::Range;
 use core::time::Duration;
 
 use proptest::prelude::*;
@@ -81,8 +82,10 @@ fn many_players_are_sent_the_status_in_turn() {
 }
 
 /// Returns the nullify votes sent until view 1, whose leader is silent, has ended everywhere, and
-/// the time that this took. The leaders of the next `deaf` views get no nullify votes at first.
-fn fail_first_view(mut world: World<'_>, deaf: u64) -> (usize, Time) {
+/// the time that this took. The leaders of the `deaf` views get no nullify votes, and the leader of
+/// the view `selective` sends messages only to those.
+fn fail_first_view(deaf: Range<u64>, selective: Option<u64>) -> (usize, Time) {
+    let mut world = World::gathering(64, &[], 5);
     let set = validators(64);
     let leader = move |view| usize::from(set.leader(View(view)).0);
     let nullify_votes = &*Box::leak(Box::new(Cell::new(0)));
@@ -90,8 +93,9 @@ fn fail_first_view(mut world: World<'_>, deaf: u64) -> (usize, Time) {
         let is_nullify = matches!(message, Message::Vote(vote)
             if matches!(vote.statement, Statement::Nullify { view: View(1), .. }));
         nullify_votes.set(nullify_votes.get() + usize::from(is_nullify));
-        let is_deaf = is_nullify && (2..2 + deaf).any(|view| leader(view) == to);
-        (from != leader(1) && !is_deaf).then_some(HOP)
+        let is_deaf = deaf.clone().any(|view| leader(view) == to);
+        let is_withheld = selective.is_some_and(|view| leader(view) == from) && !is_deaf;
+        (from != leader(1) && !(is_nullify && is_deaf) && !is_withheld).then_some(HOP)
     });
     let has_ended = |world: &World<'_>| world.nodes.iter().flatten().all(|it| it.view() > View(1));
     while !has_ended(&world) && world.now < Time::ZERO + 30 * SECOND {
@@ -102,12 +106,17 @@ fn fail_first_view(mut world: World<'_>, deaf: u64) -> (usize, Time) {
 
 #[test]
 fn nullify_votes_are_gathered_and_broadcast_only_if_three_gatherers_fail() {
-    let fail = |deaf| fail_first_view(World::gathering(64, &[], 5), deaf);
-    let (votes, ended) = fail(2);
+    let (votes, ended) = fail_first_view(2..4, None);
     assert!(votes < 6 * 64, "{votes}");
-    let (votes, ended_late) = fail(3);
+    let (votes, ended_late) = fail_first_view(2..5, None);
     assert!(votes > 60 * 63, "{votes}");
     assert!(ended < ended_late && ended_late < ended + 2 * SECOND, "{ended:?} {ended_late:?}");
+}
+
+#[test]
+fn a_gatherer_forwards_the_nullification_of_another() {
+    let (votes, _) = fail_first_view(3..5, Some(2));
+    assert!(votes < 6 * 64, "{votes}");
 }
 
 #[test]

@@ -12,7 +12,7 @@
 //! The author of a light node's transaction has no neighbours. If a validator publishes it, relays
 //! skip the validator's neighbours instead. A validator that falsely claims to be the publisher can
 //! delay a transaction only until it is offered again. Anybody can be a player, so the neighbours
-//! of any other publisher are skipped only if they are many, and a few validators among them never.
+//! of any other publisher are skipped only if many are validators, and a few of those never.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -48,9 +48,9 @@ const GRAFT_HOLDS: Duration = Duration::from_secs(10);
 /// than a node in a partial mesh has, and keeps a full mesh of hundreds from sending its first
 /// messages, before neighbours are known, over all links.
 const EAGER_LINKS: usize = 12;
-/// The number of a publisher's neighbours from which a relay skips them, although the publisher is no
-/// validator, and the number of validators among them to which it still relays. One that gets the
-/// transaction only that way relays it to all.
+/// The number of validators among a publisher's neighbours above which a relay skips those neighbours,
+/// although the publisher is no validator, and the number of validators to which it still relays. One
+/// that gets the transaction only that way relays it to all.
 const MANY_COVERED: usize = 16;
 const SAMPLED_VALIDATORS: usize = 2;
 /// The delay before messages are pushed on a link that may still be refused for lack of room.
@@ -512,18 +512,19 @@ impl Plumtree {
         let mut links = Vec::new();
         let mut source = author;
         if let Some(peer) = publisher {
-            let covered = self.edges.len() - self.neighbourhoods.without(publisher).len();
             if self.validators.contains(&peer) {
                 source = publisher;
-            } else if covered > MANY_COVERED {
-                source = publisher;
+            } else if self.validators.len() > MANY_COVERED {
                 // Nodes receive different numbers of messages, and so sample different validators.
                 let first = (self.tally.new % self.edges.len() as u64) as usize;
                 let edges = self.edges.iter().skip(first).chain(self.edges.iter().take(first));
-                let sample = edges.filter(|(_, edge)| {
+                let covered = edges.filter(|(_, edge)| {
                     edge.index.is_some() && edge.hears.contains(Shorthand::of(peer))
                 });
-                links.extend(sample.map(|(link, _)| *link).take(SAMPLED_VALIDATORS));
+                if covered.clone().nth(MANY_COVERED).is_some() {
+                    source = publisher;
+                    links.extend(covered.map(|(link, _)| *link).take(SAMPLED_VALIDATORS));
+                }
             }
         }
         links.extend(self.neighbourhoods.without(source).iter().filter(|it| **it != from));

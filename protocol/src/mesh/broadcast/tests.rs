@@ -13,19 +13,18 @@ use crate::mesh::packet::Shorthand;
 use crate::mesh::{Attempt, Config, Lane};
 use crate::time::Time;
 
-const VALIDATORS: u8 = 10;
-
 fn peer(number: u8) -> PeerId {
     PeerId([number; 32])
 }
 
-/// The peers to which a node in a full mesh with `peers` others offers a light node's transaction
-/// that arrives from the last of them, a player.
-fn receivers(peers: u8, hops: Hops) -> Vec<u64> {
+/// The peers to which a node in a full mesh with 40 others offers a light node's transaction that
+/// arrives from the last of them, a player.
+fn receivers(validators: u8, hops: Hops) -> Vec<u64> {
+    let peers = 40;
     let Config { seen_messages: seen, attempt_pause, kept_bytes, pulled, repeated, .. } =
         Config::default();
     let mut tree = Plumtree::new(Limits { seen, attempt_pause, kept_bytes, pulled, repeated });
-    tree.set_validators((0..VALIDATORS).map(peer).collect());
+    tree.set_validators((0..validators).map(peer).collect());
     for number in 0..peers {
         let link = LinkId(number.into());
         let hears = Neighbourhood::of((0..peers).map(peer).map(Shorthand::of));
@@ -50,9 +49,9 @@ fn receivers(peers: u8, hops: Hops) -> Vec<u64> {
 
 #[test]
 fn a_transaction_that_a_player_sent_to_many_is_relayed_to_two_validators() {
-    let sample = receivers(40, Hops(0));
+    let sample = receivers(17, Hops(0));
     assert_eq!(sample.len(), 2);
-    assert!(sample.iter().all(|link| *link < VALIDATORS.into()), "{sample:?}");
-    assert_eq!(receivers(40, Hops(1)).len(), 39, "the player has not sent it to this node");
-    assert_eq!(receivers(16, Hops(0)).len(), 15, "a small mesh");
+    assert!(sample.iter().all(|link| *link < 17), "{sample:?}");
+    assert_eq!(receivers(17, Hops(1)).len(), 39, "the player has not sent it to this node");
+    assert_eq!(receivers(16, Hops(0)).len(), 39, "other peers may be Sybils");
 }

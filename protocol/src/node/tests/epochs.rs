@@ -1,9 +1,9 @@
 //! Networks whose validators and rules change.
 
 use super::*;
-use crate::block::{Milestone, ValidatorIndex};
+use crate::block::{Milestone, ValidatorIndex, View};
 use crate::chain::{Change, Offence, rules};
-use crate::consensus::{Message, Statement};
+use crate::consensus::{Evidence, Message, Statement, Vote};
 use crate::identity::{Context, Epoch};
 use crate::journal::Entry;
 use crate::keyring::NetworkKey;
@@ -315,18 +315,24 @@ fn a_table_survives_the_replacement_of_all_validators() {
 
 /// The last validator signs two conflicting votes, which the first one relays.
 fn equivocate(net: &mut Network) {
-    let key = &net.hosts[3].keypair.clone();
+    let votes = conflicting_votes(net, net.node(0).consensus.view().next());
     let node = net.hosts[0].node.as_mut().unwrap();
-    let (epoch, view) = (node.epochs.current(), node.consensus.view().next());
-    let context = Context { network: node.chain.network(), epoch };
-    for block in [1, 2] {
-        let (block, time) = (Hash([block; 32]), BlockTime(START_MS));
-        let vote = Statement::Notarize { view, block, time };
-        let vote = vote.sign(ValidatorIndex(3), key, &context).into_inner();
-        let packet = Packet::of_agreement(epoch, Agreement::Consensus(Message::Vote(vote)));
-        node.broadcast(&packet, Attempt::default());
+    for vote in votes {
+        let vote = Agreement::Consensus(Message::Vote(vote));
+        node.broadcast(&Packet::of_agreement(node.epochs.current(), vote), Attempt::default());
     }
     net.deliver(0, Event::Tick);
+}
+
+/// Validator 3's votes for two blocks in one view.
+fn conflicting_votes(net: &Network, view: View) -> [Vote; 2] {
+    let node = net.node(0);
+    let context = Context { network: node.chain.network(), epoch: node.epochs.current() };
+    [1, 2].map(|block| {
+        let vote =
+            Statement::Notarize { view, block: Hash([block; 32]), time: BlockTime(START_MS) };
+        vote.sign(ValidatorIndex(3), &net.hosts[3].keypair, &context).into_inner()
+    })
 }
 
 /// Waits until every node has marked the last validator and no accusation is pending.
@@ -355,6 +361,27 @@ fn among_many_validators_only_the_next_leaders_accuse() {
         net.running().all(|node| node.standing().marked.iter().any(|it| it.peer == guilty))
     });
     assert!((1..=6).contains(&most_pending), "{most_pending}");
+}
+
+#[test]
+fn the_only_holder_of_evidence_does_not_wait_for_its_turn_to_lead() {
+    let mut net = Network::validators(31).start();
+    net.await_dice_key();
+    let guilty = net.peer(3);
+    let consensus = &net.node(0).consensus;
+    let view = consensus.view();
+    // The validator whose turn is furthest away.
+    let has_just_led = |node: &Node| {
+        node.consensus.index() == Some(consensus.validators().leader(View(view.0 + 30)))
+    };
+    let holder = net.running().position(has_just_led).filter(|it| *it != 3).unwrap();
+    let [first, second] = conflicting_votes(&net, view);
+    let node = net.hosts[holder].node.as_mut().unwrap();
+    node.on_equivocation(Evidence { first, second });
+    net.wait_until(10 * MINUTE, |net| net.node(holder).epochs.queued_accusations() == 0);
+    let waited = net.node(holder).consensus.view().0 - view.0;
+    assert!((16..20).contains(&waited), "{waited}");
+    net.wait_until(MINUTE, |net| net.node(0).standing().marked.iter().any(|it| it.peer == guilty));
 }
 
 #[test]

@@ -10,9 +10,11 @@ use crate::node::full::Node;
 
 /// The largest validator set in which everybody submits an accusation at once. In a larger one, each
 /// waits until it leads one of the next [`ACCUSING_LEADERS`] views, by when another has usually
-/// had the offender marked.
+/// had the offender marked. It may be the only one with the evidence, so it waits for at most
+/// [`LONGEST_WAIT`] views.
 const FEW_VALIDATORS: usize = 16;
 const ACCUSING_LEADERS: u64 = 4;
+const LONGEST_WAIT: u64 = 16;
 
 impl Node {
     /// Returns the validator with this index in the current epoch; `None` if consensus is already
@@ -70,7 +72,7 @@ impl Node {
 
     fn accuse(&mut self, guilty: PeerId, accusation: Accusation) {
         if self.consensus.index().is_some() {
-            self.epochs.queue_accusation(guilty, accusation);
+            self.epochs.queue_accusation(guilty, self.consensus.view(), accusation);
             self.submit_accusations();
         }
     }
@@ -78,12 +80,14 @@ impl Node {
     /// Submits each queued accusation once. Those that the chain cannot verify yet stay queued:
     /// votes under the original rules, and deals for the next epoch.
     pub(crate) fn submit_accusations(&mut self) {
-        let is_large = self.consensus.validators().len() > FEW_VALIDATORS;
-        if is_large && !self.consensus.leads_within(ACCUSING_LEADERS) {
-            return;
-        }
+        let is_turn = self.consensus.validators().len() <= FEW_VALIDATORS
+            || self.consensus.leads_within(ACCUSING_LEADERS);
         let current = self.chain.state().meta().epoch;
-        for (validator, accusation) in self.epochs.take_accusations() {
+        for (validator, (since, accusation)) in self.epochs.take_accusations() {
+            if !is_turn && self.consensus.view().0.abs_diff(since.0) < LONGEST_WAIT {
+                self.epochs.queue_accusation(validator, since, accusation);
+                continue;
+            }
             let is_early = accusation.epoch().is_some_and(|epoch| epoch > current);
             let is_submitted = match self.chain.judge(&validator, &accusation) {
                 Ok(_) => self.accuse_on_chain(validator, accusation.clone()),
@@ -91,7 +95,7 @@ impl Node {
                 Err(_) => !is_early,
             };
             if !is_submitted {
-                self.epochs.queue_accusation(validator, accusation);
+                self.epochs.queue_accusation(validator, since, accusation);
             }
         }
     }

@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 
-use crate::block::{Closing, Milestone, ValidatorIndex};
+use crate::block::{Closing, Milestone, ValidatorIndex, View};
 use crate::chain::{Accusation, rules};
 use crate::event::LinkId;
 use crate::identity::{Epoch, PeerId};
@@ -28,8 +28,9 @@ pub(crate) struct Epochs {
     milestone: Option<Milestone>,
     /// Validators already reported in this epoch for misconduct in key generation.
     reported: BTreeSet<ValidatorIndex>,
-    /// Accusations to submit. At most one per validator of this epoch and the next.
-    accusations: BTreeMap<PeerId, Accusation>,
+    /// Accusations to submit, with the view in which each was queued. At most one per validator of
+    /// this epoch and the next.
+    accusations: BTreeMap<PeerId, (View, Accusation)>,
     /// The validators of this epoch whose latest greeting named older rules, with that version.
     outdated: BTreeMap<PeerId, u32>,
     /// The rules version to which the operator wants to upgrade.
@@ -163,11 +164,11 @@ impl Epochs {
     }
 
     /// Queues an accusation, unless one against that validator is already queued.
-    pub(super) fn queue_accusation(&mut self, validator: PeerId, accusation: Accusation) {
-        self.accusations.entry(validator).or_insert(accusation);
+    pub(super) fn queue_accusation(&mut self, validator: PeerId, view: View, proof: Accusation) {
+        self.accusations.entry(validator).or_insert((view, proof));
     }
 
-    pub(super) fn take_accusations(&mut self) -> BTreeMap<PeerId, Accusation> {
+    pub(super) fn take_accusations(&mut self) -> BTreeMap<PeerId, (View, Accusation)> {
         core::mem::take(&mut self.accusations)
     }
 
