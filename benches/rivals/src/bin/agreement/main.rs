@@ -10,9 +10,8 @@
 //! leaders propose before the parent is notarized, and so trust the previous leader.
 //!
 //! The rival verifies only a quorum's votes, in batches and with vector instructions. BitCraps
-//! verifies each vote before relaying it, with curve25519-dalek's serial point addition, the only
-//! public one. With 31 validators, field multiplications take 48 % of its time, inversions 15 % and
-//! reading tables 10 %.
+//! also verifies only a quorum's votes here, since none needs relaying. It checks the equation of
+//! each, with curve25519-dalek's serial point addition, the only public one.
 //!
 //! The other rows are whole nodes in the simulator, which build, send, execute and journal blocks
 //! and throw dice, with all checks on. Unless a row says otherwise, the simulator verifies each
