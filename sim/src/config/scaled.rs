@@ -111,11 +111,16 @@ mod tests {
         config.stand_in = true;
         config.scale(Scaled::Capacities);
         config.scale(Scaled::BlockWork);
-        let report = run(&config, None, Watch::default()).report;
-        assert_eq!(report.violation, None);
-        for state in ["transaction cache full", "coin cache full", "house roll limit reached"] {
-            assert!(report.counters.contains_key(state), "no {state:?} in {:?}", report.counters);
-        }
-        assert_eq!(Requested::default().missing(&[report]), [""; 0]);
+        // Only some schedules have enough house rolls due in one block.
+        let mut missing =
+            vec!["transaction cache full", "coin cache full", "house roll limit reached"];
+        let is_complete = (0..8).any(|seed| {
+            let report = run(&Config { seed, ..config.clone() }, None, Watch::default()).report;
+            assert_eq!(report.violation, None);
+            missing.retain(|state| !report.counters.contains_key(*state));
+            assert_eq!(Requested::default().missing(&[report]), [""; 0]);
+            missing.is_empty()
+        });
+        assert!(is_complete, "{missing:?}");
     }
 }

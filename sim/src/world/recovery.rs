@@ -470,6 +470,8 @@ mod tests {
         world.submit(owner, Command::Operate(Operation::CloseTable { table: id }));
         run_until(world, Table::is_closing);
 
+        // As in `heal`: the views of stopped validators are skipped.
+        world.checks.require_timeouts(Duration::ZERO);
         (1..4).for_each(|place| world.stop(place));
         let violation = require_closed(world, &[0].into()).unwrap_err();
         assert!(violation.message.contains("closing table 1 is still in round"), "{violation}");
