@@ -17,6 +17,9 @@ use super::crypto::{self, Verifier, hash, hash_bytes, quorum};
 use super::model::{Model, peers};
 use super::{Illegal, keygen, require, rules};
 
+/// The refusal of V5, which is a voting policy and not a validity rule.
+pub(crate) const MAY_BE_RESTORED: Illegal = "the validators may have gone back in time";
+
 const MOST_VALIDATORS: usize = 128;
 const PROPOSAL_MS: u64 = 14 * 86_400_000;
 
@@ -346,7 +349,7 @@ impl Model {
             }
             _ => false,
         };
-        require(!may_be_honest, "the validators may have gone back in time")?;
+        require(!may_be_honest, MAY_BE_RESTORED)?;
         self.mark(accused, offence);
         Ok(())
     }

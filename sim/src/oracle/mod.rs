@@ -43,7 +43,7 @@ use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 
 use crate::checks::Check;
 use clients::Clients;
-pub(crate) use council::contradict;
+pub(crate) use council::{MAY_BE_RESTORED, contradict};
 pub(crate) use craps::{Settled, Table, standard_rules};
 pub(crate) use crypto::{Verifier, quorum};
 pub(crate) use frozen::FREEZE_VIEWS;

@@ -28,7 +28,7 @@ use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
 
 use super::{Draws, actions, agree, rules};
 use crate::checks::{Check, games};
-use crate::oracle::{Comparison, Model, describe, same};
+use crate::oracle::{Comparison, MAY_BE_RESTORED, Model, describe, same};
 use crate::workload::games::Lobby;
 
 const DAY_MS: u64 = 86_400_000;
@@ -216,6 +216,10 @@ impl<'a> ChainPair<'a> {
         // An approval that only voting policy refuses (C6) is valid in a block.
         let is_approval = matches!(transaction.transaction().operation, Operation::Approve { .. });
         if is_approval && !self.has_games() {
+            return Ok(());
+        }
+        // So is such an accusation (V5).
+        if self.model.admits(self.slot, transaction.transaction()) == Err(MAY_BE_RESTORED) {
             return Ok(());
         }
         let signed = transaction.signed().clone();
