@@ -9,7 +9,8 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped
-  stop_grace_period: 15s
+  # A stopping node waits up to a minute for its last backups.
+  stop_grace_period: 75s
   environment: &environment
     BITCRAPS_FOUND: node-1:7714,node-2:7714,node-3:7714,node-4:7714
     BITCRAPS_PEERS: node-1:7711,node-2:7711,node-3:7711,node-4:7711
