@@ -80,7 +80,7 @@ with the highest block, whatever its date. A restored validator
 does not vote until its peers have reported how far it had voted.";
 
 pub(super) const REPAIR_HELP: &str = "\
-The damaged files are moved to a directory next to the journal. If the damage is after the newest
+The damaged files are kept in a directory that the command names. If the damage is after the newest
 snapshot, a validator does not vote until its peers have reported how far it had voted.";
 
 pub(super) const SNAPSHOT_HELP: &str = "\
