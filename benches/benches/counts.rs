@@ -25,7 +25,7 @@ use bitcraps_protocol::craps::{Dice as Pair, Moment, Settlement, Table};
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::session::Session;
-use bitcraps_protocol::wire::{Malformed, decode, encode};
+use bitcraps_protocol::wire::{DecodeError, decode, encode};
 use bytes::Bytes;
 use gungraun::{
     Callgrind, LibraryBenchmarkConfig, library_benchmark, library_benchmark_group, main,
@@ -101,7 +101,7 @@ fn network() -> Network {
 
 #[library_benchmark]
 #[bench::it(setup = vote_bytes)]
-fn decode_a_vote(bytes: Vec<u8>) -> Result<Vote, Malformed> {
+fn decode_a_vote(bytes: Vec<u8>) -> Result<Vote, DecodeError> {
     decode(black_box(&bytes), 1024)
 }
 

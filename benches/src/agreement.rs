@@ -7,7 +7,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{Commitments, Height, View};
-use bitcraps_protocol::consensus::{Config, Consensus, Demand, Input, Message, Output, Past};
+use bitcraps_protocol::consensus::{
+    Config, Consensus, Demand, Input, JournalState, Message, Output,
+};
 use bitcraps_protocol::event::{LinkId, Record};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{decode, encode};
@@ -78,7 +80,7 @@ impl Network {
         let committee = Committee::new(count);
         let start = |key| {
             let mut validator = committee.validator(key, config);
-            validator.resume(Time::ZERO, 0, Past::Known);
+            validator.resume(Time::ZERO, 0, JournalState::Known);
             validator
         };
         let mut network = Self {

@@ -1,5 +1,5 @@
 //! Runs four validators in one process: they generate a dice key, open a table, bet, roll and
-//! reach consensus. [`World`] is a minimal driver that replaces sockets, disk and clock with a
+//! reach consensus. [`Cluster`] is a minimal driver that replaces sockets, disk and clock with a
 //! queue.
 #![allow(clippy::print_stdout, reason = "the example prints its results")]
 
@@ -19,7 +19,7 @@ const TABLE: TableId = TableId(1);
 /// The proof-of-work difficulty of an identity: 2^8 hashes. Real networks require more.
 const WORK_BITS: u8 = 8;
 
-struct World {
+struct Cluster {
     now: Time,
     nodes: Vec<Node>,
     /// Pending events, each with its node's index. Link N of each node leads to node N.
@@ -28,7 +28,7 @@ struct World {
     done: Vec<CommandId>,
 }
 
-impl World {
+impl Cluster {
     /// Delivers events until `is_done`. When none is queued, advances time to the next deadline.
     fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
         while !is_done(self) {
@@ -71,7 +71,7 @@ impl World {
     fn submit(&mut self, index: usize, operation: Operation) {
         let id = self.nodes[index].submit(self.now, Command::Operate(operation)).expect("accepted");
         self.execute(index);
-        self.run_until(|world| world.done.contains(&id) && world.events.is_empty());
+        self.run_until(|cluster| cluster.done.contains(&id) && cluster.events.is_empty());
     }
 }
 
@@ -93,29 +93,30 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut nodes = nodes.collect::<Result<Vec<_>, _>>()?;
     // Otherwise a new network stays on rules 1.
     nodes.iter_mut().for_each(Node::begin_with_newest_rules);
-    let mut world = World { now: Time::ZERO, nodes, events: [].into(), done: Vec::new() };
+    let mut cluster = Cluster { now: Time::ZERO, nodes, events: [].into(), done: Vec::new() };
     for one in 0..4 {
-        world.events.push_back((one, Event::WallClock { unix_ms: start.0 }));
+        cluster.events.push_back((one, Event::WallClock { unix_ms: start.0 }));
         for other in (0..4).filter(|other| *other != one) {
             let (link, kind, mtu) = (LinkId(other as u64), LinkKind::Stream, 65_535);
             let direction = if one < other { Direction::Outbound } else { Direction::Inbound };
             let endpoint = Endpoint { transport: 0, bytes: Vec::new().into() };
-            world.events.push_back((one, Event::LinkUp { link, kind, mtu, direction, endpoint }));
+            cluster.events.push_back((one, Event::LinkUp { link, kind, mtu, direction, endpoint }));
         }
     }
 
-    world.run_until(|world| world.nodes.iter().all(|node| node.status().dice.version.is_some()));
+    cluster
+        .run_until(|cluster| cluster.nodes.iter().all(|node| node.status().dice.version.is_some()));
     let (name, rules) = (Text::new("kitchen")?, Rules { window_ms: 0, ..Rules::default() });
-    world.submit(0, Operation::OpenTable { name, rules, bank: Chips(500) });
-    world.submit(1, Operation::Sit { table: TABLE });
+    cluster.submit(0, Operation::OpenTable { name, rules, bank: Chips(500) });
+    cluster.submit(1, Operation::Sit { table: TABLE });
     let (bet, amount, round) = ("pass".parse()?, Chips(10), Round(1));
-    world.submit(1, Operation::Bet { table: TABLE, round, bet, amount });
-    world.submit(1, Operation::Roll { table: TABLE, round });
-    world.run_until(|world| {
-        let tables = world.nodes.iter().map(|node| node.state().table(TABLE));
+    cluster.submit(1, Operation::Bet { table: TABLE, round, bet, amount });
+    cluster.submit(1, Operation::Roll { table: TABLE, round });
+    cluster.run_until(|cluster| {
+        let tables = cluster.nodes.iter().map(|node| node.state().table(TABLE));
         tables.flatten().filter(|entry| entry.table.round() > round).count() == 4
     });
-    for node in &world.nodes {
+    for node in &cluster.nodes {
         let status = node.status();
         let rules = node.state().rules();
         println!("rules {rules}, height {}, state root {}", status.height, status.state_root);

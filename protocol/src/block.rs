@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::time::BlockTime;
-use crate::wire::{Hash, List, Malformed, decode, encode, limits};
+use crate::wire::{DecodeError, Hash, List, decode, encode, limits};
 
 /// A consensus round with one leader. Numbering continues across epochs; genesis has view 0.
 #[derive(
@@ -211,7 +211,7 @@ impl Header {
     /// # Errors
     ///
     /// If the bytes are not the canonical encoding of a header.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         decode(bytes, Self::MOST_BYTES)
     }
 
@@ -277,9 +277,9 @@ mod tests {
     #[test]
     fn bytes_that_are_not_exactly_a_header_are_refused() {
         let bytes = longest().encode();
-        assert_eq!(Header::decode(&bytes[..bytes.len() - 1]), Err(Malformed::Undecodable));
-        assert_eq!(Header::decode(&[&bytes[..], &[0]].concat()), Err(Malformed::TooLarge));
+        assert_eq!(Header::decode(&bytes[..bytes.len() - 1]), Err(DecodeError::Undecodable));
+        assert_eq!(Header::decode(&[&bytes[..], &[0]].concat()), Err(DecodeError::TooLarge));
         let short = Header { view: View(1), ..longest() }.encode();
-        assert_eq!(Header::decode(&[&short[..], &[0]].concat()), Err(Malformed::NotCanonical));
+        assert_eq!(Header::decode(&[&short[..], &[0]].concat()), Err(DecodeError::NotCanonical));
     }
 }

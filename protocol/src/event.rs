@@ -1,5 +1,5 @@
 //! The interface between the core and its driver. The driver feeds in [`Event`]s and executes
-//! [`Action`]s. The local player submits [`Command`]s, which may fail with a [`Refusal`]. A peer's
+//! [`Action`]s. The local player submits [`Command`]s, which may fail with a [`CommandError`]. A peer's
 //! protocol violation is a [`Fault`], and informational output is a [`Notice`].
 //!
 //! This module exports every type that a driver exchanges with the core.
@@ -14,7 +14,7 @@ use crate::chain::{Operation, Rejection, SignedTransaction, TableId, Transaction
 use crate::chat::{Line, Room, Words};
 use crate::craps::{Dice, Round};
 use crate::identity::PeerId;
-use crate::keyring::NoRotation;
+use crate::keyring::RotationError;
 use crate::time::BlockTime;
 use crate::wire::Hash;
 
@@ -24,6 +24,9 @@ pub use crate::link::{
     CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response, Severity, Suspicion,
 };
 pub use crate::record::{Label, Position, Record, RecordKey};
+
+#[doc(hidden)]
+pub use crate::compat::names::event::*;
 
 /// An input from the driver to the core.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -183,7 +186,7 @@ pub type CommandId = TransactionId;
 
 /// The reason a command was refused. A refused command has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum CommandError {
     /// The transaction is invalid when applied after its sender's pending transactions.
     #[error(transparent)]
     Rejected(Rejection),
@@ -207,7 +210,7 @@ pub enum Refusal {
     ToOneself,
     /// The network key cannot be proposed or approved.
     #[error(transparent)]
-    NoRotation(NoRotation),
+    NoRotation(RotationError),
     /// The submitted bytes are not a transaction signed for this network.
     #[error("not a transaction signed for this network: check the network id and signing key")]
     NotAuthentic,
@@ -371,7 +374,7 @@ pub enum Notice {
     },
 }
 
-impl From<Rejection> for Refusal {
+impl From<Rejection> for CommandError {
     fn from(rejection: Rejection) -> Self {
         Self::Rejected(rejection)
     }

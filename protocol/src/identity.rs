@@ -24,7 +24,10 @@ use sha2::{Digest as _, Sha512};
 use zeroize::Zeroizing;
 
 use crate::multiples::KnownKeys;
-use crate::wire::{BadText, Hash, armor, compare_keys, encode, read_armored};
+use crate::wire::{ArmorError, Hash, armor, compare_keys, encode, read_armored};
+
+#[doc(hidden)]
+pub use crate::compat::names::identity::*;
 
 /// The public Ed25519 key of a node, account or player. Displays as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -125,7 +128,7 @@ pub struct Signature(pub [u8; 64]);
 
 /// The signature does not verify.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadSignature;
+pub struct SignatureError;
 
 impl PeerId {
     /// Verifies that this key signed `bytes` in `domain` and `context`.
@@ -135,7 +138,7 @@ impl PeerId {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
     }
 
@@ -146,8 +149,8 @@ impl PeerId {
     }
 
     /// Fails for a key of small order.
-    fn decompress(&self) -> Result<VerifyingKey, BadSignature> {
-        VerifyingKey::from_bytes(&self.0).ok().filter(|key| !key.is_weak()).ok_or(BadSignature)
+    fn decompress(&self) -> Result<VerifyingKey, SignatureError> {
+        VerifyingKey::from_bytes(&self.0).ok().filter(|key| !key.is_weak()).ok_or(SignatureError)
     }
 
     /// The first eight hexadecimal digits, for display.
@@ -179,12 +182,12 @@ fn verify_strict(
     key: &VerifyingKey,
     signed: &[u8],
     signature: &Signature,
-) -> Result<(), BadSignature> {
+) -> Result<(), SignatureError> {
     let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
     if has_small_order(*signature.r_bytes()) {
-        return Err(BadSignature);
+        return Err(SignatureError);
     }
-    key.verify(signed, &signature).map_err(|_| BadSignature)
+    key.verify(signed, &signature).map_err(|_| SignatureError)
 }
 
 /// Checks of votes by keys that may have tables, with the verdicts of [`PeerId::verify`].
@@ -212,17 +215,17 @@ impl<'a> VoteChecks<'a> {
         index: usize,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         let Some(key) = self.keys.get(index, || Some(peer.decompress().ok()?.to_edwards())) else {
             return peer.verify(Domain::Vote, self.context, bytes, signature);
         };
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
         let commitment = *signature.r_bytes();
         if has_small_order(commitment) {
-            return Err(BadSignature);
+            return Err(SignatureError);
         }
         let response = Scalar::from_canonical_bytes(*signature.s_bytes());
-        let response = response.into_option().ok_or(BadSignature)?;
+        let response = response.into_option().ok_or(SignatureError)?;
         let signed = signed_bytes(Domain::Vote, self.context, bytes);
         self.needed.push(key.commitment(&response, &peer.challenge(&commitment, &signed)));
         self.claimed.push(CompressedEdwardsY(commitment));
@@ -230,13 +233,13 @@ impl<'a> VoteChecks<'a> {
     }
 
     /// Succeeds if all signatures are valid whose check was started successfully.
-    pub(crate) fn finish(self) -> Result<(), BadSignature> {
+    pub(crate) fn finish(self) -> Result<(), SignatureError> {
         let is_valid = match &self.needed[..] {
             [] => true,
             [needed] => needed.compress().0 == self.claimed[0].0,
             needed => EdwardsPoint::compress_batch_alloc(needed) == self.claimed,
         };
-        if is_valid { Ok(()) } else { Err(BadSignature) }
+        if is_valid { Ok(()) } else { Err(SignatureError) }
     }
 }
 
@@ -256,7 +259,7 @@ impl KeyCache {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         let signed = signed_bytes(domain, context, bytes);
         if let Some(key) = self.0.get(peer) {
             return verify_strict(key, &signed, signature);
@@ -456,9 +459,9 @@ impl fmt::Display for Address {
 }
 
 impl FromStr for Address {
-    type Err = BadText;
+    type Err = ArmorError;
 
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         read_armored(Self::PREFIX, text, 64)
     }
 }
@@ -517,10 +520,10 @@ mod tests {
         let check =
             |domain, context, bytes: &[u8]| key.peer().verify(domain, &context, bytes, &signature);
         assert_eq!(check(Domain::Vote, context(1, 1), b"bytes"), Ok(()));
-        assert_eq!(check(Domain::Card, context(1, 1), b"bytes"), Err(BadSignature));
-        assert_eq!(check(Domain::Vote, context(2, 1), b"bytes"), Err(BadSignature));
-        assert_eq!(check(Domain::Vote, context(1, 2), b"bytes"), Err(BadSignature));
-        assert_eq!(check(Domain::Vote, context(1, 1), b"byte"), Err(BadSignature));
+        assert_eq!(check(Domain::Card, context(1, 1), b"bytes"), Err(SignatureError));
+        assert_eq!(check(Domain::Vote, context(2, 1), b"bytes"), Err(SignatureError));
+        assert_eq!(check(Domain::Vote, context(1, 2), b"bytes"), Err(SignatureError));
+        assert_eq!(check(Domain::Vote, context(1, 1), b"byte"), Err(SignatureError));
     }
 
     /// Keys and nonces with every small-order component, alone and added to a point of prime order.

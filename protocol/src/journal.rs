@@ -20,7 +20,7 @@ use crate::consensus::{self, Block, Certificate, Certified, Decided, Ended, Prom
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub use crate::record::Journal;
 use crate::record::{Label, Position, Record};
-use crate::wire::{Malformed, decode, encode_exact, limits};
+use crate::wire::{DecodeError, decode, encode_exact, limits};
 
 /// A decoded journal record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,7 +126,7 @@ impl Entry {
     }
 
     /// Decodes the bytes of a record.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
         decode(bytes, limits::RECORD_BYTES)
     }
 

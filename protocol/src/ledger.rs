@@ -7,6 +7,9 @@ use crate::craps::Chips;
 #[cfg(doc)]
 use crate::wire::limits;
 
+#[doc(hidden)]
+pub use crate::compat::names::ledger::*;
+
 /// A sender's transaction sequence number: strictly increasing, with gaps of up to
 /// [`limits::NONCE_GAP`].
 #[derive(
@@ -29,7 +32,7 @@ pub struct Account {
 /// The error returned when a balance does not cover an amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("this needs {} chips, but the account has {}", .need.0, .have.0)]
-pub struct Insufficient {
+pub struct BalanceError {
     /// The available balance.
     pub have: Chips,
     /// The required amount.
@@ -43,15 +46,15 @@ impl Account {
     }
 
     /// Checks that the balance covers `amount`.
-    pub fn covers(&self, amount: Chips) -> Result<(), Insufficient> {
+    pub fn covers(&self, amount: Chips) -> Result<(), BalanceError> {
         if self.balance < amount {
-            return Err(Insufficient { have: self.balance, need: amount });
+            return Err(BalanceError { have: self.balance, need: amount });
         }
         Ok(())
     }
 
     /// Subtracts `amount`. Nothing changes if the balance does not cover it.
-    pub fn debit(&mut self, amount: Chips) -> Result<(), Insufficient> {
+    pub fn debit(&mut self, amount: Chips) -> Result<(), BalanceError> {
         self.covers(amount)?;
         self.balance = Chips(self.balance.0 - amount.0);
         Ok(())
@@ -65,7 +68,7 @@ impl Account {
 }
 
 /// Moves `amount` from one account to another. Nothing changes if `from` does not cover it.
-pub fn transfer(from: &mut Account, to: &mut Account, amount: Chips) -> Result<(), Insufficient> {
+pub fn transfer(from: &mut Account, to: &mut Account, amount: Chips) -> Result<(), BalanceError> {
     from.debit(amount)?;
     to.credit(amount);
     Ok(())
@@ -86,7 +89,7 @@ mod tests {
     fn an_overdraft_moves_nothing() {
         let mut from = Account::holding(Chips(5));
         let mut to = Account::holding(Chips(1));
-        let refused = Insufficient { have: Chips(5), need: Chips(6) };
+        let refused = BalanceError { have: Chips(5), need: Chips(6) };
         assert_eq!(transfer(&mut from, &mut to, Chips(6)), Err(refused));
         assert_eq!((from.balance, to.balance), (Chips(5), Chips(1)));
         assert_eq!(transfer(&mut from, &mut to, Chips(5)), Ok(()));

@@ -68,7 +68,7 @@
 //! * [`consensus`] verifies votes in `ballot.rs`, counts them in `round.rs`, casts them in
 //!   `voting.rs`, and sends them once they are durable in the [`journal`]. `amnesia.rs` recovers a
 //!   validator that has lost its journal.
-//! * Validator and rule changes are in `chain/council.rs`. `chain/epochs.rs`, `consensus/epochs.rs`
+//! * Validator and rule changes are in `chain/reconfiguration.rs`. `chain/epochs.rs`, `consensus/epochs.rs`
 //!   and `node/full/epochs/` implement the epoch changes specified in `docs/epochs.md`.
 //! * Chips move only in [`ledger`] (between accounts), `chain/execute.rs` (between an account and a
 //!   table) and `craps/settle.rs` (between a table's bank and its bets).
@@ -116,7 +116,7 @@
 //! # Errors
 //!
 //! Misbehaviour by a peer is a [`Fault`](event::Fault) and is penalised. An invalid command from
-//! the local player is a [`Refusal`](event::Refusal) and changes nothing. Internal invariants are
+//! the local player is a [`CommandError`](event::CommandError) and changes nothing. Internal invariants are
 //! checked with `assert!`, in release builds too.
 
 extern crate alloc;

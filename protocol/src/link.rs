@@ -7,7 +7,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::wire::{Hash, Malformed};
+use crate::wire::{DecodeError, Hash};
 
 /// The driver's id for a connection between two nodes; never reused within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -196,11 +196,11 @@ impl Fault {
     }
 }
 
-impl From<Malformed> for Fault {
-    fn from(malformed: Malformed) -> Self {
+impl From<DecodeError> for Fault {
+    fn from(malformed: DecodeError) -> Self {
         match malformed {
-            Malformed::TooLarge => Self::TooLarge,
-            Malformed::Undecodable | Malformed::NotCanonical => Self::Malformed,
+            DecodeError::TooLarge => Self::TooLarge,
+            DecodeError::Undecodable | DecodeError::NotCanonical => Self::Malformed,
         }
     }
 }

@@ -17,8 +17,8 @@ use bitcraps_protocol::event::{Direction, Endpoint, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Address, Context, Domain, Epoch, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::{Kept, NetworkKey};
-use bitcraps_protocol::light::{Objection, Question, Reaction, Reason, Subject, Trail};
-use bitcraps_protocol::mesh::direct::Parcel;
+use bitcraps_protocol::light::{HeaderChain, Query, Reason, RejectReason, Request, SubmitStatus};
+use bitcraps_protocol::mesh::direct::DirectMessage;
 use bitcraps_protocol::mesh::{self, Attempt, Lane, Mesh};
 use bitcraps_protocol::node::Introduction;
 use bitcraps_protocol::rng::Rng;
@@ -165,9 +165,9 @@ fn records_of_later_epochs_round_trip_and_prove_each_epoch_change() {
 #[test]
 fn stored_headers_and_network_keys_round_trip() {
     let bytes = &stored("light")[0];
-    let trail: Trail = decode(bytes, limits::MESSAGE_BYTES).unwrap();
-    assert_eq!(&encode(&trail), bytes);
-    assert!(is_finalized(trail.headers.last().unwrap(), &trail.finalization));
+    let header_chain: HeaderChain = decode(bytes, limits::MESSAGE_BYTES).unwrap();
+    assert_eq!(&encode(&header_chain), bytes);
+    assert!(is_finalized(header_chain.headers.last().unwrap(), &header_chain.finalization));
 
     let bytes = &stored("network-keys")[0];
     let kept = Kept::decode(bytes).unwrap();
@@ -395,11 +395,11 @@ fn chat_line() -> Vec<u8> {
 /// A direct message call. The hop limit precedes the signed part.
 fn direct_message() -> Vec<u8> {
     let (from, to) = ((keypair(1).peer(), 5_u64), keypair(2).peer());
-    let letter = encode(&(from, to, 300_u64, 0_u8, 0_u8, [9_u8; 32]));
-    [vec![32], signed(letter, Domain::Letter)].concat()
+    let message = encode(&(from, to, 300_u64, 0_u8, 0_u8, [9_u8; 32]));
+    [vec![32], signed(message, Domain::Letter)].concat()
 }
 
-fn question() -> Vec<u8> {
+fn request() -> Vec<u8> {
     vec![0xac, 2, 2, 3, 7, 0]
 }
 
@@ -408,10 +408,10 @@ fn chat_and_light_queries_round_trip() {
     let line: SignedLine = decode(&chat_line(), limits::MESSAGE_BYTES).unwrap();
     assert_eq!((line.table(), line.author().peer), (TableId(3), keypair(1).peer()));
     assert_eq!(encode(&line), chat_line());
-    let parcel: Parcel = decode(&direct_message(), limits::MESSAGE_BYTES).unwrap();
-    assert_eq!(encode(&parcel), direct_message());
-    let subject = Subject::Receipt { table: TableId(3), round: Round(7), player: None };
-    assert_eq!(encode(&Question { above: Height(300), subject }), question());
+    let message: DirectMessage = decode(&direct_message(), limits::MESSAGE_BYTES).unwrap();
+    assert_eq!(encode(&message), direct_message());
+    let query = Query::Receipt { table: TableId(3), round: Round(7), player: None };
+    assert_eq!(encode(&Request { above: Height(300), subject: query }), request());
 }
 
 /// A request sealed with a network key: tag, lane, key, nonce and 17 bytes.
@@ -433,15 +433,15 @@ fn the_genesis_request_is_unchanged() {
 
 #[test]
 fn transaction_reactions_are_unchanged() {
-    let reactions = [
+    let statuses = [
         ("Taken", vec![0]),
         ("Final { height: Height(300)", [&[1, 0xac, 2, 1, 2, 1][..], &[6; 32]].concat()),
         ("Refused", vec![2, 1, 1]),
     ];
-    for (name, bytes) in reactions {
-        let reaction: Reaction = decode(&bytes, limits::MESSAGE_BYTES).unwrap();
-        assert!(format!("{reaction:?}").starts_with(name), "{reaction:?}");
-        assert_eq!(encode(&reaction), bytes, "{name}");
+    for (name, bytes) in statuses {
+        let status: SubmitStatus = decode(&bytes, limits::MESSAGE_BYTES).unwrap();
+        assert!(format!("{status:?}").starts_with(name), "{status:?}");
+        assert_eq!(encode(&status), bytes, "{name}");
     }
     let reasons = [
         ("Rejected(NoAccount)", vec![0, 0]),
@@ -465,12 +465,12 @@ fn transaction_reactions_are_unchanged() {
     for (name, bytes) in reasons {
         let sent = [&[bytes.len() as u8][..], &bytes].concat();
         let reason: Reason = decode(&sent, limits::MESSAGE_BYTES).unwrap();
-        let objection = reason.read().unwrap();
-        assert_eq!(format!("{objection:?}"), name);
-        assert_eq!(encode(&Reason::of(&objection)), sent, "{name}");
+        let reject_reason = reason.read().unwrap();
+        assert_eq!(format!("{reject_reason:?}"), name);
+        assert_eq!(encode(&Reason::of(&reject_reason)), sent, "{name}");
     }
     let unknown: Reason = decode(&[2, 0, 99], limits::MESSAGE_BYTES).unwrap();
-    assert_eq!(unknown.read(), None::<Objection>, "the message is valid nevertheless");
+    assert_eq!(unknown.read(), None::<RejectReason>, "the message is valid nevertheless");
 }
 
 /// `cargo test -p bitcraps-protocol --features simulation --test golden`, or that of the workspace.
@@ -489,7 +489,7 @@ fn packet_tags_are_unchanged() {
     let body = Body::decode(&decided.block.body).unwrap();
     let kept = Kept::decode(&stored("network-keys")[0]).unwrap();
     let (key, share) = ([0, 1], [7; 96]);
-    let (part, trail) = (entry(6), &stored("light")[0]);
+    let (part, header_chain) = (entry(6), &stored("light")[0]);
     let (block, part) = part.split_at(32);
     let messages: [(&str, Vec<u8>); 22] = [
         ("Consensus(Status", vec![3, 5, 4]),
@@ -504,8 +504,8 @@ fn packet_tags_are_unchanged() {
         ("Snapshot", entry(7)),
         ("AskPart", [block, &[12, 5]].concat()),
         ("Part", [block, &[0], part].concat()),
-        ("AskLight", question()),
-        ("Light", [&[0, 1], &trail[..], &[1]].concat()),
+        ("AskLight", request()),
+        ("Light", [&[0, 1], &header_chain[..], &[1]].concat()),
         ("Letter", direct_message()),
         ("Chat", chat_line()),
         ("Compact", vec![]),
@@ -536,14 +536,14 @@ fn subscription_messages_are_unchanged() {
     let keys = List::new(vec![StateKey::Meta, StateKey::Table(TableId(7))]).unwrap();
     let (table, from) = (Some(TableId(7)), Some(Round(300)));
     let subscription = Subscription { id: 2, above: Height(9), keys, table, from };
-    let trail = &stored("light")[0];
+    let header_chain = &stored("light")[0];
     // Leaf 0 of 1 in bucket 5 of 8, without siblings.
     let proof = [0, 1, 0, 5, 8, 0];
     let same = EntryProof::SameEntry(decode(&proof, 6).unwrap());
     let push = Push {
         id: 2,
         sequence: 3,
-        trail: decode(trail, limits::MESSAGE_BYTES).unwrap(),
+        trail: decode(header_chain, limits::MESSAGE_BYTES).unwrap(),
         entries: List::new(vec![EntryProof::SameState, same]).unwrap(),
         receipts: List::new(vec![]).unwrap(),
     };
@@ -557,7 +557,7 @@ fn subscription_messages_are_unchanged() {
         (PushMessage::Subscribe(subscription), vec![127, 1, 2, 9, 2, 0, 5, 7, 1, 7, 1, 172, 2]),
         (
             PushMessage::Push(push.into()),
-            [&[127, 2, 2, 3], &trail[..], &[2, 0, 1], &proof, &[0]].concat(),
+            [&[127, 2, 2, 3], &header_chain[..], &[2, 0, 1], &proof, &[0]].concat(),
         ),
     ] {
         assert_eq!(message.encode(), bytes);

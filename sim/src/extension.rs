@@ -69,7 +69,7 @@ pub enum Original {
 #[expect(unused_variables, reason = "the names document the parameters")]
 pub trait CustomCheck: Send {
     /// Called for each notice of a sound node.
-    fn on_notice(&mut self, world: &World, place: usize, notice: &Notice) -> Result<(), String> {
+    fn on_notice(&mut self, world: &World, node: usize, notice: &Notice) -> Result<(), String> {
         Ok(())
     }
 
@@ -89,7 +89,7 @@ pub trait PacketCheck: Send {
     fn on_receive(&mut self, world: &World, received: &Received) -> Result<(), String>;
 
     /// See [`CustomCheck::on_notice`].
-    fn on_notice(&mut self, world: &World, place: usize, notice: &Notice) -> Result<(), String> {
+    fn on_notice(&mut self, world: &World, node: usize, notice: &Notice) -> Result<(), String> {
         Ok(())
     }
 
@@ -171,8 +171,8 @@ impl<C: CustomCheck> PacketCheck for WithoutPackets<C> {
         Ok(())
     }
 
-    fn on_notice(&mut self, world: &World, place: usize, notice: &Notice) -> Result<(), String> {
-        self.0.on_notice(world, place, notice)
+    fn on_notice(&mut self, world: &World, node: usize, notice: &Notice) -> Result<(), String> {
+        self.0.on_notice(world, node, notice)
     }
 
     fn on_end(&mut self, world: &World) -> Result<(), String> {
@@ -191,21 +191,21 @@ pub(crate) fn failed_check(report: &Report) -> Option<String> {
 }
 
 /// Passes the notice of a sound node to the custom checks.
-pub(crate) fn notified(world: &mut World, place: usize, notice: &Notice) {
-    if let Err(message) = call_checks(world, |check, world| check.on_notice(world, place, notice)) {
-        world.violate(Check::Custom, place, message);
+pub(crate) fn notified(world: &mut World, node: usize, notice: &Notice) {
+    if let Err(message) = call_checks(world, |check, world| check.on_notice(world, node, notice)) {
+        world.violate(Check::Custom, node, message);
     }
 }
 
 /// Passes a packet that a sound node has received to the custom checks.
-pub(crate) fn received(world: &mut World, place: usize, from: Option<usize>, packet: Packet) {
+pub(crate) fn received(world: &mut World, node: usize, from: Option<usize>, packet: Packet) {
     let (epoch, packet) = match packet.into_agreement() {
         Ok((epoch, agreement)) => (Some(epoch), Packet::of_agreement(Epoch(0), agreement)),
         Err(other) => (None, other),
     };
-    let received = Received { place, from, epoch, packet };
+    let received = Received { place: node, from, epoch, packet };
     if let Err(message) = call_checks(world, |check, world| check.on_receive(world, &received)) {
-        world.violate(Check::Custom, place, message);
+        world.violate(Check::Custom, node, message);
     }
 }
 

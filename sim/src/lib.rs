@@ -8,6 +8,7 @@
 
 pub mod adversary;
 pub mod checks;
+mod compat;
 pub mod config;
 mod explore;
 pub mod extension;

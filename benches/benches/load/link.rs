@@ -12,7 +12,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, TransactionId};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkId, LinkKind};
 use bitcraps_protocol::identity::NetworkId;
-use bitcraps_protocol::light::{Objection, Question, Reaction, Reason, Subject};
+use bitcraps_protocol::light::{Query, Reason, RejectReason, Request, SubmitStatus};
 use bitcraps_protocol::mesh::{self, Input, Lane, Mesh, Output};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
@@ -200,8 +200,8 @@ impl Link {
                 }
                 Output::PeerUp { link, .. } => {
                     // A node treats a link as a light client's once it has sent a query.
-                    let question = Question { above: Height(0), subject: Subject::Headers };
-                    let message = Packet::AskLight(question).encode();
+                    let request = Request { above: Height(0), subject: Query::Headers };
+                    let message = Packet::AskLight(request).encode();
                     self.mesh.handle(now, Input::Unicast { link, lane: Lane::Control, message });
                 }
                 Output::Deliver { message, .. } => self.on_message(&message),
@@ -216,11 +216,11 @@ impl Link {
         let Ok(packet) = Packet::decode(message) else {
             return self.close("unknown packet; is the program newer than the benchmark?".into());
         };
-        if let Packet::Reaction { id, reaction } = packet {
-            let response = match reaction {
-                Reaction::Taken => Response::Accepted,
-                Reaction::Final { height, .. } => Response::Final(height),
-                Reaction::Refused(reason) => Response::Refused(Refusal::of(&reason)),
+        if let Packet::Reaction { id, reaction: status } = packet {
+            let response = match status {
+                SubmitStatus::Taken => Response::Accepted,
+                SubmitStatus::Final { height, .. } => Response::Final(height),
+                SubmitStatus::Refused(reason) => Response::Refused(Refusal::of(&reason)),
             };
             self.responses.push((id, response));
         } else if matches!((packet, &self.state), (Packet::Light(_), State::Connecting)) {
@@ -243,17 +243,17 @@ impl Link {
 
 impl Refusal {
     fn of(reason: &Reason) -> Self {
-        let Some(objection) = reason.read() else {
+        let Some(reject_reason) = reason.read() else {
             // Retrying keeps the nonces gapless against a program that has newer reasons.
             return Self { reason: "unknown reason".into(), is_busy: true };
         };
-        let (text, is_busy) = match &objection {
-            Objection::Rejected(rejection) => (
+        let (text, is_busy) = match &reject_reason {
+            RejectReason::Rejected(rejection) => (
                 format!("{rejection:?}"),
                 matches!(rejection, Rejection::NoRoom | Rejection::NonceTooFar),
             ),
-            Objection::MempoolFull => (format!("{objection:?}"), true),
-            Objection::TooManyTables => (format!("{objection:?}"), false),
+            RejectReason::MempoolFull => (format!("{reject_reason:?}"), true),
+            RejectReason::TooManyTables => (format!("{reject_reason:?}"), false),
         };
         Self { reason: text.chars().take_while(char::is_ascii_alphanumeric).collect(), is_busy }
     }

@@ -146,17 +146,14 @@ impl<'a> Crowd<'a> {
     }
 
     /// Asks each of these pages a question, and waits for their answers.
-    pub(crate) fn ask(&mut self, pages: Range<usize>, question: &Value) -> Result<Vec<Value>> {
+    pub(crate) fn ask(&mut self, pages: Range<usize>, request: &Value) -> Result<Vec<Value>> {
         for index in pages.clone() {
-            let (now, question) = (self.now(), serde_json::from_value(question.clone())?);
-            self.pages[index]
-                .0
-                .ask(now, 0, question)
-                .map_err(|failure| anyhow!(failure.message))?;
+            let (now, request) = (self.now(), serde_json::from_value(request.clone())?);
+            self.pages[index].0.ask(now, 0, request).map_err(|failure| anyhow!(failure.message))?;
             self.drain(index, None)?;
         }
         self.run_until(TIMEOUT, |it| it.answers.len() == pages.len())
-            .with_context(|| format!("waiting for the answers to {question}"))?;
+            .with_context(|| format!("waiting for the answers to {request}"))?;
         Ok(std::mem::take(&mut self.answers).into_values().collect())
     }
 

@@ -10,7 +10,7 @@ use bitcraps_protocol::event::{
 };
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::node::{Config, Node, Past, Setup};
+use bitcraps_protocol::node::{Config, JournalState, Node, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 use bytes::Bytes;
@@ -45,7 +45,7 @@ impl Network {
                 keypair,
                 seed: [index as u8; 32],
                 config: Config::default(),
-                past: Past::Known,
+                past: JournalState::Known,
                 begins: Position(0),
                 keys: StoredKeys::nothing(),
             };
@@ -83,7 +83,7 @@ impl Network {
         let end = least(self) + blocks;
         while least(self) < end {
             match self.queue.pop_front() {
-                Some((place, event)) => self.give(place, event),
+                Some((node, event)) => self.give(node, event),
                 None => self.wait(),
             }
         }
@@ -100,28 +100,28 @@ impl Network {
         Event::LinkUp { link, kind, mtu: MTU, direction, endpoint }
     }
 
-    fn give(&mut self, place: usize, event: Event) {
+    fn give(&mut self, node: usize, event: Event) {
         self.events += 1;
-        self.nodes[place].handle(self.now, event);
-        while let Some(action) = self.nodes[place].poll() {
+        self.nodes[node].handle(self.now, event);
+        while let Some(action) = self.nodes[node].poll() {
             match action {
                 Action::Send { link, frame } => {
                     let to = link.0 as usize % self.nodes.len();
-                    let there = Event::Received { link: self.link(to, place), frame };
+                    let there = Event::Received { link: self.link(to, node), frame };
                     self.queue.push_back((to, there));
-                    self.queue.push_back((place, Event::Sent { link }));
+                    self.queue.push_back((node, Event::Sent { link }));
                 }
                 Action::Persist { position, record } => {
                     if let Label::Block(height) = record.label {
-                        self.blocks[place].insert(RecordKey::Block(height), record.bytes);
+                        self.blocks[node].insert(RecordKey::Block(height), record.bytes);
                     }
-                    self.queue.push_back((place, Event::Persisted { position }));
+                    self.queue.push_back((node, Event::Persisted { position }));
                 }
                 Action::Load { key } => {
-                    let bytes = self.blocks[place].get(&key).cloned();
-                    self.queue.push_back((place, Event::Loaded { key, bytes }));
+                    let bytes = self.blocks[node].get(&key).cloned();
+                    self.queue.push_back((node, Event::Loaded { key, bytes }));
                 }
-                Action::Notify(Notice::Finalized { height, .. }) => self.heights[place] = height,
+                Action::Notify(Notice::Finalized { height, .. }) => self.heights[node] = height,
                 Action::KeepKeys(_) | Action::Notify(_) => {}
                 Action::Dial { .. } | Action::Close { .. } => panic!("all links are up and good"),
             }
@@ -132,9 +132,9 @@ impl Network {
     fn wait(&mut self) {
         let next = self.nodes.iter().filter_map(Node::deadline).min();
         self.now = next.expect("validators have time-outs");
-        for place in 0..self.nodes.len() {
-            if self.nodes[place].deadline().is_some_and(|at| at <= self.now) {
-                self.queue.push_back((place, Event::Tick));
+        for node in 0..self.nodes.len() {
+            if self.nodes[node].deadline().is_some_and(|at| at <= self.now) {
+                self.queue.push_back((node, Event::Tick));
             }
         }
     }

@@ -4,8 +4,8 @@ use alloc::string::{String, ToString as _};
 use core::fmt::Display;
 
 use bitcraps_protocol::chain::Rejection;
-use bitcraps_protocol::craps::Refusal as AtTable;
-use bitcraps_protocol::event::Refusal;
+use bitcraps_protocol::craps::TableError;
+use bitcraps_protocol::event::CommandError;
 use serde::{Deserialize, Serialize};
 
 /// The machine-readable cause of a refusal.
@@ -30,20 +30,20 @@ impl Cause {
     }
 }
 
-impl From<&Refusal> for Cause {
-    fn from(refusal: &Refusal) -> Self {
+impl From<&CommandError> for Cause {
+    fn from(refusal: &CommandError) -> Self {
         match refusal {
-            Refusal::Rejected(rejection) => rejection.into(),
-            Refusal::MempoolFull => Self::new("mempool_full"),
-            Refusal::TooManyTables => Self::new("table_rate_limit"),
-            Refusal::NotAtTable => Self::new("not_at_table"),
-            Refusal::TooMuchTalk => Self::new("chat_rate_limit"),
-            Refusal::TooManyLetters => Self::new("too_many_undelivered"),
-            Refusal::ToOneself => Self::new("to_oneself"),
-            Refusal::NoRotation(_) => Self::new("no_rotation"),
-            Refusal::NotAuthentic => Self::new("not_authentic"),
-            Refusal::Halted => Self::new("halted"),
-            Refusal::Muted => Self::new("muted"),
+            CommandError::Rejected(rejection) => rejection.into(),
+            CommandError::MempoolFull => Self::new("mempool_full"),
+            CommandError::TooManyTables => Self::new("table_rate_limit"),
+            CommandError::NotAtTable => Self::new("not_at_table"),
+            CommandError::TooMuchTalk => Self::new("chat_rate_limit"),
+            CommandError::TooManyLetters => Self::new("too_many_undelivered"),
+            CommandError::ToOneself => Self::new("to_oneself"),
+            CommandError::NoRotation(_) => Self::new("no_rotation"),
+            CommandError::NotAuthentic => Self::new("not_authentic"),
+            CommandError::Halted => Self::new("halted"),
+            CommandError::Muted => Self::new("muted"),
         }
     }
 }
@@ -81,53 +81,53 @@ impl From<&Rejection> for Cause {
     }
 }
 
-impl From<&AtTable> for Cause {
-    fn from(refusal: &AtTable) -> Self {
+impl From<&TableError> for Cause {
+    fn from(refusal: &TableError) -> Self {
         match refusal {
-            AtTable::Rules(_) => Self::new("invalid_rules"),
-            AtTable::EmptyBank => Self::new("empty_bank"),
-            AtTable::TooManyChips => Self::new("too_many_chips"),
-            AtTable::TableFull { seats } => Self::with("table_full", seats),
-            AtTable::AlreadySeated => Self::new("already_seated"),
-            AtTable::NotSeated => Self::new("not_seated"),
-            AtTable::Rolling => Self::new("rolling"),
-            AtTable::WrongRound { current } => Self::with("wrong_round", current),
-            AtTable::PuckOn { point } => Self::with("puck_on", point),
-            AtTable::PuckOff => Self::new("puck_off"),
-            AtTable::NotOffered { bet } => Self::with("not_offered", bet),
-            AtTable::HandUnderway => Self::new("hand_underway"),
-            AtTable::NoSevenBefore => Self::new("no_seven_before"),
-            AtTable::OnlyTravels { bet } => Self::with("only_travels", bet),
-            AtTable::NoFlatBet { flat } => Self::with("no_flat_bet", flat),
-            AtTable::NotAMultiple { unit } => Self::with("not_a_multiple", unit),
-            AtTable::OverOddsCap { cap } => Self::with("over_odds_cap", cap),
-            AtTable::UnderMinimum { minimum } => Self::with("under_minimum", minimum),
-            AtTable::OverMaximum { maximum } => Self::with("over_maximum", maximum),
-            AtTable::OverMaximumPayout { maximum } => Self::with("over_maximum_payout", maximum),
-            AtTable::OverMaximumPayoutOfAll { maximum } => {
+            TableError::Rules(_) => Self::new("invalid_rules"),
+            TableError::EmptyBank => Self::new("empty_bank"),
+            TableError::TooManyChips => Self::new("too_many_chips"),
+            TableError::TableFull { seats } => Self::with("table_full", seats),
+            TableError::AlreadySeated => Self::new("already_seated"),
+            TableError::NotSeated => Self::new("not_seated"),
+            TableError::Rolling => Self::new("rolling"),
+            TableError::WrongRound { current } => Self::with("wrong_round", current),
+            TableError::PuckOn { point } => Self::with("puck_on", point),
+            TableError::PuckOff => Self::new("puck_off"),
+            TableError::NotOffered { bet } => Self::with("not_offered", bet),
+            TableError::HandUnderway => Self::new("hand_underway"),
+            TableError::NoSevenBefore => Self::new("no_seven_before"),
+            TableError::OnlyTravels { bet } => Self::with("only_travels", bet),
+            TableError::NoFlatBet { flat } => Self::with("no_flat_bet", flat),
+            TableError::NotAMultiple { unit } => Self::with("not_a_multiple", unit),
+            TableError::OverOddsCap { cap } => Self::with("over_odds_cap", cap),
+            TableError::UnderMinimum { minimum } => Self::with("under_minimum", minimum),
+            TableError::OverMaximum { maximum } => Self::with("over_maximum", maximum),
+            TableError::OverMaximumPayout { maximum } => Self::with("over_maximum_payout", maximum),
+            TableError::OverMaximumPayoutOfAll { maximum } => {
                 Self::with("over_maximum_payout_of_all", maximum)
             }
-            AtTable::TooManyBets { limit } => Self::with("too_many_bets", limit),
-            AtTable::BankCannotCover { .. } => Self::new("bank_cannot_cover"),
-            AtTable::NoSuchBet { bet } => Self::with("no_such_bet", bet),
-            AtTable::MoreThanIsUp { stake } => Self::with("more_than_is_up", stake),
-            AtTable::ContractBet { bet } => Self::with("contract_bet", bet),
-            AtTable::AlwaysOn { bet } => Self::with("always_on", bet),
-            AtTable::Reserved { free } => Self::with("reserved", free),
-            AtTable::NoChips => Self::new("no_chips"),
-            AtTable::NotTheShooter => Self::new("not_the_shooter"),
-            AtTable::NobodyElse => Self::new("nobody_else"),
-            AtTable::ShooterNeedsLineBet => Self::new("shooter_needs_line_bet"),
-            AtTable::BettingOpen { .. } => Self::new("betting_open"),
-            AtTable::ShooterHasTime { .. } => Self::new("shooter_has_time"),
-            AtTable::NothingToRoll => Self::new("nothing_to_roll"),
-            AtTable::NotTheOwner => Self::new("not_the_owner"),
-            AtTable::BetsUp => Self::new("bets_up"),
-            AtTable::Removed => Self::new("removed"),
-            AtTable::Closing => Self::new("closing"),
-            AtTable::Paused => Self::new("paused"),
-            AtTable::PauseUsedUp => Self::new("pause_used_up"),
-            AtTable::TooMuchOff { limit } => Self::with("too_much_off", limit),
+            TableError::TooManyBets { limit } => Self::with("too_many_bets", limit),
+            TableError::BankCannotCover { .. } => Self::new("bank_cannot_cover"),
+            TableError::NoSuchBet { bet } => Self::with("no_such_bet", bet),
+            TableError::MoreThanIsUp { stake } => Self::with("more_than_is_up", stake),
+            TableError::ContractBet { bet } => Self::with("contract_bet", bet),
+            TableError::AlwaysOn { bet } => Self::with("always_on", bet),
+            TableError::Reserved { free } => Self::with("reserved", free),
+            TableError::NoChips => Self::new("no_chips"),
+            TableError::NotTheShooter => Self::new("not_the_shooter"),
+            TableError::NobodyElse => Self::new("nobody_else"),
+            TableError::ShooterNeedsLineBet => Self::new("shooter_needs_line_bet"),
+            TableError::BettingOpen { .. } => Self::new("betting_open"),
+            TableError::ShooterHasTime { .. } => Self::new("shooter_has_time"),
+            TableError::NothingToRoll => Self::new("nothing_to_roll"),
+            TableError::NotTheOwner => Self::new("not_the_owner"),
+            TableError::BetsUp => Self::new("bets_up"),
+            TableError::Removed => Self::new("removed"),
+            TableError::Closing => Self::new("closing"),
+            TableError::Paused => Self::new("paused"),
+            TableError::PauseUsedUp => Self::new("pause_used_up"),
+            TableError::TooMuchOff { limit } => Self::with("too_much_off", limit),
         }
     }
 }

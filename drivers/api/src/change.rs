@@ -9,7 +9,8 @@ use alloc::vec::Vec;
 
 use bitcraps_protocol::beacon::threshold;
 use bitcraps_protocol::chain::{
-    Change, Council, Operation, PROPOSAL_MS, Preparation, Proposal, State, ValidatorCard, rules,
+    Change, Operation, PROPOSAL_MS, Preparation, Proposal, Reconfiguration, State, ValidatorCard,
+    rules,
 };
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
@@ -272,7 +273,7 @@ impl ChangeRequest {
     /// Converts the request to a node command, resolving names against `state`. Fails for
     /// requests that depend on their sender; those are served by [`Applications`].
     pub fn command(self, state: &State) -> Result<Command, Failure> {
-        let council = || state.council().ok_or_else(upgrade_required);
+        let reconfiguration = || state.reconfiguration().ok_or_else(upgrade_required);
         let operation = match self {
             Self::Upgrade {} => return Ok(Command::Upgrade),
             Self::Withdraw { .. }
@@ -283,7 +284,8 @@ impl ChangeRequest {
                 return Err(Failure::new(Code::BadRequest, message));
             }
             Self::Propose { add, remove, rules } => {
-                let (names, present) = (Names::of(state), council()?.peers().collect::<Vec<_>>());
+                let (names, present) =
+                    (Names::of(state), reconfiguration()?.peers().collect::<Vec<_>>());
                 let leave = remove.iter().map(|who| names.find(who, &present));
                 let join = add.iter().map(|card| {
                     let read = card.trim().parse::<ValidatorCard>();
@@ -299,7 +301,7 @@ impl ChangeRequest {
                 Operation::Propose { change: Box::new(change) }
             }
             Self::Approve { proposer } => {
-                council()?;
+                reconfiguration()?;
                 let proposals: Vec<(PeerId, &Proposal)> = state.proposals().collect();
                 let proposers: Vec<PeerId> = proposals.iter().map(|(peer, _)| *peer).collect();
                 let selected = match (proposer, &proposers[..]) {
@@ -325,16 +327,16 @@ impl ChangeRequest {
 pub fn changes(node: &Node) -> ChangesView {
     let (state, names) = (node.state(), Names::of(node.state()));
     let founders = || node.genesis().validators.iter().map(|card| card.address.peer).collect();
-    let council = state.council();
-    let validators: Vec<PeerId> = council.map_or_else(founders, |it| it.peers().collect());
-    let proposals = council.into_iter().flat_map(|council| {
+    let reconfiguration = state.reconfiguration();
+    let validators: Vec<PeerId> = reconfiguration.map_or_else(founders, |it| it.peers().collect());
+    let proposals = reconfiguration.into_iter().flat_map(|reconfiguration| {
         let (names, now) = (&names, node.status().time);
         state
             .proposals()
-            .map(move |(peer, it)| ProposalView::of(peer, it, council, state, names, now))
+            .map(move |(peer, it)| ProposalView::of(peer, it, reconfiguration, state, names, now))
     });
-    let preparing = council.and_then(|council| {
-        let preparation = council.preparing.as_ref()?;
+    let preparing = reconfiguration.and_then(|reconfiguration| {
+        let preparation = reconfiguration.preparing.as_ref()?;
         Some(PreparationView::of(preparation, state, &names))
     });
     ChangesView {
@@ -370,14 +372,14 @@ impl ProposalView {
     fn of(
         proposer: PeerId,
         proposal: &Proposal,
-        council: &Council,
+        reconfiguration: &Reconfiguration,
         state: &State,
         names: &Names<'_>,
         now: BlockTime,
     ) -> Self {
         let Proposal { change, approvals, made } = proposal;
         let join: Vec<PeerId> = change.join.iter().map(|card| card.address.peer).collect();
-        let (missing, unapproved) = council.lacks_with(proposal, state.generation());
+        let (missing, unapproved) = reconfiguration.lacks_with(proposal, state.generation());
         let called = |peers: &[PeerId]| {
             list(&peers.iter().map(|peer| names.called(peer)).collect::<Vec<_>>())
         };
@@ -402,16 +404,17 @@ impl ProposalView {
         if !unapproved.is_empty() {
             awaited.push(called(&unapproved));
         }
-        let stage = if council.preparing.as_ref().is_some_and(|it| it.change == change.hash()) {
-            ProposalStage::Preparing
-        } else if now > made.plus_millis(PROPOSAL_MS) {
-            ProposalStage::Expired
-        } else if awaited.is_empty() || !approvals.contains(&proposer) {
-            // Rules 2 keep the approvals of a failed change; rules 3 clear even the proposer's.
-            ProposalStage::Lapsed
-        } else {
-            ProposalStage::Open
-        };
+        let stage =
+            if reconfiguration.preparing.as_ref().is_some_and(|it| it.change == change.hash()) {
+                ProposalStage::Preparing
+            } else if now > made.plus_millis(PROPOSAL_MS) {
+                ProposalStage::Expired
+            } else if awaited.is_empty() || !approvals.contains(&proposer) {
+                // Rules 2 keep the approvals of a failed change; rules 3 clear even the proposer's.
+                ProposalStage::Lapsed
+            } else {
+                ProposalStage::Open
+            };
         let (what, who) = (list(&parts), list(&awaited));
         let state = match stage {
             ProposalStage::Open => format!("{what}, once approved by {who}"),

@@ -6,10 +6,10 @@ use alloc::string::{String, ToString as _};
 use core::time::Duration;
 
 use bitcraps_protocol::chain::Rejection;
-use bitcraps_protocol::event::Refusal;
-use bitcraps_protocol::keyring::NoRotation;
-use bitcraps_protocol::light::Lack;
-use bitcraps_protocol::node::{NoProof, NotTaken};
+use bitcraps_protocol::event::CommandError;
+use bitcraps_protocol::keyring::RotationError;
+use bitcraps_protocol::light::Unavailable;
+use bitcraps_protocol::node::{QueryError, SubmitError};
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -94,50 +94,61 @@ impl Serialize for Failure {
     }
 }
 
-impl From<Refusal> for Failure {
-    fn from(refusal: Refusal) -> Self {
+impl From<CommandError> for Failure {
+    fn from(refusal: CommandError) -> Self {
         let code = match refusal {
-            Refusal::MempoolFull => return Self::new(Code::Busy, NETWORK_BUSY),
+            CommandError::MempoolFull => return Self::new(Code::Busy, NETWORK_BUSY),
             // The node chooses the nonces, so both mean that its account has too much pending.
-            Refusal::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
+            CommandError::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
                 return Self::new(Code::Refused, NETWORK_BUSY);
             }
-            Refusal::Rejected(Rejection::OldRules) => {
+            CommandError::Rejected(Rejection::OldRules) => {
                 let message = format!("{refusal}, with `bitcraps network upgrade`");
                 return Self::new(Code::Refused, message);
             }
-            Refusal::Rejected(_) | Refusal::NotAtTable | Refusal::Muted => Code::Refused,
-            Refusal::NotAuthentic | Refusal::ToOneself => Code::BadRequest,
-            Refusal::NoRotation(NoRotation::Unknown) => Code::NotFound,
-            Refusal::NoRotation(_) => Code::Refused,
-            Refusal::TooManyTables | Refusal::TooMuchTalk | Refusal::TooManyLetters => Code::Busy,
-            Refusal::Halted => Code::Halted,
+            CommandError::Rejected(_) | CommandError::NotAtTable | CommandError::Muted => {
+                Code::Refused
+            }
+            CommandError::NotAuthentic | CommandError::ToOneself => Code::BadRequest,
+            CommandError::NoRotation(RotationError::Unknown) => Code::NotFound,
+            CommandError::NoRotation(_) => Code::Refused,
+            CommandError::TooManyTables
+            | CommandError::TooMuchTalk
+            | CommandError::TooManyLetters => Code::Busy,
+            CommandError::Halted => Code::Halted,
         };
         Self::new(code, refusal.to_string())
     }
 }
 
-impl From<NoProof> for Failure {
-    fn from(none: NoProof) -> Self {
+impl From<QueryError> for Failure {
+    fn from(none: QueryError) -> Self {
         let code = match none {
-            NoProof::Lack(Lack::Unknown | Lack::NoBet) => Code::NotFound,
-            NoProof::NoNeighbour
-            | NoProof::Lack(Lack::Behind | Lack::Unsettled | Lack::Unsigned | Lack::TooLarge)
-            | NoProof::TooSlow
-            | NoProof::Lied
-            | NoProof::Full => Code::Busy,
-            NoProof::Halted => Code::Halted,
+            QueryError::Lack(Unavailable::Unknown | Unavailable::NoBet) => Code::NotFound,
+            QueryError::NoNeighbour
+            | QueryError::Lack(
+                Unavailable::Behind
+                | Unavailable::Unsettled
+                | Unavailable::Unsigned
+                | Unavailable::TooLarge,
+            )
+            | QueryError::TooSlow
+            | QueryError::Lied
+            | QueryError::Full => Code::Busy,
+            QueryError::Halted => Code::Halted,
         };
         Self::new(code, none.to_string())
     }
 }
 
-impl From<NotTaken> for Failure {
-    fn from(why: NotTaken) -> Self {
+impl From<SubmitError> for Failure {
+    fn from(why: SubmitError) -> Self {
         match why {
-            NotTaken::Refused(refusal) => refusal.into(),
-            NotTaken::Unproven(none) => none.into(),
-            NotTaken::Unnamed | NotTaken::Silence => Self::new(Code::Refused, why.to_string()),
+            SubmitError::Refused(refusal) => refusal.into(),
+            SubmitError::Unproven(none) => none.into(),
+            SubmitError::Unnamed | SubmitError::Silence => {
+                Self::new(Code::Refused, why.to_string())
+            }
         }
     }
 }

@@ -34,7 +34,7 @@ pub const TICKET_NODES: usize = 3;
 const HTTPS_PORT: u16 = 443;
 const HTTP_PORT: u16 = 80;
 /// The first byte of a [`PageEndpoint::Door`].
-const DOOR: u8 = 0;
+const GATEWAY: u8 = 0;
 /// The first byte of a [`PageEndpoint::Local`].
 const LOCAL: u8 = 1;
 
@@ -268,7 +268,7 @@ impl PageEndpoint {
     /// Encodes a door as 0, the key and the gateway's address, and a local address as 1 and UTF-8.
     pub fn to_endpoint(&self) -> Endpoint {
         let bytes = match self {
-            Self::Door { key, gateway } => keyed(&[DOOR], *key, gateway),
+            Self::Door { key, gateway } => keyed(&[GATEWAY], *key, gateway),
             Self::Local(address) => [&[LOCAL], address.as_bytes()].concat(),
         };
         Endpoint { transport: PAGE_TRANSPORT, bytes: bytes.into() }
@@ -277,7 +277,7 @@ impl PageEndpoint {
     /// Decodes an endpoint. Returns `None` if it is malformed or of another transport.
     pub fn from_endpoint(endpoint: &Endpoint) -> Option<Self> {
         match (endpoint.transport, endpoint.bytes.split_first()?) {
-            (PAGE_TRANSPORT, (&DOOR, rest)) => {
+            (PAGE_TRANSPORT, (&GATEWAY, rest)) => {
                 unkeyed(rest).map(|(key, gateway)| Self::Door { key, gateway })
             }
             (PAGE_TRANSPORT, (&LOCAL, rest)) => {
@@ -396,13 +396,16 @@ mod tests {
         let secret: Gateway = format!("{}:65535?token=T", "a".repeat(HOST_BYTES)).parse().unwrap();
         let (key, gateway) = (RelayKey([7; 32]), secret.without_token());
         let iroh = IrohEndpoint { key, gateway: secret.clone() };
-        let door = PageEndpoint::Door { key, gateway: secret }.to_endpoint();
-        assert!(iroh.to_endpoint().bytes.len().max(door.bytes.len()) <= 128);
+        let page_endpoint = PageEndpoint::Door { key, gateway: secret }.to_endpoint();
+        assert!(iroh.to_endpoint().bytes.len().max(page_endpoint.bytes.len()) <= 128);
         let public = IrohEndpoint { key, gateway: gateway.clone() };
         assert_eq!(IrohEndpoint::from_endpoint(&iroh.to_endpoint()), Some(public.clone()));
         assert_eq!(iroh.to_string().parse(), Ok(public));
-        assert_eq!(PageEndpoint::from_endpoint(&door), Some(PageEndpoint::Door { key, gateway }));
-        assert_eq!(IrohEndpoint::from_endpoint(&door), None);
+        assert_eq!(
+            PageEndpoint::from_endpoint(&page_endpoint),
+            Some(PageEndpoint::Door { key, gateway })
+        );
+        assert_eq!(IrohEndpoint::from_endpoint(&page_endpoint), None);
         let local = PageEndpoint::Local("192.0.2.1:7713".into());
         assert_eq!(PageEndpoint::from_endpoint(&local.to_endpoint()), Some(local));
     }

@@ -131,7 +131,7 @@ impl House {
     /// Resolves and validates the rules. `at` is their path in the file, for error messages.
     pub fn rules(&self, at: &str) -> Result<Rules, BadField> {
         let rules = self.unchecked(at)?;
-        let refused = |refusal: bitcraps_protocol::craps::RulesRefusal| BadField {
+        let refused = |refusal: bitcraps_protocol::craps::RulesError| BadField {
             field: self.field(at, ""),
             reason: refusal.to_string(),
         };

@@ -13,10 +13,10 @@ use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableEntry, TableId};
 use bitcraps_protocol::craps::{Player, RollResult, Round, Table};
-use bitcraps_protocol::event::Refusal;
+use bitcraps_protocol::event::CommandError;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::receipt::{self, Receipt};
 
 pub use self::games::{game, games, standings};
@@ -33,7 +33,7 @@ const RECENT_TABLES: u32 = 512;
 const TABLE_BATCH: u32 = 16;
 
 /// Fetches the proved balance of an account.
-pub async fn account<F>(prove: impl Fn(Subject) -> F, id: &str) -> Result<AccountView, Failure>
+pub async fn account<F>(prove: impl Fn(Query) -> F, id: &str) -> Result<AccountView, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
@@ -44,13 +44,13 @@ where
 
 /// Fetches an account, if it exists, and the header of the block at which it was proved.
 pub async fn balance<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     peer: PeerId,
 ) -> Result<(Header, Option<Account>), Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match entry(prove(Subject::Entry(StateKey::Account(peer)))).await? {
+    match entry(prove(Query::Entry(StateKey::Account(peer)))).await? {
         (header, None) => Ok((header, None)),
         (header, Some(StateEntry::Account(account))) => Ok((header, Some(account))),
         (_, Some(_)) => Err(unexpected_proof()),
@@ -59,13 +59,13 @@ where
 
 /// Fetches an account's name, which is empty if it has none. Sends the request immediately.
 pub fn name<F>(
-    prove: impl FnOnce(Subject) -> F,
+    prove: impl FnOnce(Query) -> F,
     peer: PeerId,
 ) -> impl Future<Output = Result<String, Failure>>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    let response = prove(Subject::Entry(StateKey::Name(peer)));
+    let response = prove(Query::Entry(StateKey::Name(peer)));
     async {
         match entry(response).await?.1 {
             None => Ok(String::new()),
@@ -77,7 +77,7 @@ where
 
 /// Fetches the open tables, with a proof for each.
 pub async fn tables<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     insecure_dealer: bool,
 ) -> Result<Vec<TableSummary>, Failure>
 where
@@ -89,20 +89,20 @@ where
 
 /// Like [`tables`], with each table's state under rules 3.
 pub async fn hosted_tables<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     insecure_dealer: bool,
 ) -> Result<Vec<HostedSummary>, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    let Some(StateEntry::Meta(meta)) = entry(prove(Subject::Entry(StateKey::Meta))).await?.1 else {
+    let Some(StateEntry::Meta(meta)) = entry(prove(Query::Entry(StateKey::Meta))).await?.1 else {
         return Err(unexpected_proof());
     };
     let (mut tables, mut next) = (Vec::new(), meta.next_table.0);
     let oldest = next.saturating_sub(RECENT_TABLES).max(1);
     while tables.len() < meta.open_tables as usize && next > oldest {
         let first = next.saturating_sub(TABLE_BATCH).max(oldest);
-        let request = |id| (TableId(id), prove(Subject::Entry(StateKey::Table(TableId(id)))));
+        let request = |id| (TableId(id), prove(Query::Entry(StateKey::Table(TableId(id)))));
         let responses: Vec<_> = (first..next).rev().map(request).collect();
         for (id, response) in responses {
             if let Some(StateEntry::Table(entry)) = entry(response).await?.1 {
@@ -117,7 +117,7 @@ where
 
 /// Fetches a proved table with its seats and bets.
 pub async fn table<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     id: TableId,
     insecure_dealer: bool,
 ) -> Result<TableView, Failure>
@@ -129,13 +129,13 @@ where
 
 /// Fetches a table and the header of the block at which it was proved.
 pub async fn table_entry<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     id: TableId,
 ) -> Result<(Header, Box<TableEntry>), Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match entry(prove(Subject::Entry(StateKey::Table(id)))).await? {
+    match entry(prove(Query::Entry(StateKey::Table(id)))).await? {
         (header, Some(StateEntry::Table(entry))) => Ok((header, entry)),
         (_, Some(_)) => Err(unexpected_proof()),
         (_, None) => Err(no_table(id)),
@@ -144,13 +144,13 @@ where
 
 /// Fetches the game of `host`, if it has one, and the header of the block at which it was proved.
 pub async fn game_entry<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     host: PeerId,
 ) -> Result<(Header, Option<Game>), Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match entry(prove(Subject::Entry(StateKey::Game(host)))).await? {
+    match entry(prove(Query::Entry(StateKey::Game(host)))).await? {
         (header, Some(StateEntry::Game(game))) => Ok((header, Some(*game))),
         (_, Some(_)) => Err(unexpected_proof()),
         (header, None) => Ok((header, None)),
@@ -159,7 +159,7 @@ where
 
 /// Fetches a player's view of a table, and the last roll's result if a neighbour can prove it.
 pub async fn seat<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     id: TableId,
     player: PeerId,
     insecure_dealer: bool,
@@ -184,7 +184,7 @@ where
 
 /// Fetches a player's result of a settled roll.
 pub async fn rolled<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     table: TableId,
     round: Round,
     player: PeerId,
@@ -202,15 +202,15 @@ where
 pub fn may_speak(entry: &TableEntry, player: PeerId) -> Result<(), Failure> {
     let table: &Table = &entry.table;
     if table.is_muted(Player(player.0)) || table.is_removed(Player(player.0)) {
-        return Err(Refusal::Muted.into());
+        return Err(CommandError::Muted.into());
     }
     let is_seated = table.seats().iter().any(|seat| seat.player == Player(player.0));
-    if entry.owner == player || is_seated { Ok(()) } else { Err(Refusal::NotAtTable.into()) }
+    if entry.owner == player || is_seated { Ok(()) } else { Err(CommandError::NotAtTable.into()) }
 }
 
 /// Fetches the verified receipt of a roll and the facts that it proves.
 pub async fn receipt<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     table: TableId,
     round: Round,
     player: Option<PeerId>,
@@ -218,18 +218,18 @@ pub async fn receipt<F>(
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match prove(Subject::Receipt { table, round, player }).await? {
+    match prove(Query::Receipt { table, round, player }).await? {
         Proven::Receipt(receipt, proven) => Ok((receipt, proven)),
         Proven::Headers(_) | Proven::Entry(..) => Err(unexpected_proof()),
     }
 }
 
 /// Fetches the latest block header.
-pub async fn header<F>(prove: impl Fn(Subject) -> F) -> Result<HeaderView, Failure>
+pub async fn header<F>(prove: impl Fn(Query) -> F) -> Result<HeaderView, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match prove(Subject::Headers).await? {
+    match prove(Query::Headers).await? {
         Proven::Headers(header) => Ok(HeaderView::of(&header)),
         Proven::Entry(..) | Proven::Receipt(..) => Err(unexpected_proof()),
     }

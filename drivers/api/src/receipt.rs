@@ -9,7 +9,9 @@ use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Outcome, Player, Round};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::receipt::{Asked, Failed, Material, NoReceipt, Proven, Receipt, Trust};
+use bitcraps_protocol::receipt::{
+    Asked, BuildReceiptError, Material, Proven, Receipt, Trust, VerifyReceiptError,
+};
 use bitcraps_protocol::wire::encode;
 use serde::{Deserialize, Serialize};
 
@@ -119,7 +121,7 @@ pub fn receipt(
     let receipt = material.receipt(player).map_err(no_receipt)?;
     match receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
         Ok(proven) => Ok(ReceiptView::of(&receipt, &proven)),
-        Err(Failed { step, why }) => {
+        Err(VerifyReceiptError { step, why }) => {
             let message = format!("internal error: the receipt failed its {step} check: {why}");
             Err(Failure::new(Code::Failed, message))
         }
@@ -127,11 +129,11 @@ pub fn receipt(
 }
 
 /// Converts the reason for a missing receipt to an API error.
-pub fn no_receipt(none: NoReceipt) -> Failure {
+pub fn no_receipt(none: BuildReceiptError) -> Failure {
     let code = match none {
-        NoReceipt::Unknown | NoReceipt::NoBet => Code::NotFound,
-        NoReceipt::Unsettled | NoReceipt::Unsigned => Code::Busy,
-        NoReceipt::BadCoin(_) => Code::Failed,
+        BuildReceiptError::Unknown | BuildReceiptError::NoBet => Code::NotFound,
+        BuildReceiptError::Unsettled | BuildReceiptError::Unsigned => Code::Busy,
+        BuildReceiptError::BadCoin(_) => Code::Failed,
     };
     Failure::new(code, none.to_string())
 }

@@ -388,7 +388,7 @@ impl OperationRequest {
         let Some((_, odds, to_make)) = self.unresolved_odds() else { return Ok(self) };
         let named =
             if to_make { odds.to_make(table, player) } else { odds.that_are_up(table, player) };
-        let named = named.map_err(|misread| Failure::new(Code::Refused, misread.to_string()))?;
+        let named = named.map_err(|error| Failure::new(Code::Refused, error.to_string()))?;
         if let Self::Bet { bet, .. } | Self::TakeDown { bet, .. } | Self::SetWorking { bet, .. } =
             &mut self
         {

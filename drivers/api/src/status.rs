@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{Leaving, PrivateStatus, RelayStatus, Standing, Status};
+use bitcraps_protocol::node::{Leaving, PrivateStatus, RelayStatus, Status, ValidatorReport};
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
@@ -399,7 +399,7 @@ impl ConditionView {
 
     /// Adds the validator, membership and congestion details from `standing`.
     #[must_use]
-    pub fn with_standing(self, standing: &Standing) -> Self {
+    pub fn with_standing(self, standing: &ValidatorReport) -> Self {
         let marked = standing.marked.iter().map(MarkView::of).collect();
         let leaving = standing.leaving.map(LeavingView::of);
         let members =

@@ -15,7 +15,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode, limits, read_armored};
+use bitcraps_protocol::wire::{ArmorError, Hash, List, Text, armor, encode, limits, read_armored};
 use serde::{Deserialize, Serialize};
 
 use crate::endpoint::is_endpoint;
@@ -174,17 +174,17 @@ impl fmt::Display for Ticket {
 }
 
 impl Ticket {
-    fn check(self) -> Result<Self, BadText> {
+    fn check(self) -> Result<Self, ArmorError> {
         let is_valid = self.hints.iter().all(|hint| is_endpoint(hint));
-        if is_valid { Ok(self) } else { Err(BadText::Content) }
+        if is_valid { Ok(self) } else { Err(ArmorError::Content) }
     }
 }
 
 impl FromStr for Ticket {
-    type Err = BadText;
+    type Err = ArmorError;
 
     /// Parses a ticket of any epoch and discards its milestone; [`Invitation`] retains it.
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         text.parse::<Invitation>().map(|invitation| invitation.ticket)
     }
 }
@@ -202,11 +202,11 @@ impl fmt::Display for Invitation {
 }
 
 impl FromStr for Invitation {
-    type Err = BadText;
+    type Err = ArmorError;
 
     /// Parses a ticket of any version and discards its pass and routes; [`RoutedTicket`] retains
     /// them.
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         text.parse::<RoutedTicket>().map(|routed| routed.invitation)
     }
 }
@@ -219,12 +219,12 @@ impl fmt::Display for GroupTicket {
 }
 
 impl FromStr for GroupTicket {
-    type Err = BadText;
+    type Err = ArmorError;
 
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         match text.parse() {
             Ok(RoutedTicket { invitation, pass: Some(pass), .. }) => Ok(Self { invitation, pass }),
-            Ok(_) | Err(BadText::Prefix(_)) => Err(BadText::Prefix(GROUP_PREFIX)),
+            Ok(_) | Err(ArmorError::Prefix(_)) => Err(ArmorError::Prefix(GROUP_PREFIX)),
             Err(error) => Err(error),
         }
     }
@@ -246,11 +246,11 @@ impl fmt::Display for RoutedTicket {
 }
 
 impl FromStr for RoutedTicket {
-    type Err = BadText;
+    type Err = ArmorError;
 
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         let text = strip_url(text);
-        let is_absent = |read: &Result<_, _>| matches!(read, Err(BadText::Prefix(_)));
+        let is_absent = |read: &Result<_, _>| matches!(read, Err(ArmorError::Prefix(_)));
         let mut read = read_armored(ROUTED_PREFIX, text, ROUTED_TICKET_BYTES);
         if is_absent(&read) {
             read = read_armored(GROUP_PREFIX, text, GROUP_TICKET_BYTES).map(
@@ -320,10 +320,10 @@ mod tests {
                 assert_eq!(pasted.parse(), Ok(invitation.clone()), "{pasted}");
             }
             let incomplete = text[..text.len() - 60].parse::<Invitation>();
-            assert!(matches!(incomplete, Err(BadText::Incomplete { .. })), "{incomplete:?}");
+            assert!(matches!(incomplete, Err(ArmorError::Incomplete { .. })), "{incomplete:?}");
         }
         assert_eq!(with_milestone().to_string().parse(), Ok(ticket()));
-        assert_eq!("craps1".parse::<Invitation>(), Err(BadText::Prefix("ticket1")));
+        assert_eq!("craps1".parse::<Invitation>(), Err(ArmorError::Prefix("ticket1")));
         assert_eq!(ticket().to_string(), with_milestone().ticket.to_string());
     }
 
@@ -337,9 +337,9 @@ mod tests {
             assert_eq!(link.parse(), Ok(group));
             assert_eq!(link.parse(), Ok(ticket()));
             let cut = link[..link.len() - 20].parse::<Invitation>();
-            assert!(matches!(cut, Err(BadText::Incomplete { .. })), "{cut:?}");
+            assert!(matches!(cut, Err(ArmorError::Incomplete { .. })), "{cut:?}");
             let single = invitation.to_string().parse::<GroupTicket>();
-            assert_eq!(single, Err(BadText::Prefix("ticket3")));
+            assert_eq!(single, Err(ArmorError::Prefix("ticket3")));
             assert_eq!(link.parse(), Ok(invitation));
         }
     }
@@ -413,7 +413,7 @@ mod tests {
     fn invalid_hints_are_rejected() {
         let hints = List::new(vec![Text::new("not an endpoint").unwrap()]).unwrap();
         let text = Ticket { hints, ..ticket() }.to_string();
-        assert_eq!(text.parse::<Ticket>(), Err(BadText::Content));
+        assert_eq!(text.parse::<Ticket>(), Err(ArmorError::Content));
     }
 
     #[test]

@@ -6,7 +6,7 @@ mod file;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::receipt::{Asked, Failed, Passed, Receipt, Trust, Verdict};
+use bitcraps_protocol::receipt::{Asked, Passed, Receipt, Trust, Verdict, VerifyReceiptError};
 use serde::Serialize;
 
 #[cfg(feature = "std")]
@@ -51,7 +51,7 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
     };
     let Verdict { passed, end } = receipt.verify(trust, asked);
     match end {
-        Err(Failed { step, why }) => failed(&step.to_string(), why.to_string(), passed),
+        Err(VerifyReceiptError { step, why }) => failed(&step.to_string(), why.to_string(), passed),
         Ok(proven) => {
             let shows = ReceiptView::of(&receipt, &proven);
             if let Some(stated) = stated.filter(|stated| *stated != shows) {
@@ -95,6 +95,6 @@ fn json(bytes: &[u8]) -> Result<Option<ReceiptView>, String> {
 }
 
 #[cfg(not(feature = "std"))]
-fn cause(_: &[u8], error: bitcraps_protocol::receipt::NotAReceipt) -> String {
+fn cause(_: &[u8], error: bitcraps_protocol::receipt::ParseReceiptError) -> String {
     error.to_string()
 }

@@ -26,3 +26,8 @@ pub mod home {
         DataDir as Home, DataDirError as HomeError, read_genesis, write_whole,
     };
 }
+
+/// The former names in [`inbox`].
+pub(crate) mod inbox_names {
+    pub use crate::runtime::inbox::{LightNodeQuery as LightQuestion, NodeQuery as Question};
+}

@@ -9,8 +9,8 @@
 //! proxy in `HTTPS_PROXY`.
 
 mod client;
-mod door;
 mod keys;
+mod pages;
 mod pool;
 mod problem;
 mod proxy;

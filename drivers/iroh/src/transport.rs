@@ -15,8 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::client::{Client, relay_url};
-use crate::door;
 use crate::keys::{Keys, relay_key};
+use crate::pages;
 use crate::pool::{Holder, Permit, Pool};
 use crate::socket::Socket;
 use crate::stream::Stream;
@@ -76,8 +76,8 @@ impl Iroh {
         config: IrohConfig,
     ) -> io::Result<(Self, mpsc::Receiver<Stream>)> {
         let IrohConfig { client, keys, gateways, max_strangers, is_relay_only, pages } = config;
-        let door = pages.is_some().then(|| relay_key(keys.door.public()));
-        let own = NodeKeys { link: relay_key(keys.link.public()), door };
+        let page_key = pages.is_some().then(|| relay_key(keys.door.public()));
+        let own = NodeKeys { link: relay_key(keys.link.public()), door: page_key };
         links.gateways().start(own, &gateways);
         let (accepted, streams) = mpsc::channel(1);
         let (handshakes, connections) = (Pool::new(HANDSHAKES), Pool::new(max_strangers));
@@ -95,7 +95,7 @@ impl Iroh {
             uplinks.push(uplink.subscribe());
             if let Some(limits) = pages.clone() {
                 let (links, client, key) = (links.clone(), client.clone(), keys.door.clone());
-                tasks.spawn(door::serve(links, client, gateway.clone(), key, limits));
+                tasks.spawn(pages::serve(links, client, gateway.clone(), key, limits));
             }
             let (client, links, acceptor) = (client.clone(), links.clone(), acceptor.clone());
             let supervisor =

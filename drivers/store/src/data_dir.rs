@@ -9,10 +9,10 @@ use bitcraps_api::saved_text::decoded;
 use bitcraps_api::ticket::{GroupPass, GroupTicket, HINTS, Invitation, Ticket};
 use bitcraps_api::user_file;
 use bitcraps_protocol::block::Milestone;
-use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
+use bitcraps_protocol::chain::{Genesis, GenesisError};
 use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
-use bitcraps_protocol::wire::{BadText, Malformed, is_cut_short, limits};
+use bitcraps_protocol::wire::{ArmorError, DecodeError, is_cut_short, limits};
 
 use crate::{access, files, mount};
 
@@ -60,7 +60,7 @@ pub enum DataDirError {
         /// The file.
         path: PathBuf,
         /// The decoding error.
-        reason: Malformed,
+        reason: DecodeError,
     },
     /// The genesis decodes but fails validation.
     #[error("the genesis in {path} is invalid: {reason}", path = path.display())]
@@ -68,7 +68,7 @@ pub enum DataDirError {
         /// The file.
         path: PathBuf,
         /// The violated rule.
-        reason: GenesisRefusal,
+        reason: GenesisError,
     },
     /// The file is not a network key.
     #[error("the network key in {path} {reason}", path = path.display())]
@@ -76,7 +76,7 @@ pub enum DataDirError {
         /// The file.
         path: PathBuf,
         /// The parse error.
-        reason: BadText,
+        reason: ArmorError,
     },
     /// The file does not hold the keys of a private network.
     #[error(
@@ -88,7 +88,7 @@ pub enum DataDirError {
         /// The file.
         path: PathBuf,
         /// The decoding error.
-        reason: Malformed,
+        reason: DecodeError,
     },
     /// The data directory belongs to another network.
     #[error(

@@ -9,12 +9,12 @@ use std::{fmt, io};
 use bitcraps_host::clock::Clock;
 use bitcraps_host::gateway::IrohEndpoint;
 use bitcraps_host::net::tcp::frame;
-use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
+use bitcraps_protocol::chain::{Genesis, GenesisError};
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Keypair, NetworkId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::mesh::{Config, Input, Lane, Mesh, Output};
-use bitcraps_protocol::node::{Introduction, OldKey};
+use bitcraps_protocol::node::{Introduction, OutdatedKeyError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
 use bitcraps_protocol::time::Time;
@@ -65,7 +65,7 @@ enum Failure {
     #[error("does not speak this protocol ({0:?})")]
     Misbehaved(Fault),
     #[error("sent an invalid genesis ({0:?})")]
-    Invalid(GenesisRefusal),
+    Invalid(GenesisError),
 }
 
 /// Fetches and verifies the genesis of `network`, trying each `host:port` in `endpoints`
@@ -257,7 +257,9 @@ impl Fetcher {
                 match introduction.relayed_request(&message) {
                     Some(request) => self.send(request),
                     None => {
-                        return introduction.read_answer(message).map_err(|OldKey| Failure::OldKey);
+                        return introduction
+                            .read_answer(message)
+                            .map_err(|OutdatedKeyError| Failure::OldKey);
                     }
                 }
             }

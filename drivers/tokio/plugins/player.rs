@@ -99,7 +99,7 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
                 if let Some(stop) = session.stop() {
                     log(&format!("reached the {stop}"));
                 }
-                node.carry_out(OperationRequest::Stand { table }, |_| {}).await?;
+                node.execute(OperationRequest::Stand { table }, |_| {}).await?;
                 return Ok(());
             }
             _ if has_bets && seat.cannot_roll.is_none() => {
@@ -115,7 +115,7 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
         let is_bet = matches!(next, Some(OperationRequest::Bet { .. }));
         let is_done = match next {
             None => false,
-            Some(next) => match node.carry_out(next, |_| {}).await {
+            Some(next) => match node.execute(next, |_| {}).await {
                 Ok(_) => true,
                 Err(ClientError::Refused(why)) if why.code != Code::Forbidden => false,
                 Err(error) => return Err(error.into()),

@@ -369,7 +369,7 @@ impl Client {
 
     /// Submits a transaction and waits, without a timeout, until it is final and, for a roll,
     /// settled. Calls `still_waiting` periodically with the reason for the delay.
-    pub async fn carry_out(
+    pub async fn execute(
         &self,
         operation: OperationRequest,
         mut still_waiting: impl FnMut(&str),

@@ -38,7 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The nodes that drop transactions. They follow the four validators and the guest.
 const DROPPERS: [usize; 2] = [5, 6];
 
-struct World {
+struct DishonestCluster {
     clock: Clock,
     net: Network,
     /// The nodes that serve the page, by index.
@@ -56,11 +56,11 @@ struct Server {
 
 #[derive(Default)]
 struct Faults {
-    lies: AtomicBool,
+    forgeries: AtomicBool,
     drops: AtomicBool,
 }
 
-impl World {
+impl DishonestCluster {
     /// Runs the network in real time until `is_done`.
     fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
         while !is_done(self) {
@@ -104,7 +104,7 @@ impl World {
                 if drops && matches!(outgoing.packet(), Ok(Packet::Transaction(_))) {
                     continue;
                 }
-                if self.faults.lies.load(Ordering::Relaxed) {
+                if self.faults.forgeries.load(Ordering::Relaxed) {
                     enrich(&mut outgoing);
                 }
                 self.net.node_mut(index).release(now, outgoing);
@@ -183,11 +183,11 @@ fn enrich(outgoing: &mut Outgoing) {
 }
 
 /// Does what the lines of the input say, and ends the program with it.
-fn obey(Faults { lies, drops }: &Faults) {
+fn apply_faults(Faults { forgeries, drops }: &Faults) {
     for line in io::stdin().lines().map_while(Result::ok) {
         match line.trim() {
-            "lie" => lies.store(true, Ordering::Relaxed),
-            "be honest" => lies.store(false, Ordering::Relaxed),
+            "lie" => forgeries.store(true, Ordering::Relaxed),
+            "be honest" => forgeries.store(false, Ordering::Relaxed),
             "drop" => drops.store(true, Ordering::Relaxed),
             other => println!("it knows `lie`, `be honest` and `drop`, not {other:?}"),
         }
@@ -212,19 +212,26 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     net.start_all(dishonest.iter().copied());
     let faults = Arc::new(Faults::default());
     let clock = Clock::start();
-    let mut world =
-        World { clock, net, servers: BTreeMap::new(), dishonest, faults: faults.clone() };
-    world.run_until(|world| world.net.running().all(|node| node.status().dice.version.is_some()));
+    let mut cluster = DishonestCluster {
+        clock,
+        net,
+        servers: BTreeMap::new(),
+        dishonest,
+        faults: faults.clone(),
+    };
+    cluster.run_until(|cluster| {
+        cluster.net.running().all(|node| node.status().dice.version.is_some())
+    });
     let rules = Rules { window_ms: 0, shooter_ms: 3_600_000, ..Rules::default() };
     let open = Operation::OpenTable { name: Text::new("kitchen")?, rules, bank: Chips(20_000) };
-    let id = world.net.submit(0, open)?;
-    world.run_until(|world| world.net.done(0, id).is_some());
+    let id = cluster.net.submit(0, open)?;
+    cluster.run_until(|cluster| cluster.net.done(0, id).is_some());
 
     let address = if has_droppers {
-        world.serve(DROPPERS[1])?;
-        world.serve(DROPPERS[0])?
+        cluster.serve(DROPPERS[1])?;
+        cluster.serve(DROPPERS[0])?
     } else {
-        world.serve(0)?
+        cluster.serve(0)?
     };
     let ticket = Ticket {
         network: genesis.network(),
@@ -236,13 +243,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         work_bits: WORK_BITS,
     };
     println!("http://{address}/#{ticket}");
-    std::thread::spawn(move || obey(&faults));
+    std::thread::spawn(move || apply_faults(&faults));
     tokio::task::block_in_place(|| {
         if has_droppers {
-            world.run_until(|world| world.faults.drops.load(Ordering::Relaxed));
-            println!("the honest node is at {}", world.serve(0)?);
+            cluster.run_until(|cluster| cluster.faults.drops.load(Ordering::Relaxed));
+            println!("the honest node is at {}", cluster.serve(0)?);
         }
-        world.run_until(|_| false);
+        cluster.run_until(|_| false);
         Ok(())
     })
 }

@@ -149,7 +149,7 @@ pub extern "C" fn peer(link: f64) -> u32 {
     instance.answer(peer.map(|peer| json!(peer.map(|it| bitcraps_api::hex(&it.0)))))
 }
 
-/// Starts the [`Question`](crate::Question) or the request for a night in the input buffer, with
+/// Starts the [`PageRequest`](crate::PageRequest) or the request for a night in the input buffer, with
 /// `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
@@ -187,11 +187,11 @@ pub extern "C" fn poll() -> u32 {
             (instance.link, instance.output) = (link, reason.into_bytes());
             return 2;
         }
-        Output::Answer { question, answer: Ok(answer) } => {
-            json!({ "question": question, "answer": answer })
+        Output::Answer { question: request, answer: Ok(answer) } => {
+            json!({ "question": request, "answer": answer })
         }
-        Output::Answer { question, answer: Err(failure) } => {
-            json!({ "question": question, "failure": failure, "cause": cause })
+        Output::Answer { question: request, answer: Err(failure) } => {
+            json!({ "question": request, "failure": failure, "cause": cause })
         }
         Output::Event(event) => json!({ "event": event }),
         Output::Keep { name, value } => json!({ "keep": name, "value": value }),

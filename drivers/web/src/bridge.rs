@@ -18,8 +18,8 @@ use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
 use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
-use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{NoProof, NotTaken};
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{QueryError, SubmitError};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
@@ -40,8 +40,8 @@ type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
 pub(crate) enum Request {
-    Proof(Subject, Slot<Result<Proven, NoProof>>),
-    Command(Box<Command>, Slot<Result<CommandId, NotTaken>>),
+    Proof(Query, Slot<Result<Proven, QueryError>>),
+    Command(Box<Command>, Slot<Result<CommandId, SubmitError>>),
     Subscribe(Vec<StateKey>, Option<TableId>),
 }
 
@@ -62,9 +62,9 @@ struct Shared {
     /// The latest proved header, and the time at which it was proved.
     tip: Option<(Header, Time)>,
     entries: VecDeque<(StateKey, Hash, Option<Box<StateEntry>>)>,
-    receipts: VecDeque<(Subject, Proven)>,
+    receipts: VecDeque<(Query, Proven)>,
     /// The latest receipt query that failed, and the time until which it is not repeated.
-    failed: Option<(Subject, Failure, Time)>,
+    failed: Option<(Query, Failure, Time)>,
     /// The subscribed keys and table.
     subscription: (Vec<StateKey>, Option<TableId>),
     /// Whether the server keeps the subscription up to date.
@@ -84,15 +84,15 @@ impl Bridge {
     /// future is polled. A push of the subject completes it too.
     pub(crate) fn prove(
         &self,
-        subject: Subject,
+        query: Query,
     ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
         let (bridge, slot) = (self.clone(), Slot::default());
         let mut shared = self.0.borrow_mut();
-        let failed = shared.failed.as_ref().filter(|it| it.0 == subject && shared.now < it.2);
-        let known = shared.current(&subject).or_else(|| shared.recent(&subject));
+        let failed = shared.failed.as_ref().filter(|it| it.0 == query && shared.now < it.2);
+        let known = shared.current(&query).or_else(|| shared.recent(&query));
         let mut known = known.map(Ok).or(failed.map(|it| Err(it.1.clone())));
         if known.is_none() {
-            shared.requests.push_back(Request::Proof(subject, slot.clone()));
+            shared.requests.push_back(Request::Proof(query, slot.clone()));
         }
         poll_fn(move |_| {
             let mut shared = bridge.0.borrow_mut();
@@ -101,14 +101,14 @@ impl Bridge {
             }
             let answer = slot.take().map(|answer| answer.map_err(Failure::from));
             match &answer {
-                Some(Ok(proven)) => shared.cache(subject, proven),
-                Some(Err(failure)) if matches!(subject, Subject::Receipt { .. }) => {
+                Some(Ok(proven)) => shared.cache(query, proven),
+                Some(Err(failure)) if matches!(query, Query::Receipt { .. }) => {
                     let until = shared.now + FAILED_RECEIPT_TTL;
-                    shared.failed = Some((subject, failure.clone(), until));
+                    shared.failed = Some((query, failure.clone(), until));
                 }
                 Some(Err(_)) | None => {}
             }
-            shared.current(&subject).map(Ok).or(answer).map_or(Poll::Pending, Poll::Ready)
+            shared.current(&query).map(Ok).or(answer).map_or(Poll::Pending, Poll::Ready)
         })
     }
 
@@ -123,20 +123,20 @@ impl Bridge {
 
     /// Stores the pushed updates. `is_subscribed` is whether further ones can be expected. Returns
     /// whether a task may be able to make progress.
-    pub(crate) fn note_pushes(&self, updates: Vec<(Subject, Proven)>, is_subscribed: bool) -> bool {
+    pub(crate) fn note_pushes(&self, updates: Vec<(Query, Proven)>, is_subscribed: bool) -> bool {
         let mut shared = self.0.borrow_mut();
         let has_news = !updates.is_empty() || shared.is_subscribed != is_subscribed;
         shared.is_subscribed = is_subscribed;
         shared.pushes += u64::from(has_news);
         for update in updates {
             match update {
-                (Subject::Entry(key), Proven::Entry(header, entry)) => {
+                (Query::Entry(key), Proven::Entry(header, entry)) => {
                     let pushed = shared.pushed.get_or_insert_with(|| (*header, BTreeMap::new()));
                     pushed.0 = *header;
                     pushed.1.insert(key, entry);
                     shared.update_tip(&header);
                 }
-                (subject, proven) => shared.cache(subject, &proven),
+                (query, proven) => shared.cache(query, &proven),
             }
         }
         has_news
@@ -177,7 +177,7 @@ impl Bridge {
         &self,
         command: Command,
         roll: Option<(TableId, Round)>,
-    ) -> Result<CommandId, NotTaken> {
+    ) -> Result<CommandId, SubmitError> {
         let slot = Slot::default();
         self.0.borrow_mut().requests.push_back(Request::Command(Box::new(command), slot.clone()));
         let id = filled(&slot).await?;
@@ -302,13 +302,13 @@ impl Shared {
     }
 
     /// Returns a proof that is known to be up to date: a receipt, or a pushed entry.
-    fn current(&self, subject: &Subject) -> Option<Proven> {
-        match subject {
-            Subject::Headers => None,
-            Subject::Receipt { .. } => {
-                self.receipts.iter().find(|(of, _)| of == subject).map(|(_, proven)| proven.clone())
+    fn current(&self, query: &Query) -> Option<Proven> {
+        match query {
+            Query::Headers => None,
+            Query::Receipt { .. } => {
+                self.receipts.iter().find(|(of, _)| of == query).map(|(_, proven)| proven.clone())
             }
-            Subject::Entry(key) => {
+            Query::Entry(key) => {
                 let (header, entries) = self.pushed.as_ref().filter(|_| self.is_pushed())?;
                 entries.get(key).map(|entry| Proven::Entry(Box::new(*header), entry.clone()))
             }
@@ -316,18 +316,18 @@ impl Shared {
     }
 
     /// Returns an entry that was fetched for the latest header, while that counts as current.
-    fn recent(&self, subject: &Subject) -> Option<Proven> {
-        let Subject::Entry(key) = subject else { return None };
+    fn recent(&self, query: &Query) -> Option<Proven> {
+        let Query::Entry(key) = query else { return None };
         let (tip, _) = self.tip.as_ref().filter(|(_, at)| self.now < *at + TIP_TTL)?;
         let root = tip.commitments.state;
         let known = self.entries.iter().find(|(of, at, _)| (of, *at) == (key, root));
         known.map(|(.., entry)| Proven::Entry(Box::new(*tip), entry.clone()))
     }
 
-    fn cache(&mut self, subject: Subject, proven: &Proven) {
-        match (subject, proven) {
+    fn cache(&mut self, query: Query, proven: &Proven) {
+        match (query, proven) {
             (_, Proven::Headers(header)) => self.update_tip(header),
-            (Subject::Entry(key), Proven::Entry(header, entry)) => {
+            (Query::Entry(key), Proven::Entry(header, entry)) => {
                 self.update_tip(header);
                 // The page must not go back from this entry to an older one that was pushed.
                 if self.subscription.0.contains(&key) && self.pushed_entry(&key) != Some(entry) {
@@ -339,12 +339,12 @@ impl Shared {
                 }
                 self.entries.push_back((key, header.commitments.state, entry.clone()));
             }
-            (Subject::Receipt { .. }, Proven::Receipt(..)) => {
-                self.receipts.retain(|(of, _)| *of != subject);
+            (Query::Receipt { .. }, Proven::Receipt(..)) => {
+                self.receipts.retain(|(of, _)| *of != query);
                 if self.receipts.len() == CACHED_RECEIPTS {
                     self.receipts.pop_front();
                 }
-                self.receipts.push_back((subject, proven.clone()));
+                self.receipts.push_back((query, proven.clone()));
             }
             (_, Proven::Entry(..) | Proven::Receipt(..)) => {}
         }

@@ -111,7 +111,7 @@ pub(crate) async fn membership(
     table: TableId,
     player: PeerId,
 ) -> Result<Option<Membership>, Failure> {
-    let prove = |subject| bridge.prove(subject);
+    let prove = |query| bridge.prove(query);
     let host = proved::table_entry(prove, table).await?.1.owner;
     let game = proved::game_entry(prove, host).await?.1;
     Ok(game.filter(|game| game.table == table && host != player).and_then(|game| {

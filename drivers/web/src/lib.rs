@@ -20,6 +20,7 @@ mod abi;
 mod assets;
 mod boundary;
 mod bridge;
+mod compat;
 mod condition;
 mod group;
 mod joining;
@@ -27,7 +28,7 @@ mod joining;
 mod night;
 mod page;
 mod preview;
-mod question;
+mod request;
 mod routes;
 mod scene;
 mod setup;
@@ -40,8 +41,10 @@ mod watch;
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};
 pub use boundary::{Happened, Output};
+#[doc(hidden)]
+pub use compat::*;
 pub use condition::Condition;
 pub use page::{Page, seed_of};
-pub use question::Question;
+pub use request::PageRequest;
 pub use setup::{Server, Setup};
 pub use tool::run_tool;

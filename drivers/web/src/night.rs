@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::bridge::Bridge;
-use crate::question::RequestError;
+use crate::request::RequestError;
 
-/// The request for a night. It cannot be a [`Question`](crate::Question), which is exhaustive.
+/// The request for a night. It cannot be a [`PageRequest`](crate::PageRequest), which is exhaustive.
 #[derive(Deserialize)]
 #[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum NightRequest {
@@ -60,7 +60,7 @@ impl NightRequest {
 
 impl Night {
     async fn fetch(bridge: &Bridge, host: PeerId) -> Result<Option<Self>, Failure> {
-        let prove = |subject| bridge.prove(subject);
+        let prove = |query| bridge.prove(query);
         let mut closed = None;
         // The game is read again after its table has proved closed, to include the last roll.
         loop {

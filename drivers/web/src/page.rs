@@ -26,7 +26,7 @@ use bitcraps_protocol::event::{
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{
-    LightNode, LightOutput, LightSetup, NoProof, NotTaken, QuestionId, SubmissionId,
+    LightNode, LightOutput, LightSetup, QueryError, RequestId, SubmissionId, SubmitError,
 };
 use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_protocol::rng::Rng;
@@ -40,7 +40,7 @@ use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
 use crate::group::GroupClaim;
 use crate::joining::{Joining, NO_KEY, Next};
-use crate::question::{Question, RequestContext, RequestError};
+use crate::request::{PageRequest, RequestContext, RequestError};
 use crate::routes::directory;
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
@@ -53,7 +53,7 @@ const MINING_BATCH: u64 = 8192;
 /// The maximum number of pending requests. Further ones are refused.
 const MAX_PENDING_REQUESTS: usize = 64;
 /// The minimum interval between writes of the latest headers.
-const TRAIL_WRITE_INTERVAL: Duration = Duration::from_secs(5);
+const HEADERS_WRITE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The node of a page.
 pub struct Page {
@@ -80,12 +80,12 @@ pub struct Page {
     causes: BTreeMap<u32, Cause>,
     watched: Option<(TableId, Task<()>)>,
     /// The earliest time at which headers are stored again.
-    trail_at: Time,
+    headers_due_at: Time,
     /// The latest trail, if it arrived before then.
-    unsaved_trail: Option<Bytes>,
-    questions: BTreeMap<QuestionId, Slot<Result<bitcraps_protocol::light::Proven, NoProof>>>,
+    unsaved_headers: Option<Bytes>,
+    requests: BTreeMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
     submissions:
-        BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, NotTaken>>>,
+        BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, SubmitError>>>,
     outputs: VecDeque<Output>,
 }
 
@@ -124,9 +124,9 @@ impl Page {
             tasks: Vec::new(),
             causes: BTreeMap::new(),
             watched: None,
-            trail_at: now,
-            unsaved_trail: None,
-            questions: BTreeMap::new(),
+            headers_due_at: now,
+            unsaved_headers: None,
+            requests: BTreeMap::new(),
             submissions: BTreeMap::new(),
             outputs: VecDeque::new(),
         };
@@ -200,9 +200,9 @@ impl Page {
     }
 
     /// Starts a request. Its [`Output::Answer`] carries `number`.
-    pub fn ask(&mut self, now: Time, number: u32, question: Question) -> Result<(), Failure> {
+    pub fn ask(&mut self, now: Time, number: u32, request: PageRequest) -> Result<(), Failure> {
         self.now = now;
-        question.check()?;
+        request.check()?;
         let context = RequestContext {
             bridge: self.bridge.clone(),
             address: self.address.clone(),
@@ -210,7 +210,7 @@ impl Page {
             group: self.group.clone(),
             genesis: self.genesis.clone(),
         };
-        self.start_request(number, Box::pin(context.answer(question)))
+        self.start_request(number, Box::pin(context.answer(request)))
     }
 
     /// Like [`ask`](Self::ask), for a game's night.
@@ -263,8 +263,8 @@ impl Page {
         let mut cause = None;
         if let Output::Close { link, .. } = &output {
             self.links.remove(link);
-        } else if let Output::Answer { question, .. } = &output {
-            cause = self.causes.remove(question);
+        } else if let Output::Answer { question: request, .. } = &output {
+            cause = self.causes.remove(request);
         }
         Some((output, cause))
     }
@@ -363,7 +363,7 @@ impl Page {
         };
         let setup = LightSetup {
             mesh: mesh::Config { exchanges_contacts: false, ..mesh::Config::default() },
-            kept: self.start.trail.take().map(Bytes::from),
+            kept: self.start.header_chain.take().map(Bytes::from),
             keys: self.start.keys.clone(),
             ..LightSetup::new(
                 genesis.clone(),
@@ -415,14 +415,14 @@ impl Page {
             let _: Poll<()> = task.as_mut().poll(&mut context);
         }
         let outputs = &mut self.outputs;
-        self.tasks.retain_mut(|(question, task)| match task.as_mut().poll(&mut context) {
+        self.tasks.retain_mut(|(request, task)| match task.as_mut().poll(&mut context) {
             Poll::Pending => true,
             Poll::Ready(answer) => {
                 let answer = answer.map_err(|RequestError { failure, cause }| {
-                    self.causes.extend(cause.map(|cause| (*question, cause)));
+                    self.causes.extend(cause.map(|cause| (*request, cause)));
                     failure
                 });
-                outputs.push_back(Output::Answer { question: *question, answer });
+                outputs.push_back(Output::Answer { question: *request, answer });
                 false
             }
         });
@@ -435,13 +435,13 @@ impl Page {
         while let Some(request) = self.bridge.next_request() {
             has_forwarded = true;
             match request {
-                Request::Proof(subject, slot) => match node.ask(self.now, subject) {
-                    Ok(id) => drop(self.questions.insert(id, slot)),
+                Request::Proof(query, slot) => match node.ask(self.now, query) {
+                    Ok(id) => drop(self.requests.insert(id, slot)),
                     Err(none) => slot.set(Some(Err(none))),
                 },
                 Request::Command(command, slot) => match node.submit(self.now, *command) {
                     Ok(id) => drop(self.submissions.insert(id, slot)),
-                    Err(refusal) => slot.set(Some(Err(NotTaken::Refused(refusal)))),
+                    Err(refusal) => slot.set(Some(Err(SubmitError::Refused(refusal)))),
                 },
                 Request::Subscribe(keys, table) if self.wants_pushes => {
                     let keys = List::new(keys).expect("`watch` has at most three keys");
@@ -503,8 +503,8 @@ impl Page {
     fn on_node(&mut self, output: LightOutput) -> bool {
         match output {
             LightOutput::Action(action) => return self.on_action(action),
-            LightOutput::Answer { question, answer } => {
-                if let Some(slot) = self.questions.remove(&question) {
+            LightOutput::Answer { question: request, answer } => {
+                if let Some(slot) = self.requests.remove(&request) {
                     slot.set(Some(answer));
                 }
             }
@@ -514,12 +514,12 @@ impl Page {
                 }
             }
             LightOutput::Keep(bytes) => {
-                if self.now >= self.trail_at {
-                    self.trail_at = self.now + TRAIL_WRITE_INTERVAL;
-                    self.unsaved_trail = None;
+                if self.now >= self.headers_due_at {
+                    self.headers_due_at = self.now + HEADERS_WRITE_INTERVAL;
+                    self.unsaved_headers = None;
                     self.keep("trail", json!(hex(&bytes)));
                 } else {
-                    self.unsaved_trail = Some(bytes);
+                    self.unsaved_headers = Some(bytes);
                 }
                 return false;
             }
@@ -549,7 +549,7 @@ impl Page {
                 }
                 // The host may come back without these blocks, which a reload must still notice.
                 if matches!(notice, Notice::PeerDown { .. } | Notice::Halted { .. })
-                    && let Some(bytes) = self.unsaved_trail.take()
+                    && let Some(bytes) = self.unsaved_headers.take()
                 {
                     self.keep("trail", json!(hex(&bytes)));
                 }

@@ -37,9 +37,9 @@ pub(crate) fn describe(RoutedTicket { invitation, routes, .. }: &RoutedTicket) -
 /// Builds a ticket's routes from gateway URLs, and from pairs of a link key and a door key.
 pub(crate) fn routes(gateways: &[String], keys: &[[u8; 32]]) -> Result<Routes, Failure> {
     let gateways = gateways.iter().map(|it| it.parse().ok()).collect::<Option<Vec<Gateway>>>();
-    let node = |[link, door]: &[[u8; 32]; 2]| NodeKeys {
+    let node = |[link, page_key]: &[[u8; 32]; 2]| NodeKeys {
         link: RelayKey(*link),
-        door: Some(RelayKey(*door)),
+        door: Some(RelayKey(*page_key)),
     };
     let nodes = List::new(keys.as_chunks().0.iter().map(node).collect()).ok();
     let routes = gateways.and_then(|it| List::new(it).ok()).zip(nodes);

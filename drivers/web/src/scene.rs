@@ -10,7 +10,7 @@ use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::{Dice, Phase, Player, RollResult, Round, Table};
 use bitcraps_protocol::identity::{Epoch, PeerId};
-use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::receipt::{self, Receipt};
 use serde::Serialize;
 
@@ -61,7 +61,7 @@ impl Scene {
         player: PeerId,
         insecure_dealer: bool,
     ) -> Result<Self, Failure> {
-        let prove = |subject| bridge.prove(subject);
+        let prove = |query| bridge.prove(query);
         let (header, entry) = proved::table_entry(prove, id).await?;
         let account = proved::balance(prove, player).await?.1.unwrap_or_default();
         let receipt = match last_round(&entry) {
@@ -119,13 +119,13 @@ impl Signers {
 
 /// Fetches the keys of the current validators, in index order.
 pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec<String>, Failure> {
-    let proven = bridge.prove(Subject::Entry(StateKey::Council)).await?;
+    let proven = bridge.prove(Query::Entry(StateKey::Council)).await?;
     // Under rules 1 there is no council, and the validators never change.
     let mut cards = &genesis.validators[..];
     if let Proven::Entry(_, Some(entry)) = &proven
-        && let StateEntry::Council(council) = &**entry
+        && let StateEntry::Council(reconfiguration) = &**entry
     {
-        cards = &council.cards[..];
+        cards = &reconfiguration.cards[..];
     }
     Ok(cards.iter().map(|card| card.address.peer.to_string()).collect())
 }

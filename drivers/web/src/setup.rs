@@ -65,7 +65,7 @@ pub(crate) struct Start {
     pub(crate) name: String,
     pub(crate) work_bits: u8,
     pub(crate) genesis: Option<Genesis>,
-    pub(crate) trail: Option<Vec<u8>>,
+    pub(crate) header_chain: Option<Vec<u8>>,
     pub(crate) keys: StoredKeys,
     pub(crate) endpoint: String,
 }
@@ -119,7 +119,7 @@ impl Setup {
             name,
             work_bits,
             genesis,
-            trail: stored(self.trail),
+            header_chain: stored(self.trail),
             keys,
             endpoint: self.endpoint,
         })

@@ -21,7 +21,7 @@ use bitcraps_protocol::wire::{Hash, List, Text};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use crate::{Happened, Output, Page, Question, Setup, seed_of};
+use crate::{Happened, Output, Page, PageRequest, Setup, seed_of};
 
 const CHIPS: u64 = 100;
 /// The number of events after which a test times out: a few minutes of simulated time.
@@ -33,7 +33,7 @@ enum To {
 }
 
 /// A validator, and a page with one WebSocket to it.
-struct World {
+struct PageFixture {
     net: Network,
     page: Page,
     events: VecDeque<To>,
@@ -42,7 +42,7 @@ struct World {
     answers: Vec<(u32, Result<Value, Failure>)>,
     reported: Vec<Value>,
     kept: Vec<(&'static str, Value)>,
-    questions: u32,
+    requests: u32,
     /// The number of `Changed` outputs.
     changes: usize,
     /// The bytes that the page has sent and received.
@@ -84,7 +84,7 @@ fn setup(ticket: &Ticket) -> Setup {
     }
 }
 
-impl World {
+impl PageFixture {
     /// A table is open, and the ticket's chips are paid.
     fn new() -> Self {
         let mut net = Network::new(genesis(), 1).with_transport();
@@ -92,7 +92,7 @@ impl World {
         net.wait_until(MINUTE, |net| net.node(0).status().dice.version.is_some());
         let page = Page::new(setup(&ticket(&net.genesis)), net.now).unwrap();
         let clock = To::Page(Happened::Clock { unix_ms: net.unix_ms() });
-        let mut world = Self {
+        let mut fixture = Self {
             net,
             page,
             events: [clock].into(),
@@ -101,20 +101,20 @@ impl World {
             answers: Vec::new(),
             reported: Vec::new(),
             kept: Vec::new(),
-            questions: 0,
+            requests: 0,
             changes: 0,
             traffic: 0,
             is_link_dead: false,
         };
         // Queries fail until the page has followed the chain into epoch 1.
-        world.run_until(|world| json!(world.page.condition())["height"].as_u64() > Some(0));
+        fixture.run_until(|fixture| json!(fixture.page.condition())["height"].as_u64() > Some(0));
         let (name, rules) = (Text::new("bar").unwrap(), quick_rules());
         let open = Operation::OpenTable { name, rules, bank: Chips(5_000) };
         let pay = Operation::Transfer { to: voucher().address(), amount: Chips(CHIPS) };
         for operation in [open, pay] {
-            world.net.submit(0, operation).unwrap();
+            fixture.net.submit(0, operation).unwrap();
         }
-        world
+        fixture
     }
 
     /// Processes pending events and advances to the next deadline until `is_done`.
@@ -160,7 +160,9 @@ impl World {
                     self.link = None;
                     self.events.push_back(To::Node(Event::LinkDown { link }));
                 }
-                Output::Answer { question, answer } => self.answers.push((question, answer)),
+                Output::Answer { question: request, answer } => {
+                    self.answers.push((request, answer))
+                }
                 Output::Event(event) => self.reported.push(serde_json::to_value(event).unwrap()),
                 Output::Changed => self.changes += 1,
                 Output::Keep { name, value } => self.kept.push((name, value)),
@@ -186,16 +188,16 @@ impl World {
         self.events.extend([To::Node(up), To::Page(Happened::Up { link })]);
     }
 
-    fn ask(&mut self, question: Value) -> Result<Value, Failure> {
-        let question: Question = serde_json::from_value(question).unwrap();
-        self.questions += 1;
-        let number = self.questions;
-        self.page.ask(self.net.now, number, question)?;
+    fn ask(&mut self, request: Value) -> Result<Value, Failure> {
+        let request: PageRequest = serde_json::from_value(request).unwrap();
+        self.requests += 1;
+        let number = self.requests;
+        self.page.ask(self.net.now, number, request)?;
         self.answer(number)
     }
 
     fn answer(&mut self, number: u32) -> Result<Value, Failure> {
-        self.run_until(|world| world.answers.iter().any(|(of, _)| *of == number));
+        self.run_until(|fixture| fixture.answers.iter().any(|(of, _)| *of == number));
         let at = self.answers.iter().position(|(of, _)| *of == number).unwrap();
         self.answers.remove(at).1
     }
@@ -211,93 +213,93 @@ impl World {
 
 #[test]
 fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
-    let mut world = World::new();
-    let claim = world.ask(json!({"ask": "claim"})).unwrap();
+    let mut fixture = PageFixture::new();
+    let claim = fixture.ask(json!({"ask": "claim"})).unwrap();
     assert_eq!(claim, json!({"state": "received", "amount": CHIPS}));
-    let tables = world.ask(json!({"ask": "tables"})).unwrap();
+    let tables = fixture.ask(json!({"ask": "tables"})).unwrap();
     assert_eq!((tables.as_array().unwrap().len(), &tables[0]["name"]), (1, &json!("bar")));
 
-    world.page.follow(world.net.now, Some(TableId(1)));
-    assert_eq!(world.submit(json!({"type": "sit", "table": 1}))["state"], "final");
+    fixture.page.follow(fixture.net.now, Some(TableId(1)));
+    assert_eq!(fixture.submit(json!({"type": "sit", "table": 1}))["state"], "final");
     let bet = json!({"type": "bet", "table": 1, "round": 1, "bet": "Pass Line", "amount": "$10"});
-    assert_eq!(world.submit(bet)["state"], "final");
-    let seat = world.seat();
+    assert_eq!(fixture.submit(bet)["state"], "final");
+    let seat = fixture.seat();
     assert_eq!(seat["seated"], true);
     assert_eq!((&seat["balance"], &seat["on_table"]), (&json!(CHIPS - 10), &json!(10)));
     assert_eq!(seat["bets"], json!([{"bet": "pass", "amount": 10, "working": true}]));
 
-    let played = world.submit(json!({"type": "roll", "table": 1, "round": 1}));
+    let played = fixture.submit(json!({"type": "roll", "table": 1, "round": 1}));
     let dice = &played["dice"];
     assert_eq!((&played["state"], &played["roll"]["dice"]), (&json!("final"), dice));
     let settled = json!({"type": "settled", "table": 1, "round": 1, "dice": dice});
-    world.run_until(|world| world.reported.contains(&settled));
-    assert_eq!(world.reported.iter().filter(|event| **event == settled).count(), 1);
+    fixture.run_until(|fixture| fixture.reported.contains(&settled));
+    assert_eq!(fixture.reported.iter().filter(|event| **event == settled).count(), 1);
 
-    let checked = world.ask(json!({"ask": "receipt", "table": 1, "round": 1})).unwrap();
+    let checked = fixture.ask(json!({"ask": "receipt", "table": 1, "round": 1})).unwrap();
     assert_eq!(checked["verdict"]["holds"], true, "{checked}");
     assert_eq!(&checked["verdict"]["shows"]["dice"], dice);
     let mut receipt = bitcraps_api::unhex(checked["receipt"].as_str().unwrap()).unwrap();
-    assert!(world.page.check(&receipt).unwrap().holds);
+    assert!(fixture.page.check(&receipt).unwrap().holds);
     *receipt.last_mut().unwrap() ^= 1;
-    assert!(!world.page.check(&receipt).unwrap().holds);
+    assert!(!fixture.page.check(&receipt).unwrap().holds);
 
-    world.ask(json!({"ask": "say", "table": 1, "text": "nice <b>roll</b>"})).unwrap();
-    assert_eq!(world.page.lines(TableId(1))[0]["text"], "nice <b>roll</b>");
+    fixture.ask(json!({"ask": "say", "table": 1, "text": "nice <b>roll</b>"})).unwrap();
+    assert_eq!(fixture.page.lines(TableId(1))[0]["text"], "nice <b>roll</b>");
 
     // The same page again, with its stored state: it needs no genesis, and gets no more chips.
     let kept = |name| {
-        let values = world.kept.iter().rev().find(|(of, _)| *of == name);
+        let values = fixture.kept.iter().rev().find(|(of, _)| *of == name);
         values.and_then(|(_, value)| value.as_str()).map(str::to_owned)
     };
-    let ticket = ticket(world.net.node(0).genesis());
+    let ticket = ticket(fixture.net.node(0).genesis());
     let setup = Setup {
         kept_for: Some(ticket.network.to_string()),
         genesis: kept("genesis"),
         trail: kept("trail"),
-        proof: world.kept.iter().find(|(of, _)| *of == "proof").unwrap().1.as_u64(),
+        proof: fixture.kept.iter().find(|(of, _)| *of == "proof").unwrap().1.as_u64(),
         ..setup(&ticket)
     };
     assert!(setup.genesis.is_some() && setup.trail.is_some());
-    let old = world.link.take().unwrap();
-    world.net.deliver(0, Event::LinkDown { link: old });
-    world.events.clear();
-    world.page = Page::new(setup, world.net.now).unwrap();
-    let condition = serde_json::to_value(world.page.condition()).unwrap();
+    let old = fixture.link.take().unwrap();
+    fixture.net.deliver(0, Event::LinkDown { link: old });
+    fixture.events.clear();
+    fixture.page = Page::new(setup, fixture.net.now).unwrap();
+    let condition = serde_json::to_value(fixture.page.condition()).unwrap();
     assert!(condition["height"].as_u64().unwrap() > 0, "{condition}");
-    assert_eq!(world.ask(json!({"ask": "claim"})).unwrap(), json!({"state": "taken_before"}));
+    assert_eq!(fixture.ask(json!({"ask": "claim"})).unwrap(), json!({"state": "taken_before"}));
 }
 
 #[test]
 fn finalized_transaction_invalidates_cached_proofs() {
-    let mut world = World::new();
-    world.ask(json!({"ask": "claim"})).unwrap();
-    world.submit(json!({"type": "sit", "table": 1}));
+    let mut fixture = PageFixture::new();
+    fixture.ask(json!({"ask": "claim"})).unwrap();
+    fixture.submit(json!({"type": "sit", "table": 1}));
     for bets in 1..=10 {
         let operation = json!({"type": "bet", "table": 1, "round": 1, "bet": "pass", "amount": 5});
         let bet = serde_json::from_value(json!({"ask": "submit", "operation": operation})).unwrap();
-        world.questions += 1;
-        let number = world.questions;
-        world.page.ask(world.net.now, number, bet).unwrap();
-        while !world.answers.iter().any(|(of, _)| *of == number) {
-            world.seat();
-            world.step();
+        fixture.requests += 1;
+        let number = fixture.requests;
+        fixture.page.ask(fixture.net.now, number, bet).unwrap();
+        while !fixture.answers.iter().any(|(of, _)| *of == number) {
+            fixture.seat();
+            fixture.step();
         }
-        assert_eq!(world.seat()["on_table"], json!(5 * bets));
+        assert_eq!(fixture.seat()["on_table"], json!(5 * bets));
     }
 }
 
 #[test]
 fn invalid_requests_are_refused_locally() {
-    let mut world = World::new();
-    let mut refused = |question: Value| {
-        let question: Question = serde_json::from_value(question).unwrap();
-        world.page.ask(world.net.now, 1, question).unwrap_err().message
+    let mut fixture = PageFixture::new();
+    let mut refused = |request: Value| {
+        let request: PageRequest = serde_json::from_value(request).unwrap();
+        fixture.page.ask(fixture.net.now, 1, request).unwrap_err().message
     };
     let bet = json!({"type": "bet", "table": 1, "round": 1, "bet": "place", "amount": 10});
     let message = refused(json!({"ask": "submit", "operation": bet}));
     assert!(message.contains("needs one of its numbers"), "{message}");
     refused(json!({"ask": "say", "table": 1, "text": "two\nlines"}));
-    let away = world.ask(json!({"ask": "table", "id": 9})).unwrap_err();
+    let away = fixture.ask(json!({"ask": "table", "id": 9})).unwrap_err();
     assert_eq!(away.message, "there is no open table 9");
 }
 

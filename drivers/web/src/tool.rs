@@ -144,10 +144,10 @@ mod tests {
             }))
         };
         assert_eq!(ticket(&[], &[]), Ok(Value::Null));
-        let (link, door) = ("01".repeat(32), "02".repeat(32));
-        let text = ticket(&["https://a.example/?token=T"], &[&link, &door]).unwrap();
+        let (link, page_key) = ("01".repeat(32), "02".repeat(32));
+        let text = ticket(&["https://a.example/?token=T"], &[&link, &page_key]).unwrap();
         let gateways = json!([{ "url": "https://a.example/", "token": "T" }]);
-        let nodes = json!([{ "link": link, "door": door }]);
+        let nodes = json!([{ "link": link, "door": page_key }]);
         let routes = json!({ "server": server, "gateways": gateways, "nodes": nodes });
         assert_eq!(run(json!({ "tool": "routes", "text": text })), Ok(routes));
         assert!(ticket(&["http://a.example/"], &[]).is_err());

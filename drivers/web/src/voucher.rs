@@ -33,7 +33,7 @@ pub(crate) async fn claim(
     to: &Cell<Address>,
 ) -> Result<Claim, Failure> {
     let Some(voucher) = voucher else { return Ok(Claim::None) };
-    let prove = |subject| bridge.prove(subject);
+    let prove = |query| bridge.prove(query);
     loop {
         let (height, account) = match proved::balance(prove, voucher.address().peer).await {
             Ok((header, Some(account))) => (header.height, account),

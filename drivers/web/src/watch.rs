@@ -129,7 +129,7 @@ impl Watch {
     /// Reports the last rolls of a table that has closed. Only their receipts still have the dice.
     async fn on_closed(&mut self) -> bool {
         let Some(known) = self.table.take() else { return false };
-        let prove = |subject| self.bridge.prove(subject);
+        let prove = |query| self.bridge.prove(query);
         // More queries in a row would exceed the link's budget.
         for round in (known.table.round().0..).map(Round).take(Table::HISTORY) {
             let Ok((_, proven)) = proved::receipt(prove, self.id, round, None).await else { break };
@@ -149,7 +149,7 @@ impl Watch {
         if self.bridge.now() < self.account_at && !self.bridge.is_pushed() {
             return false;
         }
-        let prove = |subject| self.bridge.prove(subject);
+        let prove = |query| self.bridge.prove(query);
         let Ok((_, account)) = proved::balance(prove, self.player).await else { return false };
         self.account_at = self.bridge.now() + ACCOUNT_POLL_INTERVAL;
         let mut has_changed = replace(&mut self.account, account) != account;

@@ -30,7 +30,7 @@ pub struct SealingKey([u8; 32]);
 /// The error returned for an invalid sealing key: the identity, or a non-canonical encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a sealing key")]
-pub struct BadSealingKey;
+pub struct SealingKeyError;
 
 /// The secret half of a [`SealingKey`], zeroized on drop.
 pub struct SealingSecret {
@@ -50,11 +50,11 @@ pub struct Possession {
 
 /// The error returned when a proof of possession is invalid for the key and identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadPossession;
+pub struct PossessionError;
 
 /// The context of an encrypted share. A share cannot be decrypted in any other context.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Letter {
+pub(super) struct ShareContext {
     /// The deal.
     pub(super) deal: Hash,
     /// The dealer: a validator, or `None` for the insecure dealer.
@@ -72,7 +72,7 @@ pub struct SealedShare {
 
 /// A decryption error: wrong key or context, tampered ciphertext, or a non-canonical scalar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct BadSeal;
+pub(super) struct UnsealError;
 
 impl SealingKey {
     /// The 32 bytes that encode it.
@@ -133,13 +133,13 @@ impl SealingSecret {
     pub(super) fn seal(
         &self,
         receiver: SealingKey,
-        letter: &Letter,
+        context: &ShareContext,
         share: &Scalar,
     ) -> SealedShare {
         let receiver = receiver.element();
         let shared = Zeroizing::new(receiver.times(&self.secret));
         let mut ciphertext = Zeroizing::new(share.to_bytes());
-        let tag = cipher(letter, &self.public, &receiver, &shared)
+        let tag = cipher(context, &self.public, &receiver, &shared)
             .encrypt_inout_detached(&Nonce::from(NONCE), &[], ciphertext.as_mut_slice().into())
             .expect("32 bytes are not too long for the cipher");
         SealedShare { ciphertext: *ciphertext, tag: tag.into() }
@@ -149,11 +149,11 @@ impl SealingSecret {
     pub(super) fn open(
         &self,
         dealer: SealingKey,
-        letter: &Letter,
+        context: &ShareContext,
         sealed: &SealedShare,
-    ) -> Result<Zeroizing<Scalar>, BadSeal> {
+    ) -> Result<Zeroizing<Scalar>, UnsealError> {
         let shared = Zeroizing::new(dealer.element().times(&self.secret));
-        sealed.open(&shared, dealer, self.public(), letter)
+        sealed.open(&shared, dealer, self.public(), context)
     }
 }
 
@@ -164,18 +164,18 @@ impl SealedShare {
         shared: &Element,
         dealer: SealingKey,
         receiver: SealingKey,
-        letter: &Letter,
-    ) -> Result<Zeroizing<Scalar>, BadSeal> {
+        context: &ShareContext,
+    ) -> Result<Zeroizing<Scalar>, UnsealError> {
         let mut share = Zeroizing::new(self.ciphertext);
-        cipher(letter, &dealer.element(), &receiver.element(), shared)
+        cipher(context, &dealer.element(), &receiver.element(), shared)
             .decrypt_inout_detached(
                 &Nonce::from(NONCE),
                 &[],
                 share.as_mut_slice().into(),
                 &Tag::from(self.tag),
             )
-            .map_err(|_| BadSeal)?;
-        scalar(&share).map(Zeroizing::new).ok_or(BadSeal)
+            .map_err(|_| UnsealError)?;
+        scalar(&share).map(Zeroizing::new).ok_or(UnsealError)
     }
 }
 
@@ -203,9 +203,9 @@ const CARD: Purpose = Purpose {
 
 impl Possession {
     /// Verifies that the prover knew the secret of `key` and bound the proof to `peer`.
-    pub fn verify(&self, key: SealingKey, peer: PeerId) -> Result<(), BadPossession> {
+    pub fn verify(&self, key: SealingKey, peer: PeerId) -> Result<(), PossessionError> {
         let right = self.proves(&key.element(), CARD, &peer.0);
-        if right { Ok(()) } else { Err(BadPossession) }
+        if right { Ok(()) } else { Err(PossessionError) }
     }
 
     /// Proves possession of `secret`, whose public key is `public`.
@@ -253,23 +253,23 @@ impl Purpose {
 const NONCE: [u8; 12] = *b"sealed share";
 
 fn cipher(
-    letter: &Letter,
+    context: &ShareContext,
     dealer: &Element,
     receiver: &Element,
     shared: &Element,
 ) -> ChaCha20Poly1305 {
     let mut hasher = Hash::hasher("bitcraps 2026 sealed share");
     hasher.update(dealer.bytes()).update(receiver.bytes()).update(shared.bytes());
-    hasher.update(&encode(letter));
+    hasher.update(&encode(context));
     let key = Zeroizing::new(*hasher.finalize().as_bytes());
     ChaCha20Poly1305::new(Key::cast_from_core(&key))
 }
 
 impl TryFrom<[u8; 32]> for SealingKey {
-    type Error = BadSealingKey;
+    type Error = SealingKeyError;
 
-    fn try_from(bytes: [u8; 32]) -> Result<Self, BadSealingKey> {
-        Element::decode(&bytes).map(|_| Self(bytes)).ok_or(BadSealingKey)
+    fn try_from(bytes: [u8; 32]) -> Result<Self, SealingKeyError> {
+        Element::decode(&bytes).map(|_| Self(bytes)).ok_or(SealingKeyError)
     }
 }
 
@@ -294,47 +294,47 @@ impl fmt::Debug for SealingSecret {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::{Malformed, decode};
+    use crate::wire::{DecodeError, decode};
 
     fn secret(seed: u8) -> SealingSecret {
         SealingSecret::of(&Keypair::from_seed([seed; 32]))
     }
 
-    fn letter() -> Letter {
-        Letter { deal: Hash([1; 32]), dealer: None, receiver: ValidatorIndex(2) }
+    fn context() -> ShareContext {
+        ShareContext { deal: Hash([1; 32]), dealer: None, receiver: ValidatorIndex(2) }
     }
 
     #[test]
     fn only_the_receiver_opens_a_seal_and_only_as_the_letter_it_is() {
         let (dealer, receiver) = (SealingSecret::one_time(&[7; 32]), secret(1));
         let share = -Scalar::from(12_345u32);
-        let sealed = dealer.seal(receiver.public(), &letter(), &share);
-        let open = |by: &SealingSecret, from: SealingKey, letter: Letter| {
-            by.open(from, &letter, &sealed).map(|scalar| *scalar)
+        let sealed = dealer.seal(receiver.public(), &context(), &share);
+        let open = |by: &SealingSecret, from: SealingKey, context: ShareContext| {
+            by.open(from, &context, &sealed).map(|scalar| *scalar)
         };
-        assert_eq!(open(&receiver, dealer.public(), letter()), Ok(share));
-        assert_eq!(open(&secret(2), dealer.public(), letter()), Err(BadSeal));
-        assert_eq!(open(&receiver, secret(2).public(), letter()), Err(BadSeal));
+        assert_eq!(open(&receiver, dealer.public(), context()), Ok(share));
+        assert_eq!(open(&secret(2), dealer.public(), context()), Err(UnsealError));
+        assert_eq!(open(&receiver, secret(2).public(), context()), Err(UnsealError));
         for other in [
-            Letter { deal: Hash([2; 32]), ..letter() },
-            Letter { dealer: Some(ValidatorIndex(0)), ..letter() },
-            Letter { receiver: ValidatorIndex(3), ..letter() },
+            ShareContext { deal: Hash([2; 32]), ..context() },
+            ShareContext { dealer: Some(ValidatorIndex(0)), ..context() },
+            ShareContext { receiver: ValidatorIndex(3), ..context() },
         ] {
-            assert_eq!(open(&receiver, dealer.public(), other), Err(BadSeal));
+            assert_eq!(open(&receiver, dealer.public(), other), Err(UnsealError));
         }
     }
 
     #[test]
     fn every_changed_bit_of_a_seal_is_noticed() {
         let (dealer, receiver) = (SealingSecret::one_time(&[7; 32]), secret(1));
-        let sealed = dealer.seal(receiver.public(), &letter(), &Scalar::ONE);
+        let sealed = dealer.seal(receiver.public(), &context(), &Scalar::ONE);
         let bytes = encode(&sealed);
         assert_eq!(bytes.len(), 48);
         for bit in 0..bytes.len() * 8 {
             let mut wrong = bytes.clone();
             wrong[bit / 8] ^= 1 << (bit % 8);
             let wrong: SealedShare = decode(&wrong, 48).unwrap();
-            assert_eq!(receiver.open(dealer.public(), &letter(), &wrong), Err(BadSeal));
+            assert_eq!(receiver.open(dealer.public(), &context(), &wrong), Err(UnsealError));
         }
     }
 
@@ -344,8 +344,8 @@ mod tests {
         let possession = secret(1).possession(peer);
         assert_eq!(possession.verify(secret(1).public(), peer), Ok(()));
         assert_eq!(possession, secret(1).possession(peer));
-        assert_eq!(possession.verify(secret(1).public(), other), Err(BadPossession));
-        assert_eq!(possession.verify(secret(2).public(), peer), Err(BadPossession));
+        assert_eq!(possession.verify(secret(1).public(), other), Err(PossessionError));
+        assert_eq!(possession.verify(secret(2).public(), peer), Err(PossessionError));
     }
 
     #[test]
@@ -357,7 +357,7 @@ mod tests {
             let mut wrong = bytes.clone();
             wrong[bit / 8] ^= 1 << (bit % 8);
             let wrong: Possession = decode(&wrong, 64).unwrap();
-            assert_eq!(wrong.verify(secret(1).public(), peer), Err(BadPossession));
+            assert_eq!(wrong.verify(secret(1).public(), peer), Err(PossessionError));
         }
     }
 
@@ -365,9 +365,9 @@ mod tests {
     fn a_degenerate_sealing_key_does_not_decode() {
         let key = secret(1).public();
         assert_eq!(decode(&encode(&key), 32), Ok(key));
-        assert_eq!(decode::<SealingKey>(&[0; 32], 32), Err(Malformed::Undecodable));
-        assert_eq!(decode::<SealingKey>(&[0xff; 32], 32), Err(Malformed::Undecodable));
-        assert_eq!(SealingKey::try_from([0; 32]), Err(BadSealingKey));
+        assert_eq!(decode::<SealingKey>(&[0; 32], 32), Err(DecodeError::Undecodable));
+        assert_eq!(decode::<SealingKey>(&[0xff; 32], 32), Err(DecodeError::Undecodable));
+        assert_eq!(SealingKey::try_from([0; 32]), Err(SealingKeyError));
     }
 
     #[test]

@@ -7,8 +7,8 @@ use alloc::boxed::Box;
 
 use serde::{Deserialize, Serialize};
 
-use super::council::{Council, Revival};
 use super::execute::{Execution, Terms};
+use super::reconfiguration::{Reconfiguration, Revival};
 use super::state::{StateEntry, StateKey};
 use super::{Offence, Rejection};
 use crate::beacon::generation::{Record, RunId, SignedRecord, Statement as Said};
@@ -143,7 +143,7 @@ fn contradict(first: &Statement, second: &Statement) -> bool {
     }
 }
 
-impl Council {
+impl Reconfiguration {
     /// The offence for which a validator is marked, if any.
     pub fn mark(&self, validator: &PeerId) -> Option<Offence> {
         self.marks.get(validator).copied()
@@ -181,8 +181,9 @@ impl Execution<'_> {
         accused: PeerId,
         accusation: &Accusation,
     ) -> Result<(), Rejection> {
-        let council = self.writes.council().ok_or(Rejection::OldRules)?;
-        let offence = council.judge(self.terms, self.writes.meta().epoch, &accused, accusation)?;
+        let reconfiguration = self.writes.reconfiguration().ok_or(Rejection::OldRules)?;
+        let offence =
+            reconfiguration.judge(self.terms, self.writes.meta().epoch, &accused, accusation)?;
         let end_of = |epoch| match self.writes.entry(&StateKey::End(epoch)) {
             Some(StateEntry::End(end)) => Some(&**end),
             _ => None,
@@ -199,9 +200,12 @@ impl Execution<'_> {
 
     /// Marks `guilty`, if it is a validator that is not marked yet.
     pub(super) fn mark(&mut self, guilty: PeerId, offence: Offence) {
-        let Some(council) = self.writes.council().filter(|it| it.can_mark(&guilty)) else { return };
-        let mut council = council.clone();
-        council.marks.insert(guilty, offence);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+        let Some(reconfiguration) = self.writes.reconfiguration().filter(|it| it.can_mark(&guilty))
+        else {
+            return;
+        };
+        let mut reconfiguration = reconfiguration.clone();
+        reconfiguration.marks.insert(guilty, offence);
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
     }
 }

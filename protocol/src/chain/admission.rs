@@ -9,7 +9,7 @@ use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
 use super::work::bets_on;
 use super::{
-    Chain, Nonce, Operation, Rejection, SignedTransaction, SubmitRefusal, Transaction,
+    Chain, MempoolError, Nonce, Operation, Rejection, SignedTransaction, Transaction,
     TransactionId, VerifiedTransaction,
 };
 use crate::block::{BlockHash, Height};
@@ -150,7 +150,7 @@ impl Chain {
 
     /// Adds a transaction to the mempool, if the finalized state does not rule it out. Returns the
     /// one with the same nonce that it replaced, if any, and why.
-    pub fn submit(&mut self, transaction: VerifiedTransaction) -> Result<Replaced, SubmitRefusal> {
+    pub fn submit(&mut self, transaction: VerifiedTransaction) -> Result<Replaced, MempoolError> {
         self.admit(transaction, false)
     }
 
@@ -160,7 +160,7 @@ impl Chain {
     pub(crate) fn submit_relayed(
         &mut self,
         transaction: VerifiedTransaction,
-    ) -> Result<Replaced, SubmitRefusal> {
+    ) -> Result<Replaced, MempoolError> {
         let Transaction { sender, nonce, .. } = transaction.transaction();
         let follows = self.mempool.at(&sender.peer, Nonce(nonce.0.saturating_sub(1))).is_some();
         self.admit(transaction, follows)
@@ -269,12 +269,12 @@ impl Chain {
         &mut self,
         transaction: VerifiedTransaction,
         follows_pending: bool,
-    ) -> Result<Replaced, SubmitRefusal> {
+    ) -> Result<Replaced, MempoolError> {
         if self.mempool.contains(&transaction.id()) {
-            return Err(SubmitRefusal::Known);
+            return Err(MempoolError::Known);
         }
         let account =
-            self.check_alone(&transaction, follows_pending).map_err(SubmitRefusal::Rejected)?;
+            self.check_alone(&transaction, follows_pending).map_err(MempoolError::Rejected)?;
         let claim = self.claim_with(transaction.transaction(), &account);
         let (weight, was_ready) = (weight(self.state(), &transaction), self.is_ready(&claim.peer));
         let replaced = self.replaced(&transaction, &account);
@@ -282,9 +282,9 @@ impl Chain {
             self.mempool.remove(id);
         } else if self.is_nonce_pending(transaction.transaction()) {
             let next = self.mempool.next_nonce(&claim.peer, &account);
-            return Err(SubmitRefusal::Rejected(Rejection::NonceUsed { next }));
+            return Err(MempoolError::Rejected(Rejection::NonceUsed { next }));
         } else if !self.mempool.has_room(&claim, weight) {
-            return Err(SubmitRefusal::Full);
+            return Err(MempoolError::Full);
         }
         self.mempool.insert(self.memo.share(transaction), claim, weight, self.finalized().1.height);
         self.note_arrival(claim.peer, was_ready);
@@ -336,7 +336,8 @@ impl Chain {
             }
             _ => false,
         };
-        let is_validator = joins || state.council().is_some_and(|council| council.has(&peer));
+        let is_validator = joins
+            || state.reconfiguration().is_some_and(|reconfiguration| reconfiguration.has(&peer));
         Claim { peer, chips: account.balance, is_validator }
     }
 
@@ -396,7 +397,7 @@ impl Chain {
             return Some(rejection.unwrap_or(Rejection::NonceUsed { next }));
         }
         if let Operation::Accuse { validator, .. } = &transaction.operation {
-            let is_done = self.state().council().is_some_and(|it| !it.can_mark(validator));
+            let is_done = self.state().reconfiguration().is_some_and(|it| !it.can_mark(validator));
             return is_done.then_some(Rejection::NothingToProve);
         }
         if let Some(claim) = transaction.operation.as_claim() {
@@ -411,7 +412,7 @@ impl Chain {
             Some(entry) => {
                 let current = entry.table.round();
                 let past = round.is_some_and(|round| round < current);
-                past.then_some(Rejection::Table(craps::Refusal::WrongRound { current }))
+                past.then_some(Rejection::Table(craps::TableError::WrongRound { current }))
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
 use crate::block::Header;
 use crate::consensus::Decided;
-use crate::wire::{Hash, List, Malformed, decode, decode_prefix, encode, limits};
+use crate::wire::{DecodeError, Hash, List, decode, decode_prefix, encode, limits};
 
 /// Maximum number of coins in a block.
 pub const BODY_COINS: usize = 16;
@@ -86,7 +86,7 @@ impl Body {
 
     /// Decodes a body of at most [`limits::BODY_BYTES`] bytes. If the block opens an epoch, the
     /// previous epoch's end, which precedes the body, is discarded.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         match Self::after_end(bytes)? {
             Some((_, body)) => Ok(body),
             None => decode(bytes, limits::BODY_BYTES),
@@ -100,18 +100,18 @@ impl Body {
 
     /// Decodes the body of a block that opens an epoch, with the previous epoch's end; `None` for
     /// any other block.
-    pub(super) fn after_end(bytes: &[u8]) -> Result<Option<(Decided, Self)>, Malformed> {
+    pub(super) fn after_end(bytes: &[u8]) -> Result<Option<(Decided, Self)>, DecodeError> {
         let rest = bytes.strip_prefix(&OPENING);
         rest.map(|rest| decode(rest, limits::BODY_BYTES)).transpose()
     }
 
     /// Decodes a body that this node has executed, without checking again that it is canonical.
-    pub(crate) fn decode_executed(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub(crate) fn decode_executed(bytes: &[u8]) -> Result<Self, DecodeError> {
         Self::after_end(bytes)?.map_or_else(|| decode_prefix(bytes), |(_, body)| Ok(body))
     }
 
     /// Decodes only the coins of a body that this node has executed.
-    pub(crate) fn decode_coins(bytes: &[u8]) -> Result<List<CoinProof, BODY_COINS>, Malformed> {
+    pub(crate) fn decode_coins(bytes: &[u8]) -> Result<List<CoinProof, BODY_COINS>, DecodeError> {
         Self::after_end(bytes)?.map_or_else(|| decode_prefix(bytes), |(_, body)| Ok(body.coins))
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::beacon::{Possession, SealingKey, SealingSecret};
 use crate::identity::{Address, Context, Domain, Epoch, Keypair, ProofOfWork, Signature};
-use crate::wire::{BadText, Hash, armor, encode, read_armored};
+use crate::wire::{ArmorError, Hash, armor, encode, read_armored};
 
 const PREFIX: &str = "card1";
 
@@ -30,7 +30,7 @@ pub struct ValidatorCard {
 
 /// The reason why a card is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum BadCard {
+pub enum CardError {
     /// Its proof of work has too few zero bits.
     #[error("its address has too little proof of work")]
     TooLittleWork,
@@ -55,15 +55,15 @@ impl ValidatorCard {
     }
 
     /// Checks the card for a network that requires `bits` of proof of work.
-    pub fn check(&self, bits: u8) -> Result<(), BadCard> {
+    pub fn check(&self, bits: u8) -> Result<(), CardError> {
         if !self.address.is_worth(bits) {
-            return Err(BadCard::TooLittleWork);
+            return Err(CardError::TooLittleWork);
         }
         let signed = signed_bytes(&self.address, &self.sealing, &self.possession);
         let peer = self.address.peer;
         peer.verify(Domain::Card, &CONTEXT, &signed, &self.signature)
-            .map_err(|_| BadCard::Signature)?;
-        self.possession.verify(self.sealing, peer).map_err(|_| BadCard::Possession)
+            .map_err(|_| CardError::Signature)?;
+        self.possession.verify(self.sealing, peer).map_err(|_| CardError::Possession)
     }
 }
 
@@ -81,9 +81,9 @@ impl fmt::Display for ValidatorCard {
 }
 
 impl FromStr for ValidatorCard {
-    type Err = BadText;
+    type Err = ArmorError;
 
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         read_armored(PREFIX, text, CARD_BYTES)
     }
 }
@@ -100,13 +100,13 @@ mod tests {
         let card = ValidatorCard::new(&keypair, ProofOfWork::mine(keypair.peer(), 4));
         assert_eq!(card.check(4), Ok(()));
         assert_eq!(card.to_string().parse(), Ok(card));
-        assert_eq!(card.check(64), Err(BadCard::TooLittleWork));
+        assert_eq!(card.check(64), Err(CardError::TooLittleWork));
 
         let other = ValidatorCard::new(&Keypair::from_seed([2; 32]), ProofOfWork(0));
         let forged = ValidatorCard { sealing: other.sealing, ..card };
-        assert_eq!(forged.check(4), Err(BadCard::Signature));
+        assert_eq!(forged.check(4), Err(CardError::Signature));
         let signed = encode(&(forged.address, forged.sealing, forged.possession));
         let signature = keypair.sign(Domain::Card, &CONTEXT, &signed);
-        assert_eq!(ValidatorCard { signature, ..forged }.check(4), Err(BadCard::Possession));
+        assert_eq!(ValidatorCard { signature, ..forged }.check(4), Err(CardError::Possession));
     }
 }

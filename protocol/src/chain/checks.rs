@@ -5,7 +5,7 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use super::{Body, Chain, Item, NotAuthentic, SignedTransaction, VerifiedTransaction};
+use super::{AuthenticationError, Body, Chain, Item, SignedTransaction, VerifiedTransaction};
 use crate::hooks::Hooks;
 use crate::identity::{KeyCache, NetworkId};
 use crate::wire::Hash;
@@ -38,7 +38,7 @@ struct Check {
 enum Stage {
     Queued,
     Running,
-    Finished(Result<(), NotAuthentic>),
+    Finished(Result<(), AuthenticationError>),
 }
 
 /// Transactions to verify, with everything needed for that.
@@ -53,7 +53,7 @@ pub(crate) struct CheckBatch {
 #[derive(Debug)]
 pub(crate) struct Verdicts {
     network: NetworkId,
-    results: Vec<(CheckId, Result<VerifiedTransaction, NotAuthentic>)>,
+    results: Vec<(CheckId, Result<VerifiedTransaction, AuthenticationError>)>,
 }
 
 impl Chain {
@@ -61,7 +61,7 @@ impl Chain {
     pub(crate) fn verify_once(
         &mut self,
         signed: &SignedTransaction,
-    ) -> Result<VerifiedTransaction, NotAuthentic> {
+    ) -> Result<VerifiedTransaction, AuthenticationError> {
         if let Some(known) = self.memo.verified(signed) {
             return Ok(known.clone());
         }

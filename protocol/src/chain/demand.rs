@@ -338,7 +338,7 @@ impl Chain {
             }
             prospect.readiness.get_or_insert(Readiness::Blocked);
             match rejection {
-                Rejection::Table(craps::Refusal::BettingOpen { until })
+                Rejection::Table(craps::TableError::BettingOpen { until })
                     if until.height <= height =>
                 {
                     prospect.retry_at = prospect.retry_at.into_iter().chain([until.time]).min();

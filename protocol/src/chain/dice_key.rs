@@ -9,7 +9,7 @@ use super::body::BODY_RECORDS;
 use super::execute::Execution;
 use super::memo::Memo;
 use super::state::{StateEntry, StateKey};
-use crate::beacon::generation::{Advance, BadRecord, Generation, Statement, VerifiedRecord};
+use crate::beacon::generation::{Advance, Generation, InclusionError, Statement, VerifiedRecord};
 use crate::block::ValidatorIndex;
 use crate::hooks::Flaw;
 use crate::wire::Hash;
@@ -31,13 +31,13 @@ impl Execution<'_> {
     }
 
     /// Executes a record, or returns why it cannot come next in this block.
-    pub(super) fn key_generation(&mut self, record: &VerifiedRecord) -> Result<(), BadRecord> {
+    pub(super) fn key_generation(&mut self, record: &VerifiedRecord) -> Result<(), InclusionError> {
         if self.records >= BODY_RECORDS {
-            return Err(BadRecord::NoRoom);
+            return Err(InclusionError::NoRoom);
         }
-        let state_key = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
+        let state_key = self.generation_of(record).ok_or(InclusionError::NoGeneration)?;
         let found = self.writes.entry(&state_key).and_then(StateEntry::generation);
-        let mut generation = found.ok_or(BadRecord::NoGeneration)?.clone();
+        let mut generation = found.ok_or(InclusionError::NoGeneration)?.clone();
         let epoch = generation.epoch;
         let deals = |version, dealer| self.writes.deal(epoch, version, dealer);
         let before = generation.excluded.clone();
@@ -72,10 +72,10 @@ impl Execution<'_> {
     }
 
     /// Checks whether a record could be in this block, without the expensive checks.
-    pub(super) fn expects(&self, record: &VerifiedRecord) -> Result<(), BadRecord> {
-        let state_key = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
+    pub(super) fn expects(&self, record: &VerifiedRecord) -> Result<(), InclusionError> {
+        let state_key = self.generation_of(record).ok_or(InclusionError::NoGeneration)?;
         let found = self.writes.entry(&state_key).and_then(StateEntry::generation);
-        let generation = found.ok_or(BadRecord::NoGeneration)?;
+        let generation = found.ok_or(InclusionError::NoGeneration)?;
         generation.expects(self.terms.network, record)
     }
 

@@ -11,11 +11,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::blocks::BlockInfo;
-use super::council::Council;
 use super::execute::{Execution, Slot};
 use super::overlay::{Overlay, Writes};
+use super::reconfiguration::Reconfiguration;
 use super::state::{Meta, StateEntry, StateKey};
-use super::{Chain, Invalid, ValidatorCard, merkle, rules};
+use super::{BlockError, Chain, ValidatorCard, merkle, rules};
 use crate::beacon::DiceKey;
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent};
@@ -114,7 +114,7 @@ impl Chain {
     pub(super) fn tries_upgrade(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let may_try = |at: BlockTime| time >= at.plus_millis(UPGRADE_PAUSE_MS);
         self.wanted_rules(parent) > rules::FIRST
-            && self.state().council().is_none()
+            && self.state().reconfiguration().is_none()
             && self.first_change.tried.is_none_or(may_try)
             && !self.is_upgrade_blocked(parent)
     }
@@ -133,8 +133,8 @@ impl Chain {
 
     /// The validators that decide the block after this state.
     fn cards(&self, overlay: &Overlay<'_>) -> Vec<ValidatorCard> {
-        match overlay.council() {
-            Some(council) => council.cards.to_vec(),
+        match overlay.reconfiguration() {
+            Some(reconfiguration) => reconfiguration.cards.to_vec(),
             None => self.terms.founders.to_vec(),
         }
     }
@@ -155,13 +155,15 @@ impl Chain {
     /// each of them may become an end, and all ends of an epoch must agree.
     fn closing_with(&self, parent: &BlockHash, preferred: u32) -> Option<Closing> {
         let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
-        let last = last_of(parent, info, preferred.clamp(rules::COUNCIL, rules::NEWEST));
+        let last = last_of(parent, info, preferred.clamp(rules::RECONFIGURATION, rules::NEWEST));
         let meta = overlay.meta();
-        let (rules, cards) = match overlay.council() {
+        let (rules, cards) = match overlay.reconfiguration() {
             None if self.terms.founders.len() > MEMBERS => return None,
             None => (last.rules, self.terms.founders.to_vec()),
-            Some(council) if !council.is_ready(overlay.next_generation()) => return None,
-            Some(Council { preparing, .. }) => {
+            Some(reconfiguration) if !reconfiguration.is_ready(overlay.next_generation()) => {
+                return None;
+            }
+            Some(Reconfiguration { preparing, .. }) => {
                 let next = preparing.as_ref()?;
                 (next.rules, next.cards.to_vec())
             }
@@ -185,8 +187,9 @@ impl Chain {
         if info.last.is_some() && self.terms.hooks.has(Flaw::PlayAfterClosing) {
             return false;
         }
-        let has_council = self.blocks.overlay(parent).is_some_and(|it| it.council().is_some());
-        info.last.is_some() || has_council && self.closing_on(parent).is_some()
+        let has_reconfiguration =
+            self.blocks.overlay(parent).is_some_and(|it| it.reconfiguration().is_some());
+        info.last.is_some() || has_reconfiguration && self.closing_on(parent).is_some()
     }
 
     /// Whether the next block on this parent opens an epoch.
@@ -218,29 +221,33 @@ impl Chain {
         self.unwanted != Some(block.hash())
     }
 
-    pub(super) fn check_closing(&mut self, header: &Header, body: &Bytes) -> Result<(), Invalid> {
-        let closing = Closing::of_body(body).ok_or(Invalid::WrongBody)?;
+    pub(super) fn check_closing(
+        &mut self,
+        header: &Header,
+        body: &Bytes,
+    ) -> Result<(), BlockError> {
+        let closing = Closing::of_body(body).ok_or(BlockError::WrongBody)?;
         // Some closing blocks between the last ordinary block and a finalized one may be missing
         // locally. Nobody votes for such a block.
         let parent = match self.blocks.info(&header.parent.hash) {
             Some(_) => header.parent.hash,
             None => closing.last.hash,
         };
-        let info = *self.blocks.info(&parent).ok_or(Invalid::UnknownParent)?;
+        let info = *self.blocks.info(&parent).ok_or(BlockError::UnknownParent)?;
         if !self.is_closing_on(&parent, &closing) {
-            return Err(Invalid::NotOver);
+            return Err(BlockError::NotOver);
         }
         // Before rules 3, E11 is only voting policy.
         let is_misplaced = header.epoch.0.checked_add(1) != Some(closing.epoch.0)
             && !self.terms.hooks.has(Flaw::ClosingRepeated);
         if is_misplaced && closing.rules >= rules::HOSTED {
-            return Err(Invalid::WrongNetwork);
+            return Err(BlockError::WrongNetwork);
         }
         if parent == header.parent.hash {
             super::check_position(header, &info)?;
         }
         if header.commitments != self.commitments_after(&parent) {
-            return Err(Invalid::WrongCommitments);
+            return Err(BlockError::WrongCommitments);
         }
         let slot = Slot { view: header.view, height: header.height, time: header.time };
         let last = Some(last_of(&parent, &info, closing.rules));
@@ -263,9 +270,13 @@ impl Chain {
     }
 
     /// Checks that `end` ends the epoch of `parent` and names it as the last block.
-    pub(super) fn check_end(&self, parent: &BlockHash, end: &Decided) -> Result<Closing, Invalid> {
-        let closing = end.as_end().filter(|_| end.block.is_intact()).ok_or(Invalid::BadEnd)?;
-        let overlay = self.blocks.overlay(parent).ok_or(Invalid::UnknownParent)?;
+    pub(super) fn check_end(
+        &self,
+        parent: &BlockHash,
+        end: &Decided,
+    ) -> Result<Closing, BlockError> {
+        let closing = end.as_end().filter(|_| end.block.is_intact()).ok_or(BlockError::BadEnd)?;
+        let overlay = self.blocks.overlay(parent).ok_or(BlockError::UnknownParent)?;
         let context = Context { network: self.terms.network, epoch: overlay.meta().epoch };
         let peers = self.cards(&overlay).iter().map(|card| card.address.peer).collect();
         let validators = ValidatorSet::new(peers, &context).with_hooks(self.terms.hooks.clone());
@@ -282,7 +293,7 @@ impl Chain {
         };
         let is_right =
             self.opening_stands_on(end) == Some(*parent) && self.is_closing_on(parent, &closing);
-        if is_right && (is_known || is_signed()) { Ok(closing) } else { Err(Invalid::BadEnd) }
+        if is_right && (is_known || is_signed()) { Ok(closing) } else { Err(BlockError::BadEnd) }
     }
 }
 
@@ -309,14 +320,14 @@ fn last_of(parent: &BlockHash, info: &BlockInfo, rules: u32) -> Last {
 impl Execution<'_> {
     /// Switches to the next epoch, before anything else in its first block.
     pub(super) fn open_epoch(&mut self, closing: &Closing, end: Decided) {
-        let council = self.writes.council().cloned();
+        let reconfiguration = self.writes.reconfiguration().cloned();
         let before = self.writes.generation().cloned();
         if let Some(before) = before {
             self.carry_over_rolls(&before);
             self.forget_generation(&before);
         }
         let (cards, dice_key, generation) =
-            match council.as_ref().and_then(|it| it.preparing.as_ref()) {
+            match reconfiguration.as_ref().and_then(|it| it.preparing.as_ref()) {
                 Some(preparation) => {
                     let next = self.writes.next_generation().expect("it was ready").clone();
                     (preparation.cards.clone(), Some(next.version), next)
@@ -341,7 +352,7 @@ impl Execution<'_> {
             Some(version) => self.dice_key(closing.epoch, version).hash(),
             None => Hash::default(),
         };
-        for peer in council.iter().flat_map(Council::peers) {
+        for peer in reconfiguration.iter().flat_map(Reconfiguration::peers) {
             self.writes.remove(StateKey::Proposal(peer));
         }
         for card in cards.iter() {
@@ -354,13 +365,14 @@ impl Execution<'_> {
         meta.validators = Commitments::hash_of_validators(&closing.validators);
         (meta.dice_key, meta.dice_key_hash) = (dice_key, dice_key_hash);
         let ended = Epoch(closing.epoch.0 - 1);
-        let mut marks = council.map(|council| council.marks).unwrap_or_default();
+        let mut marks =
+            reconfiguration.map(|reconfiguration| reconfiguration.marks).unwrap_or_default();
         marks.retain(|marked, _| closing.validators.contains(marked));
         let (rules, preparing, next_version) = (closing.rules, None, 0);
-        let council = Council { rules, cards, preparing, next_version, marks };
+        let reconfiguration = Reconfiguration { rules, cards, preparing, next_version, marks };
         self.writes.remove(StateKey::NextGeneration);
         self.writes.set(StateKey::Generation, StateEntry::Generation(Box::new(generation)));
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
         self.writes.set(StateKey::End(ended), StateEntry::End(Box::new(end)));
         self.prune_applicants();
         self.convert_tables();

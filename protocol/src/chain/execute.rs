@@ -8,22 +8,22 @@ use alloc::vec::Vec;
 
 use super::allowance::{Payment, Usage};
 use super::body::Body;
-use super::council::Revival;
 use super::game::Movement;
 use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
 use super::policy::Policy;
+use super::reconfiguration::Revival;
 use super::state::{
     Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PendingRoll, StateEntry, StateKey, TableEntry,
 };
 use super::tables::{Cause, TableEffect};
 use super::work::Work;
 use super::{
-    Invalid, Nonce, Operation, Rejection, TableAction, TableId, Transaction, TransactionId,
+    BlockError, Nonce, Operation, Rejection, TableAction, TableId, Transaction, TransactionId,
     ValidatorCard, VerifiedTransaction, rules,
 };
-use crate::beacon::generation::BadRecord;
+use crate::beacon::generation::InclusionError;
 use crate::beacon::{CoinProof, DiceKey};
 use crate::block::{Commitments, Height, ValidatorIndex, View};
 use crate::craps::{
@@ -198,7 +198,7 @@ impl<'a> Execution<'a> {
         root: Hash,
         mempool: &Mempool,
         memo: &mut Memo,
-    ) -> Result<Outcome, Invalid> {
+    ) -> Result<Outcome, BlockError> {
         self.revival = Revival::Allowed;
         for proof in body.coins.iter() {
             self.record(proof, memo)?;
@@ -207,34 +207,34 @@ impl<'a> Execution<'a> {
             let generations = [self.writes.generation(), self.writes.next_generation()];
             let record = memo
                 .record_of(signed, self.terms.network, generations)
-                .ok_or(Invalid::BadRecord { index, why: BadRecord::NoGeneration })?
-                .map_err(|why| Invalid::Untrue { index, why })?;
-            self.key_generation(&record).map_err(|why| Invalid::BadRecord { index, why })?;
+                .ok_or(BlockError::BadRecord { index, why: InclusionError::NoGeneration })?
+                .map_err(|why| BlockError::Untrue { index, why })?;
+            self.key_generation(&record).map_err(|why| BlockError::BadRecord { index, why })?;
         }
         for (index, signed) in body.transactions.iter().enumerate() {
             let transaction = memo
                 .transaction(signed, self.terms.network, mempool)
-                .map_err(|why| Invalid::NotAuthentic { index, why })?;
-            self.transaction(transaction).map_err(|why| Invalid::Rejected { index, why })?;
+                .map_err(|why| BlockError::NotAuthentic { index, why })?;
+            self.transaction(transaction).map_err(|why| BlockError::Rejected { index, why })?;
         }
         for table in body.rolls.iter().copied() {
-            self.house_roll(table).map_err(|why| Invalid::SystemRoll { table, why })?;
+            self.house_roll(table).map_err(|why| BlockError::SystemRoll { table, why })?;
         }
         Ok(self.finish(root, memo))
     }
 
     /// Settles all rolls that wait for this coin.
-    pub(super) fn record(&mut self, proof: &CoinProof, memo: &mut Memo) -> Result<(), Invalid> {
+    pub(super) fn record(&mut self, proof: &CoinProof, memo: &mut Memo) -> Result<(), BlockError> {
         let view = proof.view;
         let Meta { epoch, pending, .. } = self.writes.meta();
         let Some(&first) = pending.iter().find(|it| (it.epoch, it.view) == (*epoch, view)) else {
-            return Err(Invalid::NoPendingRoll { view });
+            return Err(BlockError::NoPendingRoll { view });
         };
         let (due, later): (Vec<PendingRoll>, Vec<PendingRoll>) = pending
             .iter()
             .copied()
             .partition(|roll| (roll.epoch, roll.view) == (first.epoch, first.view));
-        let work = self.work_after_settling(&due).ok_or(Invalid::TooManySettlements { view })?;
+        let work = self.work_after_settling(&due).ok_or(BlockError::TooManySettlements { view })?;
         let coin = memo
             .coin(
                 proof,
@@ -242,7 +242,7 @@ impl<'a> Execution<'a> {
                 self.terms.network,
                 first.epoch,
             )
-            .map_err(|_| Invalid::BadCoin { view })?;
+            .map_err(|_| BlockError::BadCoin { view })?;
         self.work = work;
         self.writes.meta_mut().pending = List::new(later).expect("the list only shrank");
         for PendingRoll { table, round, .. } in due {
@@ -475,7 +475,8 @@ impl<'a> Execution<'a> {
         sender: PeerId,
         name: &Text<{ limits::NAME_BYTES }>,
     ) -> Result<(), Rejection> {
-        let is_hosted = self.writes.council().ok_or(Rejection::OldRules)?.rules >= rules::HOSTED;
+        let is_hosted =
+            self.writes.reconfiguration().ok_or(Rejection::OldRules)?.rules >= rules::HOSTED;
         if is_hosted && name.is_empty() {
             self.writes.remove(StateKey::Name(sender));
             return Ok(());
@@ -550,7 +551,7 @@ impl<'a> Execution<'a> {
     fn at_table<T>(
         &mut self,
         id: TableId,
-        act: impl FnOnce(&mut Table) -> Result<T, craps::Refusal>,
+        act: impl FnOnce(&mut Table) -> Result<T, craps::TableError>,
     ) -> Result<T, Rejection> {
         let entry = self.writes.table_mut(id).ok_or(Rejection::NoSuchTable { table: id })?;
         act(&mut entry.table).map_err(Rejection::Table)

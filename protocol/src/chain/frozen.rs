@@ -6,9 +6,9 @@
 
 use alloc::vec::Vec;
 
-use super::council::Council;
 use super::execute::{Execution, player};
 use super::overlay::Overlay;
+use super::reconfiguration::Reconfiguration;
 use super::state::{Meta, PENDING_ROLLS, PendingRoll, State};
 use super::{TableId, rules};
 use crate::beacon::generation::Generation;
@@ -125,7 +125,8 @@ impl Overlay<'_> {
     /// Whether the prepared epoch has no redraws, although a roll is stranded. If it became ready,
     /// it could stop all dice (P5) without ever beginning.
     pub(super) fn is_preparation_blocked(&self) -> bool {
-        let preparing = self.council().and_then(|council| council.preparing.as_ref());
+        let preparing =
+            self.reconfiguration().and_then(|reconfiguration| reconfiguration.preparing.as_ref());
         preparing.is_some_and(|next| self.is_end_blocked(View(u64::MAX), next.rules))
     }
 
@@ -136,7 +137,7 @@ impl Overlay<'_> {
     }
 }
 
-impl Council {
+impl Reconfiguration {
     /// F2: whether the next change may cause a redraw, so that it needs a quorum in spite of V3.
     pub(super) fn guards_redraw(&self, generation: Option<&Generation>) -> bool {
         self.rules >= rules::REDRAW && generation.is_some_and(Generation::has_stranded_rolls)
@@ -146,7 +147,7 @@ impl Council {
 impl Execution<'_> {
     /// Whether another roll may be pending (F5).
     pub(super) fn has_room_for_roll(&self) -> bool {
-        let has_redraws = self.writes.council().is_some_and(|it| it.rules >= rules::REDRAW);
+        let has_redraws = self.writes.reconfiguration().is_some_and(|it| it.rules >= rules::REDRAW);
         let generation = self.writes.generation().filter(|_| has_redraws);
         has_room(&self.writes.meta().pending, generation, &self.terms.hooks)
     }

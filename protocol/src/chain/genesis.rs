@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::TableId;
-use super::card::{BadCard, ValidatorCard};
+use super::card::{CardError, ValidatorCard};
 use super::inheritance::Inheritance;
 use super::overlay::{Overlay, Writes};
 use super::state::{Meta, State, StateEntry, StateKey};
 use crate::beacon::generation::{self, Generation, Member};
-use crate::beacon::{BadDiceKey, Dealt, DiceKey, DiceRelease, deal, threshold};
+use crate::beacon::{Dealt, DiceKey, DiceKeyError, DiceRelease, deal, threshold};
 use crate::block::{Commitments, Height, ValidatorIndex};
 use crate::craps::Chips;
 use crate::hooks::Hooks;
@@ -21,7 +21,7 @@ use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::ledger::{self, Account};
 use crate::rng::Rng;
 use crate::time::BlockTime;
-use crate::wire::{Hash, List, Malformed, Text, decode, encode, limits};
+use crate::wire::{DecodeError, Hash, List, Text, decode, encode, limits};
 
 /// The initial configuration of a network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,7 @@ pub enum DiceSetup {
 
 /// The reason why a genesis is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum GenesisRefusal {
+pub enum GenesisError {
     /// It has no validators.
     #[error("a network needs at least one validator")]
     NoValidators,
@@ -76,7 +76,7 @@ pub enum GenesisRefusal {
     SameValidator(ValidatorIndex),
     /// A validator's card is invalid.
     #[error("the card of validator {0}: {1}")]
-    Card(ValidatorIndex, BadCard),
+    Card(ValidatorIndex, CardError),
     /// Two allocations are for the same identity.
     #[error("two allocations are for the account {}", .0.short())]
     SameAccount(PeerId),
@@ -98,7 +98,7 @@ pub enum GenesisRefusal {
     DiceKeySize,
     /// The dice key is invalid.
     #[error(transparent)]
-    DiceKey(BadDiceKey),
+    DiceKey(DiceKeyError),
 }
 
 impl Genesis {
@@ -109,13 +109,13 @@ impl Genesis {
         allocations: Vec<(Address, Chips)>,
         time: BlockTime,
         proof_of_work_bits: u8,
-    ) -> Result<Self, GenesisRefusal> {
+    ) -> Result<Self, GenesisError> {
         let genesis = Self {
             name,
             time,
             proof_of_work_bits,
-            validators: List::new(cards).map_err(|_| GenesisRefusal::TooLarge)?,
-            allocations: List::new(allocations).map_err(|_| GenesisRefusal::TooLarge)?,
+            validators: List::new(cards).map_err(|_| GenesisError::TooLarge)?,
+            allocations: List::new(allocations).map_err(|_| GenesisError::TooLarge)?,
             dice: DiceSetup::OnChain,
             dice_release: DiceRelease::default(),
         };
@@ -131,12 +131,12 @@ impl Genesis {
         time: BlockTime,
         proof_of_work_bits: u8,
         rng: &mut Rng,
-    ) -> Result<Self, GenesisRefusal> {
+    ) -> Result<Self, GenesisError> {
         if cards.is_empty() {
-            return Err(GenesisRefusal::NoValidators);
+            return Err(GenesisError::NoValidators);
         }
-        let validators = List::new(cards).map_err(|_| GenesisRefusal::TooLarge)?;
-        let allocations = List::new(allocations).map_err(|_| GenesisRefusal::TooLarge)?;
+        let validators = List::new(cards).map_err(|_| GenesisError::TooLarge)?;
+        let allocations = List::new(allocations).map_err(|_| GenesisError::TooLarge)?;
         let members: Vec<_> =
             validators.iter().map(|card| (card.address.peer, card.sealing)).collect();
         let id = Hash::of("bitcraps 2026 genesis deal", &(&name, time));
@@ -167,12 +167,12 @@ impl Genesis {
     }
 
     /// Fully validates an untrusted genesis.
-    pub fn check(&self) -> Result<(), GenesisRefusal> {
+    pub fn check(&self) -> Result<(), GenesisError> {
         self.check_validators()?;
         self.check_allocations()?;
         self.check_dice()?;
         if self.encode().len() > limits::GENESIS_BYTES {
-            return Err(GenesisRefusal::TooLarge);
+            return Err(GenesisError::TooLarge);
         }
         Ok(())
     }
@@ -196,7 +196,7 @@ impl Genesis {
     }
 
     /// Decodes a genesis of at most [`limits::GENESIS_BYTES`] bytes. It still has to be checked.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         decode(bytes, limits::GENESIS_BYTES)
     }
 
@@ -287,54 +287,54 @@ impl Genesis {
         Generation::open(Epoch(0), members, Height(0))
     }
 
-    fn check_dice(&self) -> Result<(), GenesisRefusal> {
+    fn check_dice(&self) -> Result<(), GenesisError> {
         let size = self.validators.len();
         match &self.dice {
             DiceSetup::InsecureDealer(dealt) => {
                 let right_size = dealt.key.members.len() == size && dealt.sealed.len() == size;
                 if !right_size || dealt.key.threshold != threshold(size) {
-                    return Err(GenesisRefusal::DiceKeySize);
+                    return Err(GenesisError::DiceKeySize);
                 }
-                dealt.key.table().map_err(GenesisRefusal::DiceKey)?;
+                dealt.key.table().map_err(GenesisError::DiceKey)?;
             }
             DiceSetup::OnChain | DiceSetup::Successor(_) if size > generation::MEMBERS => {
-                return Err(GenesisRefusal::TooManyForKeyGeneration);
+                return Err(GenesisError::TooManyForKeyGeneration);
             }
             DiceSetup::OnChain | DiceSetup::Successor(_) => {}
         }
         Ok(())
     }
 
-    fn check_validators(&self) -> Result<(), GenesisRefusal> {
+    fn check_validators(&self) -> Result<(), GenesisError> {
         if self.validators.is_empty() {
-            return Err(GenesisRefusal::NoValidators);
+            return Err(GenesisError::NoValidators);
         }
         let mut seen = BTreeSet::new();
         for (index, card) in (0..).map(ValidatorIndex).zip(self.validators.iter()) {
             if !seen.insert(card.address.peer) {
-                return Err(GenesisRefusal::SameValidator(index));
+                return Err(GenesisError::SameValidator(index));
             }
-            card.check(self.proof_of_work_bits).map_err(|bad| GenesisRefusal::Card(index, bad))?;
+            card.check(self.proof_of_work_bits).map_err(|bad| GenesisError::Card(index, bad))?;
         }
         Ok(())
     }
 
-    fn check_allocations(&self) -> Result<(), GenesisRefusal> {
+    fn check_allocations(&self) -> Result<(), GenesisError> {
         let mut seen = BTreeSet::new();
         for (address, _) in self.allocations.iter() {
             if !seen.insert(address.peer) {
-                return Err(GenesisRefusal::SameAccount(address.peer));
+                return Err(GenesisError::SameAccount(address.peer));
             }
             if !address.is_worth(self.proof_of_work_bits) {
-                return Err(GenesisRefusal::TooLittleWork(address.peer));
+                return Err(GenesisError::TooLittleWork(address.peer));
             }
         }
         let mut heirs = self.inheritance().into_iter().flat_map(|it| &it.heirs);
         if let Some(heir) = heirs.find(|heir| !seen.insert(heir.peer)) {
-            return Err(GenesisRefusal::SameAccount(heir.peer));
+            return Err(GenesisError::SameAccount(heir.peer));
         }
         ledger::total(self.accounts().map(|(_, amount)| amount))
             .map(|_| ())
-            .ok_or(GenesisRefusal::TooManyChips)
+            .ok_or(GenesisError::TooManyChips)
     }
 }

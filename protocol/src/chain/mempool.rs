@@ -50,7 +50,7 @@ const GAP_BLOCKS: u64 = 4;
 
 /// The reason why a transaction was not added to the mempool, which is left unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SubmitRefusal {
+pub enum MempoolError {
     /// It is already pending.
     #[error("it is already pending")]
     Known,

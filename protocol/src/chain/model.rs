@@ -26,7 +26,7 @@ pub(super) fn open(bank: u64) -> Operation {
     Operation::OpenTable { name: Text::new("t").unwrap(), rules: quick_rules(), bank: Chips(bank) }
 }
 
-/// An event in a [`World`].
+/// An event in a [`ChainModel`].
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
     /// Somebody sends a transaction, perhaps an invalid one.
@@ -56,7 +56,7 @@ pub(crate) enum What {
 }
 
 /// A chain that proposes blocks and another that follows it.
-pub(crate) struct World {
+pub(crate) struct ChainModel {
     pub(super) leader: TestChain,
     pub(super) follower: Chain,
     /// The chain of blocks above the finalized one, oldest first.
@@ -65,21 +65,21 @@ pub(crate) struct World {
     pub(super) settled: usize,
 }
 
-impl World {
+impl ChainModel {
     pub(crate) fn new() -> Self {
         let leader = TestChain::new(1, 4);
         let follower = leader.follower();
         let view = leader.tip.slot.view;
-        let mut world = Self { leader, follower, branch: Vec::new(), view, settled: 0 };
+        let mut model = Self { leader, follower, branch: Vec::new(), view, settled: 0 };
         // A table and a shooter, so that most later operations are valid.
-        world.ask(0, 0, &What::Open { bank: 6000 });
-        world.block(1, false);
+        model.ask(0, 0, &What::Open { bank: 6000 });
+        model.block(1, false);
         for player in 1..4 {
-            world.ask(player, 0, &What::Sit { table: 1 });
+            model.ask(player, 0, &What::Sit { table: 1 });
         }
-        world.block(1, false);
-        world.finalize(0);
-        world
+        model.block(1, false);
+        model.finalize(0);
+        model
     }
 
     pub(crate) fn step(&mut self, step: &Step) {

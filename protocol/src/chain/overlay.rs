@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::TableId;
-use super::council::{Council, Proposal};
+use super::reconfiguration::{Proposal, Reconfiguration};
 use super::state::{Meta, Name, State, StateEntry, StateKey, TableEntry};
 use super::tree::{TreeDelta, TreeView, bucket_of};
 use crate::beacon::generation::{Deal, Generation};
@@ -61,9 +61,9 @@ impl<'a> Overlay<'a> {
         self.entry(&StateKey::NextGeneration)?.generation()
     }
 
-    pub(super) fn council(&self) -> Option<&'a Council> {
+    pub(super) fn reconfiguration(&self) -> Option<&'a Reconfiguration> {
         match self.entry(&StateKey::Council)? {
-            StateEntry::Council(council) => Some(council),
+            StateEntry::Council(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }
@@ -130,9 +130,9 @@ impl<'a> Writes<'a> {
         self.entry(&StateKey::Deal(epoch, version, dealer))?.deal()
     }
 
-    pub(super) fn council(&self) -> Option<&Council> {
+    pub(super) fn reconfiguration(&self) -> Option<&Reconfiguration> {
         match self.entry(&StateKey::Council)? {
-            StateEntry::Council(council) => Some(council),
+            StateEntry::Council(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }

@@ -90,11 +90,16 @@ impl Execution<'_> {
 
     /// Whether anything else in the state needs this account, so that it must not be removed.
     fn is_in_use(&self, peer: &PeerId) -> bool {
-        let is_validator = self.writes.council().is_some_and(|council| {
-            let prepared = council.preparing.iter().flat_map(|it| it.cards.iter());
-            let proposals = council.peers().filter_map(|it| self.writes.proposal(&it));
+        let is_validator = self.writes.reconfiguration().is_some_and(|reconfiguration| {
+            let prepared = reconfiguration.preparing.iter().flat_map(|it| it.cards.iter());
+            let proposals = reconfiguration.peers().filter_map(|it| self.writes.proposal(&it));
             let proposed = proposals.flat_map(|it| it.change.join.iter());
-            council.cards.iter().chain(prepared).chain(proposed).any(|it| it.address.peer == *peer)
+            reconfiguration
+                .cards
+                .iter()
+                .chain(prepared)
+                .chain(proposed)
+                .any(|it| it.address.peer == *peer)
         });
         // A player keeps the seat until the last bet is decided.
         let mut tables = self.writes.tables_near(*peer);

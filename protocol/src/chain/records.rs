@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Body, Chain, Invalid};
+use super::{BlockError, Body, Chain};
 use crate::beacon::generation::{
-    BadRecord, Generation, Kind, SignedRecord, Statement, Untrue, VerifiedRecord,
+    Generation, InclusionError, Kind, RecordError, SignedRecord, Statement, VerifiedRecord,
 };
 use crate::block::ValidatorIndex;
 use crate::hooks::Flaw;
@@ -19,16 +19,16 @@ use crate::wire::Hash;
 
 /// The reason why a record was not added. Nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordRefusal {
+pub enum RecordPoolError {
     /// It is already pending.
     #[error("it is already pending")]
     Known,
     /// It is invalid regardless of the state.
     #[error(transparent)]
-    Untrue(Untrue),
+    Untrue(RecordError),
     /// The finalized state does not allow it.
     #[error(transparent)]
-    Bad(BadRecord),
+    Bad(InclusionError),
     /// Another record of its author is pending.
     #[error("its author already has a pending record")]
     Occupied,
@@ -124,8 +124,8 @@ impl Chain {
     }
 
     /// Drops the pending record that made a locally built body invalid, if a record was the cause.
-    pub(crate) fn drop_invalid_record(&mut self, body: &[u8], invalid: &Invalid) {
-        if let Invalid::Untrue { index, .. } | Invalid::BadRecord { index, .. } = invalid
+    pub(crate) fn drop_invalid_record(&mut self, body: &[u8], invalid: &BlockError) {
+        if let BlockError::Untrue { index, .. } | BlockError::BadRecord { index, .. } = invalid
             && let Ok(body) = Body::decode(body)
             && let Some(id) = body.key_generation.get(*index).map(SignedRecord::id)
         {
@@ -155,27 +155,27 @@ impl Records {
     pub(super) fn insert(
         &mut self,
         record: Arc<VerifiedRecord>,
-        judged: Result<(), BadRecord>,
-    ) -> Result<(), RecordRefusal> {
+        verified: Result<(), InclusionError>,
+    ) -> Result<(), RecordPoolError> {
         let said = record.record();
         let place = (said.author, said.statement.kind());
         if let Some((_, earlier)) = self.waiting.get(&place)
             && earlier.record().version >= said.version
         {
             return Err(contradiction(earlier, &record)
-                .map_or(RecordRefusal::Occupied, RecordRefusal::Evidence));
+                .map_or(RecordPoolError::Occupied, RecordPoolError::Evidence));
         }
-        match judged {
+        match verified {
             Ok(()) => {}
-            Err(BadRecord::Early) if !complains(&record) => {}
+            Err(InclusionError::Early) if !complains(&record) => {}
             Err(bad) if bad.is_false_complaint() => {
-                return Err(RecordRefusal::Evidence(Evidence {
+                return Err(RecordPoolError::Evidence(Evidence {
                     author: said.author,
                     offence: Offence::FalseComplaint,
                     records: vec![record.signed().clone()],
                 }));
             }
-            Err(bad) => return Err(RecordRefusal::Bad(bad)),
+            Err(bad) => return Err(RecordPoolError::Bad(bad)),
         }
         self.waiting.insert(place, (record.signed().id(), record));
         Ok(())
@@ -184,7 +184,7 @@ impl Records {
     /// Removes what the finalized state includes or rules out.
     pub(super) fn keep_possible(&mut self, network: NetworkId, generation: &Generation) {
         self.waiting.retain(|_, (_, record)| {
-            matches!(generation.expects(network, record), Ok(()) | Err(BadRecord::Early))
+            matches!(generation.expects(network, record), Ok(()) | Err(InclusionError::Early))
         });
     }
 }

@@ -5,11 +5,11 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::game::GameRejection;
-use super::{BadChange, Nonce, NotAuthentic, TableId};
-use crate::beacon::generation::{BadRecord, Untrue};
+use super::{AuthenticationError, ChangeError, Nonce, TableId};
+use crate::beacon::generation::{InclusionError, RecordError};
 use crate::block::{Height, View};
 use crate::craps::{self, Chips};
-use crate::ledger::Insufficient;
+use crate::ledger::BalanceError;
 use crate::time::BlockTime;
 use crate::wire::limits;
 
@@ -54,7 +54,7 @@ pub enum Rejection {
     #[error("a transfer needs at least one chip")]
     NothingToTransfer,
     /// The sender's balance is too small.
-    #[error("{}", Insufficient { have: *have, need: *need })]
+    #[error("{}", BalanceError { have: *have, need: *need })]
     InsufficientFunds {
         /// The balance.
         have: Chips,
@@ -90,7 +90,7 @@ pub enum Rejection {
     Withdrawn,
     /// The table rejects it.
     #[error(transparent)]
-    Table(craps::Refusal),
+    Table(craps::TableError),
     /// The network's rules version does not support this operation.
     #[error("this network uses older rules: its validators must upgrade it first")]
     OldRules,
@@ -102,7 +102,7 @@ pub enum Rejection {
     NoSuchProposal,
     /// The proposed change is invalid.
     #[error(transparent)]
-    BadChange(BadChange),
+    BadChange(ChangeError),
     /// Rolls are paused while the validator set changes, or confirms a new dice key.
     #[error("validators are changing, or confirming the dice key: roll again shortly")]
     DiceRest,
@@ -131,7 +131,7 @@ pub enum Rejection {
 
 /// The reason why a block is invalid, so that no validator may vote for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Invalid {
+pub enum BlockError {
     /// Its parent has not been executed on this node, so the block cannot be checked.
     UnknownParent,
     /// The bytes are not the body that the header commits to. Another copy may be right.
@@ -155,21 +155,21 @@ pub enum Invalid {
         /// Its zero-based index among the records.
         index: usize,
         /// The reason.
-        why: Untrue,
+        why: RecordError,
     },
     /// A DKG record is not allowed at this point.
     BadRecord {
         /// Its zero-based index among the records.
         index: usize,
         /// The reason.
-        why: BadRecord,
+        why: InclusionError,
     },
     /// A transaction is malformed or has an invalid signature.
     NotAuthentic {
         /// Its zero-based index among the transactions.
         index: usize,
         /// The reason.
-        why: NotAuthentic,
+        why: AuthenticationError,
     },
     /// A transaction is rejected at this point.
     Rejected {
@@ -203,7 +203,7 @@ pub enum Invalid {
 impl Rejection {
     /// Whether time alone may make the transaction valid.
     pub const fn is_early(&self) -> bool {
-        matches!(self, Self::Table(craps::Refusal::BettingOpen { .. }) | Self::DiceRest)
+        matches!(self, Self::Table(craps::TableError::BettingOpen { .. }) | Self::DiceRest)
     }
 
     /// Whether the mempool may accept the transaction later, because this node may be behind.
@@ -213,19 +213,19 @@ impl Rejection {
     }
 }
 
-impl From<Insufficient> for Rejection {
-    fn from(Insufficient { have, need }: Insufficient) -> Self {
+impl From<BalanceError> for Rejection {
+    fn from(BalanceError { have, need }: BalanceError) -> Self {
         Self::InsufficientFunds { have, need }
     }
 }
 
-impl From<craps::Refusal> for Rejection {
-    fn from(refusal: craps::Refusal) -> Self {
+impl From<craps::TableError> for Rejection {
+    fn from(refusal: craps::TableError) -> Self {
         Self::Table(refusal)
     }
 }
 
-impl fmt::Display for Invalid {
+impl fmt::Display for BlockError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownParent => formatter.write_str("its parent has not been executed"),
@@ -248,8 +248,8 @@ impl fmt::Display for Invalid {
             }
             Self::NotAuthentic { index, why } => {
                 let why = match why {
-                    NotAuthentic::Malformed(_) => "malformed",
-                    NotAuthentic::BadSignature => "not signed by its sender",
+                    AuthenticationError::Malformed(_) => "malformed",
+                    AuthenticationError::BadSignature => "not signed by its sender",
                 };
                 write!(formatter, "its transaction {index} is {why}")
             }
@@ -274,4 +274,4 @@ impl fmt::Display for Invalid {
     }
 }
 
-impl core::error::Error for Invalid {}
+impl core::error::Error for BlockError {}

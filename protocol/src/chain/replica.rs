@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::execute::{Effects, Execution, Slot};
 use super::overlay::Overlay;
-use super::{Body, Chain, Genesis, Invalid, State, StateKey};
+use super::{BlockError, Body, Chain, Genesis, State, StateKey};
 use crate::block::{BlockHash, Commitments, Header};
 use crate::wire::Hash;
 
@@ -61,24 +61,28 @@ impl Replica {
     /// # Errors
     ///
     /// If the block does not follow the previous one, or is invalid. The state is then unchanged.
-    pub fn execute(&mut self, header: &Header, bytes: &[u8]) -> Result<(Body, Effects), Invalid> {
+    pub fn execute(
+        &mut self,
+        header: &Header,
+        bytes: &[u8],
+    ) -> Result<(Body, Effects), BlockError> {
         if header.parent.hash != self.tip.0 {
-            return Err(Invalid::UnknownParent);
+            return Err(BlockError::UnknownParent);
         }
         if Header::body_hash(bytes) != header.body {
-            return Err(Invalid::WrongBody);
+            return Err(BlockError::WrongBody);
         }
-        let body = Body::decode_executed(bytes).map_err(|_| Invalid::WrongBody)?;
+        let body = Body::decode_executed(bytes).map_err(|_| BlockError::WrongBody)?;
         let below = Overlay { base: &self.state, deltas: Vec::new() };
         let mut block = Execution::new(&self.chain.terms, slot(header), below);
         block.writes.defers_hashing = true;
-        if let Some((end, _)) = Body::after_end(bytes).map_err(|_| Invalid::WrongBody)? {
-            block.open_epoch(&end.as_end().ok_or(Invalid::BadEnd)?, end);
+        if let Some((end, _)) = Body::after_end(bytes).map_err(|_| BlockError::WrongBody)? {
+            block.open_epoch(&end.as_end().ok_or(BlockError::BadEnd)?, end);
         }
         let Commitments { transactions, state, .. } = header.commitments;
         let outcome = block.run(&body, transactions, &self.chain.mempool, &mut self.chain.memo)?;
         if (Commitments { state, ..outcome.commitments }) != header.commitments {
-            return Err(Invalid::WrongCommitments);
+            return Err(BlockError::WrongCommitments);
         }
         self.stale.extend(outcome.delta.entries.keys());
         if self.stale.len() > COMPACTED_KEYS.max(2 * self.distinct) {
@@ -94,13 +98,13 @@ impl Replica {
     /// # Errors
     ///
     /// If they differ. No effects since the previous check may then be used.
-    pub fn check_root(&mut self) -> Result<(), Invalid> {
+    pub fn check_root(&mut self) -> Result<(), BlockError> {
         if !self.stale.is_empty() {
             self.compact();
             self.state.rehash(core::mem::take(&mut self.stale).into_iter());
             self.distinct = 0;
         }
-        if self.state.root() == self.root { Ok(()) } else { Err(Invalid::WrongCommitments) }
+        if self.state.root() == self.root { Ok(()) } else { Err(BlockError::WrongCommitments) }
     }
 
     fn compact(&mut self) {

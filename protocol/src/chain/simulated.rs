@@ -3,14 +3,14 @@
 
 use core::time::Duration;
 
-use super::council::Revival;
 use super::execute::{Execution, Slot};
 use super::memo::Memo;
 use super::mempool::Mempool;
 use super::outages::MaxGap;
+use super::reconfiguration::Revival;
 use super::tree::BUCKETS;
 use super::{
-    Body, Chain, Invalid, SignedTransaction, State, StateEntry, StateKey, TableEntry, TableId,
+    BlockError, Body, Chain, SignedTransaction, State, StateEntry, StateKey, TableEntry, TableId,
 };
 use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
@@ -61,10 +61,10 @@ impl Draft<'_> {
     /// # Errors
     ///
     /// If a block containing it would be invalid. The index in the error is always 0.
-    pub fn transaction(&mut self, signed: &SignedTransaction) -> Result<(), Invalid> {
+    pub fn transaction(&mut self, signed: &SignedTransaction) -> Result<(), BlockError> {
         let verified = self.memo.transaction(signed, self.block.terms.network, self.mempool);
-        let verified = verified.map_err(|why| Invalid::NotAuthentic { index: 0, why })?;
-        self.block.transaction(verified).map_err(|why| Invalid::Rejected { index: 0, why })
+        let verified = verified.map_err(|why| BlockError::NotAuthentic { index: 0, why })?;
+        self.block.transaction(verified).map_err(|why| BlockError::Rejected { index: 0, why })
     }
 
     /// Executes a house roll at a table. Returns whether it is allowed.

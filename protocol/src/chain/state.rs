@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::council::{Council, Proposal};
 use super::entries::Entries;
 use super::game::{Applicants, Game};
 use super::overlay::Delta;
 use super::pruning::{EmptyAccount, EmptyAccounts};
+use super::reconfiguration::{Proposal, Reconfiguration};
 use super::table_index::TableIndex;
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
@@ -54,7 +54,7 @@ pub enum StateKey {
     Account(PeerId),
     /// An open table.
     Table(TableId),
-    /// The [`Council`]; from rules 2 on.
+    /// The [`Reconfiguration`]; from rules 2 on.
     Council,
     /// A validator's latest [`Proposal`].
     Proposal(PeerId),
@@ -90,7 +90,7 @@ pub enum StateEntry {
     /// At [`StateKey::Table`].
     Table(Box<TableEntry>),
     /// At [`StateKey::Council`].
-    Council(Box<Council>),
+    Council(Box<Reconfiguration>),
     /// At [`StateKey::Proposal`].
     Proposal(Box<Proposal>),
     /// At [`StateKey::End`].
@@ -196,7 +196,7 @@ impl StateKey {
             | Self::Proposal(_)
             | Self::NextGeneration
             | Self::End(_)
-            | Self::Name(_) => rules::COUNCIL,
+            | Self::Name(_) => rules::RECONFIGURATION,
             Self::Game(_) | Self::Applicants | Self::EmptyAccounts | Self::EmptyAccount(_) => {
                 rules::HOSTED
             }
@@ -359,16 +359,16 @@ impl State {
     }
 
     /// The current validators, rules and prepared change; `None` under rules 1.
-    pub fn council(&self) -> Option<&Council> {
+    pub fn reconfiguration(&self) -> Option<&Reconfiguration> {
         match self.content.entries.get(&StateKey::Council)? {
-            StateEntry::Council(council) => Some(council),
+            StateEntry::Council(reconfiguration) => Some(reconfiguration),
             _ => None,
         }
     }
 
     /// The rules version by which the next block is executed.
     pub fn rules(&self) -> u32 {
-        self.council().map_or(rules::FIRST, |council| council.rules)
+        self.reconfiguration().map_or(rules::FIRST, |reconfiguration| reconfiguration.rules)
     }
 
     /// The validators' proposals, by their proposers.

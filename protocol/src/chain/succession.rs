@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::epochs::is_closing_header;
 use super::state::{State, StateEntry, StateKey};
 use super::tree::{Tree, TreeView};
-use super::{DiceSetup, Genesis, GenesisRefusal, Inheritance, ValidatorCard};
+use super::{DiceSetup, Genesis, GenesisError, Inheritance, ValidatorCard};
 use crate::block::{Closing, Header, Milestone};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
@@ -69,7 +69,7 @@ pub enum OwnBlock {
 /// The reason why a successor file is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum BadSuccession {
+pub enum SuccessionError {
     /// The bytes are not a successor file.
     #[error("it is not a version 1 successor file, or it is damaged")]
     Malformed,
@@ -78,7 +78,7 @@ pub enum BadSuccession {
     OtherNetwork(NetworkId),
     /// One of its two genesis values is invalid.
     #[error("it has an invalid genesis: {0}")]
-    Genesis(GenesisRefusal),
+    Genesis(GenesisError),
     /// The end of this epoch is missing or invalid.
     #[error("the old validators did not sign its end of epoch {}", .0.0)]
     BadEnd(Epoch),
@@ -112,8 +112,8 @@ impl Succession {
         (header, finality, state): (Header, Finality, &State),
         name: Text<{ limits::NAME_BYTES }>,
         cards: Vec<ValidatorCard>,
-    ) -> Result<Self, GenesisRefusal> {
-        let cards = List::new(cards).map_err(|_| GenesisRefusal::TooLarge)?;
+    ) -> Result<Self, GenesisError> {
+        let cards = List::new(cards).map_err(|_| GenesisError::TooLarge)?;
         let genesis = successor(predecessor, &header, state, name, cards);
         genesis.check()?;
         let entries = state.entries_from(StateKey::Meta).map(|(key, it)| (*key, it.clone()));
@@ -127,26 +127,26 @@ impl Succession {
     }
 
     /// Decodes a file without verifying it.
-    pub fn decode(bytes: &[u8]) -> Result<Self, BadSuccession> {
-        let fields = bytes.strip_prefix(MAGIC).ok_or(BadSuccession::Malformed)?;
-        decode(fields, SUCCESSION_BYTES).map_err(|_| BadSuccession::Malformed)
+    pub fn decode(bytes: &[u8]) -> Result<Self, SuccessionError> {
+        let fields = bytes.strip_prefix(MAGIC).ok_or(SuccessionError::Malformed)?;
+        decode(fields, SUCCESSION_BYTES).map_err(|_| SuccessionError::Malformed)
     }
 
     /// Verifies that the genesis inherits exactly a final state of `network`, and returns that state.
-    pub fn verify(&self, network: NetworkId) -> Result<State, BadSuccession> {
+    pub fn verify(&self, network: NetworkId) -> Result<State, SuccessionError> {
         let Self { genesis, predecessor, header, .. } = self;
         if predecessor.network() != network {
-            return Err(BadSuccession::OtherNetwork(predecessor.network()));
+            return Err(SuccessionError::OtherNetwork(predecessor.network()));
         }
-        predecessor.check().map_err(BadSuccession::Genesis)?;
+        predecessor.check().map_err(SuccessionError::Genesis)?;
         self.verify_finality(network)?;
-        let state = self.state().ok_or(BadSuccession::OtherState)?;
+        let state = self.state().ok_or(SuccessionError::OtherState)?;
         let (name, cards) = (genesis.name.clone(), genesis.validators.clone());
         let expected = successor(predecessor, header, &state, name, cards);
         if *genesis != expected {
-            return Err(difference(genesis, &expected).unwrap_or(BadSuccession::OtherGenesis));
+            return Err(difference(genesis, &expected).unwrap_or(SuccessionError::OtherGenesis));
         }
-        genesis.check().map_err(BadSuccession::Genesis)?;
+        genesis.check().map_err(SuccessionError::Genesis)?;
         Ok(state)
     }
 
@@ -185,14 +185,14 @@ impl Succession {
     }
 
     /// Follows the validators from the genesis through every end, and checks their finalization.
-    fn verify_finality(&self, network: NetworkId) -> Result<(), BadSuccession> {
+    fn verify_finality(&self, network: NetworkId) -> Result<(), SuccessionError> {
         let header = &self.header;
         let mut context = Context { network, epoch: Epoch(0) };
         let founders = self.predecessor.validators.iter().map(|card| card.address.peer);
         let mut validators = ValidatorSet::new(founders.collect(), &context);
         for end in self.ends() {
             let closing = end.verify_end(&validators, &context);
-            let closing = closing.ok_or(BadSuccession::BadEnd(context.epoch))?;
+            let closing = closing.ok_or(SuccessionError::BadEnd(context.epoch))?;
             context.epoch = closing.epoch;
             validators = ValidatorSet::new(closing.validators.into_vec(), &context);
         }
@@ -211,7 +211,7 @@ impl Succession {
         };
         let is_on_chain = (header.network, header.epoch) == (network, context.epoch)
             && !is_closing_header(header, self.ends().last());
-        if is_signed && is_on_chain { Ok(()) } else { Err(BadSuccession::NotFinal) }
+        if is_signed && is_on_chain { Ok(()) } else { Err(SuccessionError::NotFinal) }
     }
 
     /// The state, if it has the header's root. The root comes first, because counting the chips of
@@ -252,14 +252,14 @@ fn successor(
 }
 
 /// Finds an account that differs between two successors.
-fn difference(given: &Genesis, expected: &Genesis) -> Option<BadSuccession> {
+fn difference(given: &Genesis, expected: &Genesis) -> Option<SuccessionError> {
     let (given, expected) = (given.inheritance()?, expected.inheritance()?);
     expected.heirs.iter().chain(&given.heirs).find_map(|heir| {
         let peer = heir.peer;
         let name = |of: &Inheritance| of.heir(&peer).and_then(|it| it.name.clone());
         if given.balance(&peer) != expected.balance(&peer) {
-            return Some(BadSuccession::OtherBalance(peer));
+            return Some(SuccessionError::OtherBalance(peer));
         }
-        (name(given) != name(expected)).then_some(BadSuccession::OtherName(peer))
+        (name(given) != name(expected)).then_some(SuccessionError::OtherName(peer))
     })
 }

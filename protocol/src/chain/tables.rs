@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::{Execution, player};
 use super::{Rejection, TableId, rules};
-use crate::craps::{Chips, Moment, Refusal, Table, TableEvent, Timeouts};
+use crate::craps::{Chips, Moment, Table, TableError, TableEvent, Timeouts};
 use crate::hooks::LimitGroup;
 use crate::identity::PeerId;
 
@@ -76,7 +76,7 @@ impl TableAction {
         table: &mut Table,
         at: Moment,
         timeouts: Timeouts,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         match self {
             Self::Remove { player: peer } => table.set_removed(player(peer), true),
             Self::Readmit { player: peer } => table.set_removed(player(peer), false),
@@ -90,7 +90,9 @@ impl TableAction {
 
 impl Execution<'_> {
     pub(super) fn hosts_tables(&self) -> bool {
-        self.writes.council().is_some_and(|council| council.rules >= rules::HOSTED)
+        self.writes
+            .reconfiguration()
+            .is_some_and(|reconfiguration| reconfiguration.rules >= rules::HOSTED)
     }
 
     pub(super) const fn timeouts(&self) -> Timeouts {

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::accusation::Accusation;
-use super::council::Change;
 use super::game::GameOperation;
+use super::reconfiguration::Change;
 use super::rules;
 use super::tables::TableAction;
 use crate::block::Height;
@@ -16,10 +16,10 @@ use crate::hooks::Hooks;
 #[cfg(feature = "simulation")]
 use crate::hooks::Signatures;
 use crate::identity::{
-    Address, BadSignature, Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature,
+    Address, Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature, SignatureError,
 };
 pub use crate::ledger::Nonce;
-use crate::wire::{Hash, Malformed, Text, decode, encode, limits};
+use crate::wire::{DecodeError, Hash, Text, decode, encode, limits};
 
 /// A table's number on its chain, counted from 1 in the order of opening.
 #[derive(
@@ -211,19 +211,14 @@ pub struct VerifiedTransaction {
 
 /// The reason why a transaction could not be verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotAuthentic {
+pub enum AuthenticationError {
     /// The signed bytes are not a transaction.
-    Malformed(Malformed),
+    Malformed(DecodeError),
     /// The sender did not sign them for this network.
     BadSignature,
 }
 
 impl Operation {
-    /// Whether it requires rules 2 or later. Releases that only support rules 1 cannot decode it.
-    pub const fn needs_council(&self) -> bool {
-        self.min_rules() >= rules::COUNCIL
-    }
-
     /// The first rules version that has it. Releases without that version cannot decode it.
     pub const fn min_rules(&self) -> u32 {
         match self {
@@ -243,7 +238,7 @@ impl Operation {
             Self::Propose { .. }
             | Self::Approve { .. }
             | Self::SetName { .. }
-            | Self::Accuse { .. } => rules::COUNCIL,
+            | Self::Accuse { .. } => rules::RECONFIGURATION,
             Self::Game(_) | Self::Manage { .. } | Self::WithdrawApproval { .. } => rules::HOSTED,
         }
     }
@@ -314,19 +309,19 @@ impl SignedTransaction {
     }
 
     /// Decodes the signed bytes without checking the signature.
-    pub fn read(&self) -> Result<Transaction, Malformed> {
+    pub fn read(&self) -> Result<Transaction, DecodeError> {
         if self.bytes.len() <= limits::TRANSACTION_BYTES {
             return decode(&self.bytes, limits::TRANSACTION_BYTES);
         }
         let long: Transaction = decode(&self.bytes, limits::ACCUSATION_BYTES)?;
         match long.operation {
             Operation::Accuse { .. } => Ok(long),
-            _ => Err(Malformed::TooLarge),
+            _ => Err(DecodeError::TooLarge),
         }
     }
 
     /// Decodes the signed bytes and checks the signature over them.
-    pub fn verify(self, network: NetworkId) -> Result<VerifiedTransaction, NotAuthentic> {
+    pub fn verify(self, network: NetworkId) -> Result<VerifiedTransaction, AuthenticationError> {
         self.verify_by(&Hooks::default(), network)
     }
 
@@ -340,7 +335,7 @@ impl SignedTransaction {
         self,
         signatures: &Signatures,
         network: NetworkId,
-    ) -> Result<VerifiedTransaction, NotAuthentic> {
+    ) -> Result<VerifiedTransaction, AuthenticationError> {
         let hooks = Hooks { signatures: signatures.clone(), ..Hooks::default() };
         self.verify_by(&hooks, network)
     }
@@ -349,12 +344,12 @@ impl SignedTransaction {
         self,
         hooks: &Hooks,
         network: NetworkId,
-    ) -> Result<VerifiedTransaction, NotAuthentic> {
-        let transaction = self.read().map_err(NotAuthentic::Malformed)?;
+    ) -> Result<VerifiedTransaction, AuthenticationError> {
+        let transaction = self.read().map_err(AuthenticationError::Malformed)?;
         let (peer, context) = (&transaction.sender.peer, context(network));
         hooks
             .verify(peer, Domain::Transaction, &context, &self.bytes, &self.signature)
-            .map_err(|BadSignature| NotAuthentic::BadSignature)?;
+            .map_err(|SignatureError| AuthenticationError::BadSignature)?;
         Ok(VerifiedTransaction { id: self.id(), signed: self, transaction })
     }
 
@@ -364,19 +359,19 @@ impl SignedTransaction {
         hooks: &Hooks,
         network: NetworkId,
         keys: &mut crate::identity::KeyCache,
-    ) -> Result<VerifiedTransaction, NotAuthentic> {
+    ) -> Result<VerifiedTransaction, AuthenticationError> {
         let claimed = self.assume_verified()?;
         let (peer, signed) = (&claimed.transaction().sender.peer, claimed.signed());
         let (domain, context) = (Domain::Transaction, context(network));
         hooks
             .verify_cached(keys, peer, domain, &context, &signed.bytes, &signed.signature)
-            .map_err(|BadSignature| NotAuthentic::BadSignature)?;
+            .map_err(|SignatureError| AuthenticationError::BadSignature)?;
         Ok(claimed)
     }
 
     /// Decodes a transaction whose signature this node has verified before.
-    pub(super) fn assume_verified(self) -> Result<VerifiedTransaction, NotAuthentic> {
-        let transaction = self.read().map_err(NotAuthentic::Malformed)?;
+    pub(super) fn assume_verified(self) -> Result<VerifiedTransaction, AuthenticationError> {
+        let transaction = self.read().map_err(AuthenticationError::Malformed)?;
         Ok(VerifiedTransaction { id: self.id(), signed: self, transaction })
     }
 }

@@ -44,7 +44,9 @@ pub(super) struct Work {
 impl Execution<'_> {
     /// Whether the block's rules limit its work and the number of empty accounts.
     pub(super) fn has_limits(&self) -> bool {
-        self.writes.council().is_some_and(|council| council.rules >= rules::HOSTED)
+        self.writes
+            .reconfiguration()
+            .is_some_and(|reconfiguration| reconfiguration.rules >= rules::HOSTED)
     }
 
     /// The block's work after settling the rolls of one coin; `None` if that exceeds the limit.

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use self::history::History;
 pub use self::history::{LINES, Line, ROOMS};
 use crate::chain::TableId;
-use crate::identity::{Address, BadSignature, Context, Domain, Keypair, PeerId, Signature};
+use crate::identity::{Address, Context, Domain, Keypair, PeerId, Signature, SignatureError};
 use crate::link::LinkId;
 use crate::mesh::{Authors, Bucket, Rate};
 use crate::time::{BlockTime, Time};
@@ -78,7 +78,7 @@ pub(crate) enum Verdict {
 
 /// The author is rate-limited, or this node's wall clock is not known yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TooMuch;
+pub(crate) struct RateLimitError;
 
 /// Recent chat messages and per-author rate limits.
 #[derive(Debug)]
@@ -111,7 +111,7 @@ impl SignedLine {
         Hash::of("bitcraps 2026 chat line", self)
     }
 
-    fn check(&self, context: &Context) -> Result<(), BadSignature> {
+    fn check(&self, context: &Context) -> Result<(), SignatureError> {
         let bytes = encode(&self.statement);
         self.statement.from.peer.verify(Domain::Chat, context, &bytes, &self.signature)
     }
@@ -155,9 +155,9 @@ impl Chat {
         speaker: (&Keypair, Address, &Context),
         table: TableId,
         words: Words,
-    ) -> Result<(SignedLine, Line), TooMuch> {
+    ) -> Result<(SignedLine, Line), RateLimitError> {
         let (keypair, from, context) = speaker;
-        let number = self.next_number.ok_or(TooMuch)?;
+        let number = self.next_number.ok_or(RateLimitError)?;
         self.pay(now)?;
         self.next_number = Some(number.saturating_add(1));
         self.may_jump_at = now + JUMP_AFTER;
@@ -175,18 +175,18 @@ impl Chat {
         own: PeerId,
         to: PeerId,
         words: Words,
-    ) -> Result<Line, TooMuch> {
+    ) -> Result<Line, RateLimitError> {
         self.pay(now)?;
         Ok(self.note(Room::Peer(to), own, at, words))
     }
 
     /// Checks that the rate limit allows the local player another message.
-    pub(crate) fn affords(&mut self, now: Time) -> Result<(), TooMuch> {
-        if self.own.affords(now, LINE_COSTS) { Ok(()) } else { Err(TooMuch) }
+    pub(crate) fn affords(&mut self, now: Time) -> Result<(), RateLimitError> {
+        if self.own.affords(now, LINE_COSTS) { Ok(()) } else { Err(RateLimitError) }
     }
 
-    fn pay(&mut self, now: Time) -> Result<(), TooMuch> {
-        if self.own.take(now, LINE_COSTS) { Ok(()) } else { Err(TooMuch) }
+    fn pay(&mut self, now: Time) -> Result<(), RateLimitError> {
+        if self.own.take(now, LINE_COSTS) { Ok(()) } else { Err(RateLimitError) }
     }
 
     /// Validates a received message whose author may chat at its table, cheapest check first.
@@ -217,9 +217,9 @@ impl Chat {
         at: BlockTime,
         from: PeerId,
         words: Words,
-    ) -> Result<Line, TooMuch> {
+    ) -> Result<Line, RateLimitError> {
         if !self.writers.spend(now, from, LINE_COSTS) {
-            return Err(TooMuch);
+            return Err(RateLimitError);
         }
         Ok(self.note(Room::Peer(from), from, at, words))
     }

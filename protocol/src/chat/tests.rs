@@ -27,7 +27,7 @@ fn chat() -> Chat {
     chat
 }
 
-fn say(chat: &mut Chat, now: Time, text: &str) -> Result<SignedLine, TooMuch> {
+fn say(chat: &mut Chat, now: Time, text: &str) -> Result<SignedLine, RateLimitError> {
     let (keypair, from) = speaker(1);
     let said = chat.say(now, BlockTime(5), (&keypair, from, &context(7)), TABLE, words(text));
     said.map(|(signed, _)| signed)
@@ -62,7 +62,7 @@ fn nobody_says_more_than_their_share_and_time_brings_more() {
     for number in 0..8 {
         assert!(say(&mut one, Time::ZERO, &number.to_string()).is_ok());
     }
-    assert_eq!(say(&mut one, Time::ZERO, "more"), Err(TooMuch));
+    assert_eq!(say(&mut one, Time::ZERO, "more"), Err(RateLimitError));
     assert!(say(&mut one, Time::ZERO + PAUSE, "more").is_ok());
     for number in 0..100 {
         let statement = Statement { table: TABLE, from, number, words: words("spam") };

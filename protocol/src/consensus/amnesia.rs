@@ -27,7 +27,7 @@ use crate::wire::{Hash, encode};
 
 /// The state of this node's journal at startup, as reported by the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Past {
+pub enum JournalState {
     /// The journal is complete, or the node is new.
     #[default]
     Known,
@@ -58,15 +58,15 @@ pub(super) enum Memory {
 
 /// A recovering validator's request for the other validators' current views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Inquiry {
+pub struct ViewRequest {
     pub(super) requester: ValidatorIndex,
     pub(super) nonce: Hash,
     signature: Signature,
 }
 
-/// A validator's signed response to an [`Inquiry`], stating its current view.
+/// A validator's signed response to an [`ViewRequest`], stating its current view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Testimony {
+pub struct ViewResponse {
     pub(super) requester: ValidatorIndex,
     pub(super) nonce: Hash,
     pub(super) voter: ValidatorIndex,
@@ -89,13 +89,13 @@ enum Signed {
     Testimony(ValidatorIndex, Hash, View),
 }
 
-impl Inquiry {
+impl ViewRequest {
     pub(super) const fn author(&self) -> ValidatorIndex {
         self.requester
     }
 }
 
-impl Testimony {
+impl ViewResponse {
     pub(super) const fn author(&self) -> ValidatorIndex {
         self.voter
     }
@@ -103,23 +103,23 @@ impl Testimony {
 
 impl Consensus {
     /// Applies the journal state that the host reported, after replay.
-    pub(super) fn apply_past(&mut self, past: Past) {
+    pub(super) fn apply_past(&mut self, journal_state: JournalState) {
         let lacks_votes = matches!(self.memory, Memory::Barred { maximum: UNKNOWN });
         let is_barred = matches!(self.memory, Memory::Barred { .. }) && !lacks_votes;
         // The journal holds all votes of this epoch, whatever was lost before it.
         let is_covered = self.ended().is_some_and(|ended| ended.remembers);
-        if past == Past::Lost && !is_covered && !self.overridden {
+        if journal_state == JournalState::Lost && !is_covered && !self.overridden {
             self.is_unsure = true;
         }
         if self.signer.is_none() || self.overridden {
             return;
         }
-        match past {
-            Past::Overridden => self.override_loss(),
-            Past::Accepted if lacks_votes => self.override_loss(),
-            Past::Lost if !is_barred && !is_covered => self.start_recovery(),
-            Past::Known | Past::Lost if lacks_votes => self.start_recovery(),
-            Past::Known | Past::Lost | Past::Accepted => {}
+        match journal_state {
+            JournalState::Overridden => self.override_loss(),
+            JournalState::Accepted if lacks_votes => self.override_loss(),
+            JournalState::Lost if !is_barred && !is_covered => self.start_recovery(),
+            JournalState::Known | JournalState::Lost if lacks_votes => self.start_recovery(),
+            JournalState::Known | JournalState::Lost | JournalState::Accepted => {}
         }
     }
 
@@ -213,7 +213,7 @@ impl Consensus {
         }
     }
 
-    pub(super) fn next_inquiry_at(&self) -> Option<Time> {
+    pub(super) fn next_view_request_at(&self) -> Option<Time> {
         match self.memory {
             Memory::Asking { ask_at, .. } if self.validators.faults() > 0 => Some(ask_at),
             Memory::Asking { .. } | Memory::Intact | Memory::Barred { .. } => None,
@@ -223,7 +223,7 @@ impl Consensus {
     /// Completes recovery if there are enough responses, or repeats the inquiry when it is due.
     pub(super) fn drive_recovery(&mut self) {
         self.try_to_recover();
-        if self.next_inquiry_at().is_none_or(|at| at > self.now) {
+        if self.next_view_request_at().is_none_or(|at| at > self.now) {
             return;
         }
         let reply_timeout = self.pacemaker.reply_timeout();
@@ -238,63 +238,67 @@ impl Consensus {
         let sent = *attempt;
         *attempt = attempt.wrapping_add(1);
         *ask_at = self.now + pause(reply_timeout * 2, sent.into());
-        let message = Message::Inquiry(Inquiry { requester, nonce, signature });
+        let message = Message::Inquiry(ViewRequest { requester, nonce, signature });
         self.outputs.push_back(Output::Broadcast { message, attempt: sent });
     }
 
     /// Handles another validator's inquiry.
-    pub(super) fn on_inquiry(&mut self, link: LinkId, inquiry: Inquiry) {
-        let Inquiry { requester, nonce, signature } = inquiry;
+    pub(super) fn on_view_request(&mut self, link: LinkId, view_request: ViewRequest) {
+        let ViewRequest { requester, nonce, signature } = view_request;
         let bytes = encode(&Signed::Inquiry(requester, nonce));
         if !self.is_signed(link, requester, &bytes, &signature) {
             return;
         }
-        if self.testimonies.may_relay_inquiry(self.now, requester) {
+        if self.view_responses.may_relay_view_request(self.now, requester) {
             self.outputs.push_back(Output::Relay);
         }
-        self.answer_inquiry(link, &inquiry);
+        self.answer_view_request(link, &view_request);
     }
 
     /// Signs this validator's response to an inquiry.
-    pub(super) fn testify(&self, requester: ValidatorIndex, nonce: Hash) -> Option<Testimony> {
+    pub(super) fn send_view_response(
+        &self,
+        requester: ValidatorIndex,
+        nonce: Hash,
+    ) -> Option<ViewResponse> {
         let signer = self.signer.as_ref()?;
         // Own votes are journaled and views are entered in order, so the current view is never
         // below that of the highest vote.
         let (voter, view) = (signer.index, self.view);
         let bytes = encode(&Signed::Testimony(requester, nonce, view));
         let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
-        Some(Testimony { requester, nonce, voter, view, signature })
+        Some(ViewResponse { requester, nonce, voter, view, signature })
     }
 
     /// Handles a broadcast response.
-    pub(super) fn on_testimony(&mut self, link: LinkId, testimony: Testimony) {
-        if self.is_signed_testimony(link, &testimony) {
-            self.relay_answer(&testimony);
-            self.count_answer(testimony);
+    pub(super) fn on_view_response(&mut self, link: LinkId, view_response: ViewResponse) {
+        if self.is_signed_view_response(link, &view_response) {
+            self.relay_answer(&view_response);
+            self.count_answer(view_response);
         }
     }
 
     /// Handles a response that is forwarded hop by hop to the requester.
-    pub(super) fn on_answer(&mut self, link: LinkId, testimony: Testimony) {
-        if !self.is_signed_testimony(link, &testimony) {
+    pub(super) fn on_answer(&mut self, link: LinkId, view_response: ViewResponse) {
+        if !self.is_signed_view_response(link, &view_response) {
             return;
         }
-        if self.index() == Some(testimony.requester) {
-            self.count_answer(testimony);
+        if self.index() == Some(view_response.requester) {
+            self.count_answer(view_response);
         } else {
-            self.forward_answer(testimony);
+            self.forward_answer(view_response);
         }
     }
 
-    fn is_signed_testimony(&mut self, link: LinkId, testimony: &Testimony) -> bool {
-        let Testimony { requester, nonce, voter, view, signature } = testimony;
+    fn is_signed_view_response(&mut self, link: LinkId, view_response: &ViewResponse) -> bool {
+        let ViewResponse { requester, nonce, voter, view, signature } = view_response;
         let bytes = encode(&Signed::Testimony(*requester, *nonce, *view));
         self.is_signed(link, *voter, &bytes, signature)
     }
 
     /// Stores a response to this validator's own inquiry.
-    fn count_answer(&mut self, testimony: Testimony) {
-        let Testimony { requester, nonce, voter, view, .. } = testimony;
+    fn count_answer(&mut self, view_response: ViewResponse) {
+        let ViewResponse { requester, nonce, voter, view, .. } = view_response;
         let mine = self.index() == Some(requester) && voter != requester;
         match &mut self.memory {
             Memory::Asking { nonce: asked, answers, .. } if mine && *asked == nonce => {

@@ -43,7 +43,7 @@ pub struct Proposal {
 /// A proposal without its body, which can be requested by its hash. It is enough to verify that the
 /// leader signed it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Headline {
+pub struct CompactProposal {
     /// The header, whose hash is what validators vote on.
     pub header: Header,
     /// Proof that the block may extend its parent.

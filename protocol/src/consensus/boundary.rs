@@ -11,7 +11,9 @@ use bytes::Bytes;
 
 #[cfg(doc)]
 use super::Consensus;
-use super::{Block, Certified, Decided, Entry, Evidence, Finalization, Headline, Message, Vote};
+use super::{
+    Block, Certified, CompactProposal, Decided, Entry, Evidence, Finalization, Message, Vote,
+};
 #[cfg(feature = "simulation")]
 use super::{Notarization, Nullification};
 use crate::block::{BlockHash, Commitments, Height, ValidatorIndex, View};
@@ -103,7 +105,7 @@ pub enum Input {
         /// The link.
         link: LinkId,
         /// The proposal without its body, not verified.
-        headline: Headline,
+        headline: CompactProposal,
     },
     /// The journal is durable up to this position.
     Persisted(Position),

@@ -67,7 +67,7 @@ struct FinalizeSignature {
 
 /// The error returned for an invalid certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadCertificate;
+pub struct CertificateError;
 
 impl Notarization {
     /// Builds a certificate from the first `quorum` of the `votes` for this block, which must be
@@ -113,7 +113,7 @@ impl Notarization {
         validators: &ValidatorSet,
         context: &Context,
         known: impl Fn(&Vote) -> bool,
-    ) -> Result<(), BadCertificate> {
+    ) -> Result<(), CertificateError> {
         verify(self.votes(), validators, context, known)
     }
 
@@ -181,9 +181,9 @@ impl Nullification {
         validators: &ValidatorSet,
         context: &Context,
         known: impl Fn(&Vote) -> bool,
-    ) -> Result<(), BadCertificate> {
+    ) -> Result<(), CertificateError> {
         if self.highest() >= self.view {
-            return Err(BadCertificate);
+            return Err(CertificateError);
         }
         verify(self.votes(), validators, context, known)
     }
@@ -239,7 +239,7 @@ impl Finalization {
         validators: &ValidatorSet,
         context: &Context,
         known: impl Fn(&Vote) -> bool,
-    ) -> Result<(), BadCertificate> {
+    ) -> Result<(), CertificateError> {
         verify(self.votes(), validators, context, known)
     }
 
@@ -268,17 +268,17 @@ fn verify(
     validators: &ValidatorSet,
     context: &Context,
     known: impl Fn(&Vote) -> bool,
-) -> Result<(), BadCertificate> {
+) -> Result<(), CertificateError> {
     let mut votes: Vec<Vote> = votes.collect();
     let ascending = votes.windows(2).all(|pair| pair[0].voter < pair[1].voter)
         || validators.hooks().has(Flaw::VotersRepeated);
     if votes.len() != validators.quorum() || !ascending {
-        return Err(BadCertificate);
+        return Err(CertificateError);
     }
     let is_taken = |vote: &Vote| {
         matches!(vote.statement, Statement::Finalize { .. })
             && validators.hooks().has(Flaw::EndNotFinal)
     };
     votes.retain(|vote| !known(vote) && !is_taken(vote));
-    validators.verify(&votes, context).map_err(|_| BadCertificate)
+    validators.verify(&votes, context).map_err(|_| CertificateError)
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::amnesia::{Memory, UNKNOWN};
 use super::ballot::Cast;
 use super::jump::Doubt;
-use super::restore::Misplaced;
+use super::restore::ReplayError;
 use super::{Certificate, Consensus, Entry, Notarization, Vote};
 use crate::block::{BlockHash, Header, View};
 use crate::wire::List;
@@ -113,7 +113,7 @@ impl Consensus {
 
     /// Restores the votes and promises in a checkpoint. They are known already unless replay began
     /// there.
-    pub(super) fn restore_promises(&mut self, promises: Promises) -> Result<(), Misplaced> {
+    pub(super) fn restore_promises(&mut self, promises: Promises) -> Result<(), ReplayError> {
         let Promises { view, cast, votes, entered_by, highest, barred, overridden } = promises;
         for certificate in highest.map(Certificate::Notarization).iter().chain(&entered_by) {
             self.restore_certificate(certificate.clone());

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::amnesia::{Memory, UNKNOWN};
 use super::branches::is_jump;
 use super::jump::Doubt;
-use super::restore::Misplaced;
+use super::restore::ReplayError;
 use super::{
     Block, Certificate, Consensus, Decided, Entry, Message, Output, Request, Status, ValidatorSet,
 };
@@ -207,14 +207,14 @@ impl Consensus {
     }
 
     /// Replays the end of an epoch.
-    pub(super) fn restore_end(&mut self, ended: Ended) -> Result<(), Misplaced> {
-        let closing = ended.end.as_end().ok_or(Misplaced::End)?;
+    pub(super) fn restore_end(&mut self, ended: Ended) -> Result<(), ReplayError> {
+        let closing = ended.end.as_end().ok_or(ReplayError::End)?;
         if closing.epoch <= self.epoch() {
             // Consecutive backups may contain the same end.
             return Ok(());
         }
         if closing.last.hash != self.tree.root_hash() || closing.epoch.0 != self.epoch().0 + 1 {
-            return Err(Misplaced::End);
+            return Err(ReplayError::End);
         }
         let root = *self.tree.root();
         self.begin_epoch(ended, &closing, root);
@@ -226,10 +226,10 @@ impl Consensus {
     /// # Errors
     ///
     /// If `ended` is not the end of the epoch before the block's.
-    pub fn begin_in_epoch(&mut self, header: Header, ended: Ended) -> Result<(), Misplaced> {
-        let closing = ended.end.as_end().ok_or(Misplaced::End)?;
+    pub fn begin_in_epoch(&mut self, header: Header, ended: Ended) -> Result<(), ReplayError> {
+        let closing = ended.end.as_end().ok_or(ReplayError::End)?;
         if closing.epoch != header.epoch || closing.last.view >= header.view {
-            return Err(Misplaced::End);
+            return Err(ReplayError::End);
         }
         self.begin_epoch(ended, &closing, header);
         self.begin_at(header);

@@ -21,7 +21,7 @@ use crate::link::{Fault, LinkId};
 
 /// A certificate that a validator has aggregated from votes. Broadcast.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Gathered {
+pub struct Aggregate {
     /// The claimed gatherer, which matters only for relaying.
     pub by: ValidatorIndex,
     /// The certificate.
@@ -86,7 +86,7 @@ impl Consensus {
     pub(super) fn send_to_gatherers(&mut self, vote: Vote) -> bool {
         let Some(links) = self.gathering_links(&vote) else { return false };
         if let Statement::Nullify { view, .. } = vote.statement {
-            self.gathered_nullify = Some(view);
+            self.aggregated_nullify = Some(view);
         }
         self.outputs.extend(links.into_iter().map(|link| Output::Hand { link, vote }));
         true
@@ -117,7 +117,7 @@ impl Consensus {
 
     /// Sends all neighbours a new nullification if this node is one of its gatherers. Older releases
     /// know no broadcast for it. Nodes further away find it in the next proposal.
-    pub(super) fn send_gathered_nullification(&mut self, nullification: &Nullification) {
+    pub(super) fn send_aggregated_nullification(&mut self, nullification: &Nullification) {
         let view = nullification.view;
         let is_own = |gatherer| self.index() == Some(gatherer);
         if !self.gathers()
@@ -134,7 +134,7 @@ impl Consensus {
     }
 
     /// Broadcasts the certificate of `view` if this node is its gatherer.
-    pub(super) fn tell_gathered(
+    pub(super) fn send_aggregate(
         &mut self,
         view: View,
         turn: Turn,
@@ -142,14 +142,14 @@ impl Consensus {
     ) {
         let Some(by) = self.index().filter(|_| self.gathers()) else { return };
         if self.gatherers(view).nth(turn as usize) == Some(by) {
-            let message = Message::Gathered(Gathered { by, quorum: quorum() });
+            let message = Message::Gathered(Aggregate { by, quorum: quorum() });
             self.outputs.push_back(Output::Broadcast { message, attempt: 0 });
         }
     }
 
     /// Handles a gathered certificate. Only the first of its kind is relayed: a view has many valid
     /// certificates, and one is enough.
-    pub(super) fn on_gathered(&mut self, link: LinkId, quorum: &Quorum) {
+    pub(super) fn on_aggregate(&mut self, link: LinkId, quorum: &Quorum) {
         let round = self.rounds.get(&quorum.view());
         let is_known = round.is_some_and(|round| match quorum {
             Quorum::Notarization(_) => round.notarization.is_some(),

@@ -11,8 +11,8 @@ use super::block::is_body_of;
 use super::branches::is_jump;
 use super::tree::Verdict;
 use super::{
-    Block, Certificate, Consensus, Decided, Entry, Finalization, Headline, Input, Justification,
-    Notarization, Output, Proposal, Request, Statement,
+    Block, Certificate, CompactProposal, Consensus, Decided, Entry, Finalization, Input,
+    Justification, Notarization, Output, Proposal, Request, Statement,
 };
 use crate::block::{BlockHash, Commitments, Header, View};
 use crate::hooks::Flaw;
@@ -24,13 +24,18 @@ impl Consensus {
     /// Handles a proposal that a neighbour sent or relayed.
     pub(super) fn on_proposal(&mut self, link: LinkId, proposal: Proposal) {
         let Proposal { block: Block { header, body, justification }, vote } = proposal;
-        self.on_headline(link, Headline { header, justification, vote }, Some(body));
+        self.on_compact_proposal(link, CompactProposal { header, justification, vote }, Some(body));
     }
 
     /// Handles a proposal whose body may be missing. In that case the leader's vote is counted and
     /// the block is requested by hash. Nobody is blamed for faults that only the body would show.
-    pub(super) fn on_headline(&mut self, link: LinkId, headline: Headline, body: Option<Bytes>) {
-        let Headline { header, justification, vote } = headline;
+    pub(super) fn on_compact_proposal(
+        &mut self,
+        link: LinkId,
+        compact_proposal: CompactProposal,
+        body: Option<Bytes>,
+    ) {
+        let CompactProposal { header, justification, vote } = compact_proposal;
         let (view, hash) = (header.view, header.hash());
         let Statement::Notarize { view: voted_view, block: voted, .. } = vote.statement else {
             return self.blame(link, Fault::Malformed);

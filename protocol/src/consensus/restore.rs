@@ -6,7 +6,7 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::amnesia::{Memory, Past};
+use super::amnesia::{JournalState, Memory};
 use super::jump::Doubt;
 use super::pacemaker::Pacemaker;
 use super::tree::Verdict;
@@ -20,7 +20,7 @@ use crate::time::Time;
 
 /// The error returned when a journal record is inconsistent with the preceding ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Misplaced {
+pub enum ReplayError {
     /// The record is another validator's vote.
     #[error("is a vote of another validator")]
     Vote,
@@ -47,7 +47,7 @@ impl Consensus {
     ///
     /// If the record is inconsistent with the preceding ones or belongs to another node. The state
     /// machine must not be used afterwards.
-    pub fn restore(&mut self, entry: Entry) -> Result<(), Misplaced> {
+    pub fn restore(&mut self, entry: Entry) -> Result<(), ReplayError> {
         let entry = match (self.skips.take(), entry) {
             // A snapshot of a later epoch counts once it is complete.
             (None, Entry::BaseInEpoch { header, ended, .. }) if header.epoch > self.epoch() => {
@@ -65,7 +65,7 @@ impl Consensus {
             (Some(Skip { ended, promises }), Entry::Snapshot(certified))
                 if certified.header.epoch > self.epoch() =>
             {
-                let closing = ended.end.as_end().ok_or(Misplaced::End)?;
+                let closing = ended.end.as_end().ok_or(ReplayError::End)?;
                 let root = *self.tree.root();
                 self.begin_epoch(*ended, &closing, root);
                 promises.map_or(Ok(()), |promises| self.restore_promises(promises))?;
@@ -105,7 +105,7 @@ impl Consensus {
     }
 
     /// Ends replay of a journal with `records` records, and re-sends this validator's latest votes.
-    pub fn resume(&mut self, now: Time, records: u64, past: Past) {
+    pub fn resume(&mut self, now: Time, records: u64, journal_state: JournalState) {
         self.now = now;
         self.skips = None;
         self.journal = Journal::holding(records);
@@ -113,7 +113,7 @@ impl Consensus {
         if records > 0 {
             self.jump.require(Doubt::Restart);
         }
-        self.apply_past(past);
+        self.apply_past(journal_state);
         self.jump.resume(now);
         self.outputs.push_back(Output::Entered(self.view));
         // A sole validator finds its quorum in the journal, and receives no vote that would trigger
@@ -159,10 +159,10 @@ impl Consensus {
         }
     }
 
-    pub(super) fn restore_vote(&mut self, vote: Vote) -> Result<(), Misplaced> {
+    pub(super) fn restore_vote(&mut self, vote: Vote) -> Result<(), ReplayError> {
         let is_own = self.signer.as_ref().is_some_and(|signer| signer.index == vote.voter);
         if !is_own {
-            return Err(Misplaced::Vote);
+            return Err(ReplayError::Vote);
         }
         self.ballot.record(&vote);
         self.jump.on_vote();
@@ -178,12 +178,12 @@ impl Consensus {
         Ok(())
     }
 
-    fn restore_decided(&mut self, decided: Decided) -> Result<(), Misplaced> {
+    fn restore_decided(&mut self, decided: Decided) -> Result<(), ReplayError> {
         let Decided { block, notarization, .. } = decided;
         let hash = block.hash();
         let (height, last) = (block.header.height, self.tree.root().height);
         if block.header.parent.hash != self.tree.root_hash() || height != last.next() {
-            return Err(Misplaced::Block(height));
+            return Err(ReplayError::Block(height));
         }
         self.restore_view(block.header.view.next(), None);
         if self.tree.block(&hash).is_none() {

@@ -6,7 +6,7 @@ use core::cell::Cell;
 use core::time::Duration;
 
 use super::Message;
-use super::world::World;
+use super::cluster::ConsensusCluster;
 use crate::hooks::Signatures;
 
 const HOP: Duration = Duration::from_millis(10);
@@ -24,8 +24,8 @@ const MAX_HOPS: u32 = 100_000;
 /// If honest validators disagree, one breaks a promise, or three more blocks are not finalized.
 pub fn twins(nodes: usize, rounds: &[[u64; 2]], seed: u64, signatures: Signatures) -> u64 {
     let (last, now) = (rounds.len() as u64, Cell::new(1));
-    let mut world = World::signed(nodes, &[TWIN], seed, signatures);
-    world.network = Box::new(|from, to, message, _| {
+    let mut cluster = ConsensusCluster::signed(nodes, &[TWIN], seed, signatures);
+    cluster.network = Box::new(|from, to, message, _| {
         let twin = match from {
             TWIN => 0,
             from if from == nodes => 1,
@@ -42,17 +42,17 @@ pub fn twins(nodes: usize, rounds: &[[u64; 2]], seed: u64, signatures: Signature
         let round = rounds.get(index).unwrap_or(&[u64::MAX, 0]);
         (round[twin] >> (to - 1) & 1 == 1).then_some(HOP)
     });
-    while world.greatest_view().0 <= last {
-        world.run(HOP);
+    while cluster.greatest_view().0 <= last {
+        cluster.run(HOP);
     }
-    let goal = world.greatest_height() + 3;
+    let goal = cluster.greatest_height() + 3;
     let mut hops_left = MAX_HOPS;
-    while world.least_height(&[TWIN]) < goal {
-        world.run(HOP);
+    while cluster.least_height(&[TWIN]) < goal {
+        cluster.run(HOP);
         hops_left -= 1;
         assert!(hops_left > 0, "no further blocks were finalized");
     }
-    world.assert_agreement(&[TWIN]);
+    cluster.assert_agreement(&[TWIN]);
     goal
 }
 

@@ -10,7 +10,7 @@ use crate::block::{ValidatorIndex, View};
 #[cfg(feature = "simulation")]
 use crate::hooks::Signatures;
 use crate::hooks::{Flaw, Hooks};
-use crate::identity::{BadSignature, Context, Domain, Epoch, PeerId, VoteChecks};
+use crate::identity::{Context, Domain, Epoch, PeerId, SignatureError, VoteChecks};
 use crate::multiples::KnownKeys;
 use crate::rng::Rng;
 use crate::wire::{Hash, encode, limits};
@@ -103,12 +103,12 @@ impl ValidatorSet {
     }
 
     /// Checks that validators signed all these votes in `context`.
-    pub(super) fn verify(&self, votes: &[Vote], context: &Context) -> Result<(), BadSignature> {
+    pub(super) fn verify(&self, votes: &[Vote], context: &Context) -> Result<(), SignatureError> {
         let context = &self.voting_context(context);
         votes.chunks(VOTES_AT_ONCE).try_for_each(|votes| {
             let mut checks = VoteChecks::new(&self.keys, context);
             for Vote { voter, statement, signature } in votes {
-                let peer = self.peer(*voter).ok_or(BadSignature)?;
+                let peer = self.peer(*voter).ok_or(SignatureError)?;
                 let bytes = encode(statement);
                 if self.hooks.is_strict() {
                     checks.start(&peer, voter.0.into(), &bytes, signature)?;
@@ -181,7 +181,7 @@ mod tests {
         for position in (0..20).chain(0..20) {
             let mut forged = valid.clone();
             forged[position].signature = others[position].signature;
-            assert_eq!(set.verify(&forged, &context), Err(BadSignature), "{position}");
+            assert_eq!(set.verify(&forged, &context), Err(SignatureError), "{position}");
             assert_eq!(forged[position].verify(&set, &context), None, "{position}");
             assert_eq!(set.verify(&valid, &context), Ok(()));
         }

@@ -26,7 +26,7 @@ const BITS: usize = limits::VALIDATORS.div_ceil(8);
 
 /// The votes that a node holds for one view.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holdings {
+pub struct VoteSummary {
     /// The view.
     pub view: View,
     /// The voters of the notarize, nullify and finalize votes.
@@ -58,7 +58,7 @@ impl Voters {
 impl Consensus {
     /// Sends the next neighbour this node's holdings for the current view and for views with an own
     /// finalize vote whose block is not finalized yet.
-    pub(super) fn send_holdings(&mut self) {
+    pub(super) fn send_vote_summary(&mut self) {
         let Some(link) = self.sync.next_to_ask() else { return };
         let mut views = vec![self.view];
         views.extend(self.unfinalized.keys().rev().filter(|view| **view != self.view));
@@ -69,14 +69,14 @@ impl Consensus {
                 Some(round) => round.voters().map(Voters::of),
                 None => [const { core::iter::empty() }; 3].map(Voters::of),
             };
-            Holdings { view, voters }
+            VoteSummary { view, voters }
         });
         let held = List::new(held.collect()).expect("truncated above");
         self.outputs.push_back(Output::Send { link, message: Message::Holdings(held) });
     }
 
     /// Sends a neighbour the votes that it lacks.
-    pub(super) fn on_holdings(&mut self, link: LinkId, held: List<Holdings, VIEWS_HELD>) {
+    pub(super) fn on_vote_summary(&mut self, link: LinkId, held: List<VoteSummary, VIEWS_HELD>) {
         if held.iter().any(|held| held.view < self.view) {
             self.send_status_to_lagging(link);
         }

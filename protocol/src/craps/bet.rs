@@ -65,17 +65,17 @@ macro_rules! bets {
         }
 
         impl FromStr for Bet {
-            type Err = UnknownBet;
+            type Err = UnknownBetError;
 
-            fn from_str(text: &str) -> Result<Self, UnknownBet> {
+            fn from_str(text: &str) -> Result<Self, UnknownBetError> {
                 match text {
                     $($key => return Ok(Self::$single),)+
                     _ => {}
                 }
-                let (stem, of) = text.rsplit_once(':').ok_or(UnknownBet)?;
+                let (stem, of) = text.rsplit_once(':').ok_or(UnknownBetError)?;
                 match stem {
-                    $($stem => of.parse().map(Self::$family).map_err(|_| UnknownBet),)+
-                    _ => Err(UnknownBet),
+                    $($stem => of.parse().map(Self::$family).map_err(|_| UnknownBetError),)+
+                    _ => Err(UnknownBetError),
                 }
             }
         }
@@ -244,7 +244,7 @@ impl Bet {
 /// An error from parsing a bet name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a bet: bets are written like pass, odds:come:6, place:8 or any7")]
-pub struct UnknownBet;
+pub struct UnknownBetError;
 
 impl<'de> Deserialize<'de> for Bet {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -281,7 +281,7 @@ mod tests {
     use std::vec::Vec;
 
     use super::*;
-    use crate::wire::{Malformed, decode, encode};
+    use crate::wire::{DecodeError, decode, encode};
 
     #[test]
     fn every_bet_has_one_name_which_is_also_its_encoding() {
@@ -328,8 +328,8 @@ mod tests {
             "horn_high:4",
             "repeater:7",
         ] {
-            assert_eq!(text.parse::<Bet>(), Err(UnknownBet), "{text}");
-            assert_eq!(decode::<Bet>(&encode(text), 32), Err(Malformed::Undecodable));
+            assert_eq!(text.parse::<Bet>(), Err(UnknownBetError), "{text}");
+            assert_eq!(decode::<Bet>(&encode(text), 32), Err(DecodeError::Undecodable));
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct Dice {
 /// An error for a face outside 1 to 6.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not two dice: a face is a number from 1 to 6")]
-pub struct NotDice;
+pub struct DiceError;
 
 impl Dice {
     /// The number of ordered outcomes of two dice: 6 x 6.
@@ -93,10 +93,10 @@ impl fmt::Display for Dice {
 }
 
 impl TryFrom<(u8, u8)> for Dice {
-    type Error = NotDice;
+    type Error = DiceError;
 
-    fn try_from((first, second): (u8, u8)) -> Result<Self, NotDice> {
-        Self::new(first, second).ok_or(NotDice)
+    fn try_from((first, second): (u8, u8)) -> Result<Self, DiceError> {
+        Self::new(first, second).ok_or(DiceError)
     }
 }
 
@@ -137,7 +137,7 @@ pub enum Number {
 /// An error for a number that is invalid for this kind of bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a valid number for this bet")]
-pub struct NotNumber;
+pub struct NumberError;
 
 impl Number {
     /// All numbers, in ascending order.
@@ -214,23 +214,27 @@ impl fmt::Display for Number {
 }
 
 impl FromStr for Number {
-    type Err = NotNumber;
+    type Err = NumberError;
 
-    fn from_str(text: &str) -> Result<Self, NotNumber> {
-        Self::from_total(parse_canonical(text)?).ok_or(NotNumber)
+    fn from_str(text: &str) -> Result<Self, NumberError> {
+        Self::from_total(parse_canonical(text)?).ok_or(NumberError)
     }
 }
 
 /// Parses a number that has no sign and no leading zeros.
-fn parse_canonical(text: &str) -> Result<u8, NotNumber> {
-    if text.starts_with(['0', '+']) { Err(NotNumber) } else { text.parse().map_err(|_| NotNumber) }
+fn parse_canonical(text: &str) -> Result<u8, NumberError> {
+    if text.starts_with(['0', '+']) {
+        Err(NumberError)
+    } else {
+        text.parse().map_err(|_| NumberError)
+    }
 }
 
 impl TryFrom<u8> for Number {
-    type Error = NotNumber;
+    type Error = NumberError;
 
-    fn try_from(total: u8) -> Result<Self, NotNumber> {
-        Self::from_total(total).ok_or(NotNumber)
+    fn try_from(total: u8) -> Result<Self, NumberError> {
+        Self::from_total(total).ok_or(NumberError)
     }
 }
 
@@ -280,15 +284,15 @@ impl fmt::Display for HardNumber {
 }
 
 impl FromStr for HardNumber {
-    type Err = NotNumber;
+    type Err = NumberError;
 
-    fn from_str(text: &str) -> Result<Self, NotNumber> {
+    fn from_str(text: &str) -> Result<Self, NumberError> {
         match text {
             "4" => Ok(Self::Four),
             "6" => Ok(Self::Six),
             "8" => Ok(Self::Eight),
             "10" => Ok(Self::Ten),
-            _ => Err(NotNumber),
+            _ => Err(NumberError),
         }
     }
 }
@@ -322,11 +326,11 @@ macro_rules! choices {
         }
 
         impl FromStr for $name {
-            type Err = NotNumber;
+            type Err = NumberError;
 
-            fn from_str(text: &str) -> Result<Self, NotNumber> {
+            fn from_str(text: &str) -> Result<Self, NumberError> {
                 let choice = Self(parse_canonical(text)?);
-                if Self::ALL.contains(&choice) { Ok(choice) } else { Err(NotNumber) }
+                if Self::ALL.contains(&choice) { Ok(choice) } else { Err(NumberError) }
             }
         }
     )+};
@@ -402,12 +406,12 @@ impl fmt::Display for Faces {
 }
 
 impl FromStr for Faces {
-    type Err = NotNumber;
+    type Err = NumberError;
 
-    fn from_str(text: &str) -> Result<Self, NotNumber> {
-        let (low, high) = text.split_once('-').ok_or(NotNumber)?;
+    fn from_str(text: &str) -> Result<Self, NumberError> {
+        let (low, high) = text.split_once('-').ok_or(NumberError)?;
         let faces = Self { low: parse_canonical(low)?, high: parse_canonical(high)? };
-        if Self::ALL.contains(&faces) { Ok(faces) } else { Err(NotNumber) }
+        if Self::ALL.contains(&faces) { Ok(faces) } else { Err(NumberError) }
     }
 }
 
@@ -497,7 +501,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::wire::{Malformed, decode, encode};
+    use crate::wire::{DecodeError, decode, encode};
 
     fn dice(bytes: &[u8]) -> (u8, u8) {
         Dice::from_bytes(bytes.iter().copied()).faces()
@@ -540,8 +544,8 @@ mod tests {
         let thrown = Dice::new(3, 4).unwrap();
         assert_eq!(encode(&thrown), [3, 4]);
         assert_eq!(decode::<Dice>(&[3, 4], 2), Ok(thrown));
-        assert_eq!(decode::<Dice>(&[3, 7], 2), Err(Malformed::Undecodable));
-        assert_eq!(decode::<Dice>(&[0, 4], 2), Err(Malformed::Undecodable));
+        assert_eq!(decode::<Dice>(&[3, 7], 2), Err(DecodeError::Undecodable));
+        assert_eq!(decode::<Dice>(&[0, 4], 2), Err(DecodeError::Undecodable));
         assert_eq!((thrown.total(), thrown.is_hard(), thrown.number()), (7, false, None));
         assert_eq!(Dice::new(6, 6).unwrap().number(), None);
     }
@@ -556,14 +560,14 @@ mod tests {
         let hard: Vec<u8> = HardNumber::ALL.iter().map(|hard| hard.number().total()).collect();
         assert_eq!(hard, [4, 6, 8, 10]);
         for text in ["2", "12", "7", "04", "5"] {
-            assert_eq!(text.parse::<HardNumber>(), Err(NotNumber));
+            assert_eq!(text.parse::<HardNumber>(), Err(NumberError));
         }
-        assert_eq!(decode::<Number>(&[7], 1), Err(Malformed::Undecodable));
+        assert_eq!(decode::<Number>(&[7], 1), Err(DecodeError::Undecodable));
         let faces: Vec<_> = Faces::ALL.into_iter().map(|faces| std::format!("{faces}")).collect();
         assert_eq!(faces[..7], ["1-1", "1-2", "1-3", "1-4", "1-5", "1-6", "2-2"]);
         assert_eq!(faces[20], "6-6");
         for text in ["2-1", "0-1", "1-7", "1", "1-01", "1-1-1"] {
-            assert_eq!(text.parse::<Faces>(), Err(NotNumber), "{text}");
+            assert_eq!(text.parse::<Faces>(), Err(NumberError), "{text}");
         }
         let ways: u32 = Faces::ALL.into_iter().map(|faces| Rolls::faces(faces).ways()).sum();
         assert_eq!(ways, 36);

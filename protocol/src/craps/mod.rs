@@ -38,21 +38,24 @@ mod terms;
 #[cfg(test)]
 mod tests;
 
-pub use bet::{Bet, UnknownBet};
+pub use bet::{Bet, UnknownBetError};
 pub use call::Call;
 pub use chips::{Chips, Moment, Player, Round};
 pub use dice::{
-    Dice, Faces, FieldersChoice, HardNumber, HornNumber, NotDice, NotNumber, Number, RepeaterPlus,
-    Total,
+    Dice, DiceError, Faces, FieldersChoice, HardNumber, HornNumber, Number, NumberError,
+    RepeaterPlus, Total,
 };
 pub use pays::{
     Field, Fire, Hardways, Hops, Ladder, Muggsy, PerNumber, Props, Repeat, Rounding, Sides,
     TwiceAsHard, TwiceOn, Vig, VigWhen,
 };
-pub use ratio::{NotRatio, Ratio};
-pub use refusal::Refusal;
+pub use ratio::{Ratio, RatioError};
+pub use refusal::TableError;
 pub use result::{BetResult, MovedBet, RollResult};
-pub use rules::{Bar, Limit, Limits, OnComeOut, Rules, RulesRefusal, Stays};
+pub use rules::{Bar, Limit, Limits, OnComeOut, Rules, RulesError, Stays};
 pub use settle::{Moved, Outcome, Resolved, Settlement};
 pub(crate) use table::Timeouts;
 pub use table::{BetChoice, Phase, RollTicket, Seat, Table, TableEvent, Unseated};
+
+#[doc(hidden)]
+pub use crate::compat::names::craps::*;

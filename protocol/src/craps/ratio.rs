@@ -22,7 +22,7 @@ pub struct Ratio {
 /// An error from parsing a ratio.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a ratio in lowest terms: write it like 7:6, with numbers up to {}", Ratio::MAX_TERM)]
-pub struct NotRatio;
+pub struct RatioError;
 
 impl Ratio {
     /// Even money.
@@ -102,13 +102,13 @@ impl fmt::Display for Ratio {
 }
 
 impl FromStr for Ratio {
-    type Err = NotRatio;
+    type Err = RatioError;
 
-    fn from_str(text: &str) -> Result<Self, NotRatio> {
-        let (over, under) = text.split_once(':').ok_or(NotRatio)?;
-        let over = over.parse().map_err(|_| NotRatio)?;
-        let under = under.parse().map_err(|_| NotRatio)?;
-        Self::new(over, under).ok_or(NotRatio)
+    fn from_str(text: &str) -> Result<Self, RatioError> {
+        let (over, under) = text.split_once(':').ok_or(RatioError)?;
+        let over = over.parse().map_err(|_| RatioError)?;
+        let under = under.parse().map_err(|_| RatioError)?;
+        Self::new(over, under).ok_or(RatioError)
     }
 }
 
@@ -125,7 +125,7 @@ impl<'de> Deserialize<'de> for Ratio {
         let is_typed = deserializer.is_human_readable();
         let text = String::deserialize(deserializer)?;
         let read = if is_typed { spoken::ratio(&text) } else { text.parse().ok() };
-        read.ok_or_else(|| D::Error::custom(NotRatio))
+        read.ok_or_else(|| D::Error::custom(RatioError))
     }
 }
 
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!("9:5".parse(), Ok(Ratio::to(9, 5)));
         assert_eq!("0:1".parse(), Ok(Ratio::to(0, 1)));
         for text in ["18:10", "1:0", "0:0", "0:2", "9", "9:5:1", "9.5:1", "-1:1", "10001:1", ""] {
-            assert_eq!(text.parse::<Ratio>(), Err(NotRatio), "{text}");
+            assert_eq!(text.parse::<Ratio>(), Err(RatioError), "{text}");
         }
     }
 }

@@ -2,15 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Bet, Chips, Moment, Number, Round, RulesRefusal};
+use super::{Bet, Chips, Moment, Number, Round, RulesError};
 use crate::time::BlockTime;
 
 /// The reason a table refused an action. A refused action has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum Refusal {
+pub enum TableError {
     /// The house rules are invalid.
     #[error(transparent)]
-    Rules(RulesRefusal),
+    Rules(RulesError),
     /// A table cannot open with an empty bank.
     #[error("a table needs a bank: fund it when opening it")]
     EmptyBank,
@@ -216,8 +216,8 @@ pub enum Refusal {
     },
 }
 
-impl From<RulesRefusal> for Refusal {
-    fn from(refusal: RulesRefusal) -> Self {
+impl From<RulesError> for TableError {
+    fn from(refusal: RulesError) -> Self {
         Self::Rules(refusal)
     }
 }

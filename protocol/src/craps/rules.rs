@@ -163,7 +163,7 @@ pub struct Limits {
 
 /// The reason house rules are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum RulesRefusal {
+pub enum RulesError {
     /// The bet favours the player, or one of its payouts exceeds every published table with a
     /// known house edge.
     #[error(
@@ -255,36 +255,36 @@ impl Rules {
 
     /// Checks that every field is within its bounds and, unless
     /// [`allow_player_edge`](Self::allow_player_edge) is set, that no bet favours the player.
-    pub fn validate(&self) -> Result<(), RulesRefusal> {
+    pub fn validate(&self) -> Result<(), RulesError> {
         if let Some(bet) = self.sides.invalid_table() {
-            return Err(RulesRefusal::Table { bet });
+            return Err(RulesError::Table { bet });
         }
         let (over, under) = self.vig.rate.terms();
         if over > under {
-            return Err(RulesRefusal::Vig);
+            return Err(RulesError::Vig);
         }
         if let Some(bet) = Bet::all().find(|bet| !Terms::of(*bet, self, None).limit.is_valid()) {
-            return Err(RulesRefusal::Limit { bet });
+            return Err(RulesError::Limit { bet });
         }
         if let Some(bet) = self.too_generous().filter(|_| !self.allow_player_edge) {
-            return Err(RulesRefusal::PlayerEdge { bet });
+            return Err(RulesError::PlayerEdge { bet });
         }
         let caps = Number::ALL.iter().flat_map(|n| [*self.odds.on(*n), *self.dont_odds.on(*n)]);
         let expect = |holds: bool, refusal| if holds { Ok(()) } else { Err(refusal) };
         let mut odds = caps.map(Ratio::terms);
-        expect(odds.all(|(over, under)| over <= under * Self::MAX_ODDS), RulesRefusal::Odds)?;
+        expect(odds.all(|(over, under)| over <= under * Self::MAX_ODDS), RulesError::Odds)?;
         expect(
             (Self::MIN_WINDOW_BLOCKS..=Self::MAX_WINDOW_BLOCKS).contains(&self.window_blocks),
-            RulesRefusal::WindowBlocks,
+            RulesError::WindowBlocks,
         )?;
-        expect(self.window_ms <= Self::MAX_MILLIS, RulesRefusal::WindowMillis)?;
+        expect(self.window_ms <= Self::MAX_MILLIS, RulesError::WindowMillis)?;
         let shortest = self.window_ms.max(Self::MIN_SHOOTER_MILLIS);
         expect(
             (shortest..=Self::MAX_MILLIS).contains(&self.shooter_ms),
-            RulesRefusal::ShooterMillis,
+            RulesError::ShooterMillis,
         )?;
-        expect((1..=Self::MAX_SEATS).contains(&self.max_seats), RulesRefusal::Seats)?;
-        expect((1..=Self::MAX_BETS).contains(&self.max_bets), RulesRefusal::Bets)
+        expect((1..=Self::MAX_SEATS).contains(&self.max_seats), RulesError::Seats)?;
+        expect((1..=Self::MAX_BETS).contains(&self.max_bets), RulesError::Bets)
     }
 
     /// The first bet that may favour the player. Flat bets pay even money and odds pay true
@@ -417,7 +417,7 @@ mod tests {
     use crate::craps::HardNumber;
     use crate::wire::{decode, encode};
 
-    fn refused(change: impl FnOnce(&mut Rules)) -> Option<RulesRefusal> {
+    fn refused(change: impl FnOnce(&mut Rules)) -> Option<RulesError> {
         let mut rules = Rules::default();
         change(&mut rules);
         rules.validate().err()
@@ -433,7 +433,7 @@ mod tests {
     #[test]
     fn a_pay_table_with_a_player_edge_is_refused_by_the_name_of_its_bet() {
         let to = Ratio::to;
-        let edge = |bet| Some(RulesRefusal::PlayerEdge { bet });
+        let edge = |bet| Some(RulesError::PlayerEdge { bet });
         assert_eq!(
             refused(|r| r.field = Field { two: to(3, 1), twelve: to(3, 1), ..Field::default() }),
             None
@@ -458,31 +458,31 @@ mod tests {
 
     #[test]
     fn every_bound_is_checked() {
-        assert_eq!(refused(|r| r.window_blocks = 1), Some(RulesRefusal::WindowBlocks));
-        assert_eq!(refused(|r| r.window_blocks = 1001), Some(RulesRefusal::WindowBlocks));
-        assert_eq!(refused(|r| r.window_ms = 86_400_001), Some(RulesRefusal::WindowMillis));
+        assert_eq!(refused(|r| r.window_blocks = 1), Some(RulesError::WindowBlocks));
+        assert_eq!(refused(|r| r.window_blocks = 1001), Some(RulesError::WindowBlocks));
+        assert_eq!(refused(|r| r.window_ms = 86_400_001), Some(RulesError::WindowMillis));
         assert_eq!(refused(|r| r.window_ms = 0), None);
-        assert_eq!(refused(|r| r.shooter_ms = 19_999), Some(RulesRefusal::ShooterMillis));
-        assert_eq!(refused(|r| r.shooter_ms = u64::MAX), Some(RulesRefusal::ShooterMillis));
-        assert_eq!(refused(|r| r.max_seats = 0), Some(RulesRefusal::Seats));
-        assert_eq!(refused(|r| r.max_seats = 33), Some(RulesRefusal::Seats));
-        assert_eq!(refused(|r| r.max_bets = 0), Some(RulesRefusal::Bets));
-        assert_eq!(refused(|r| r.max_bets = 129), Some(RulesRefusal::Bets));
-        assert_eq!(refused(|r| r.odds.six_eight = Ratio::to(1001, 1)), Some(RulesRefusal::Odds));
+        assert_eq!(refused(|r| r.shooter_ms = 19_999), Some(RulesError::ShooterMillis));
+        assert_eq!(refused(|r| r.shooter_ms = u64::MAX), Some(RulesError::ShooterMillis));
+        assert_eq!(refused(|r| r.max_seats = 0), Some(RulesError::Seats));
+        assert_eq!(refused(|r| r.max_seats = 33), Some(RulesError::Seats));
+        assert_eq!(refused(|r| r.max_bets = 0), Some(RulesError::Bets));
+        assert_eq!(refused(|r| r.max_bets = 129), Some(RulesError::Bets));
+        assert_eq!(refused(|r| r.odds.six_eight = Ratio::to(1001, 1)), Some(RulesError::Odds));
         assert_eq!(refused(|r| r.dont_odds.four_ten = Ratio::to(100, 1)), None);
         assert_eq!(
             refused(|r| r.limits.line.min = Chips(0)),
-            Some(RulesRefusal::Limit { bet: Bet::Pass })
+            Some(RulesError::Limit { bet: Bet::Pass })
         );
         assert_eq!(
             refused(|r| r.limits.field = Limit { max: Chips(4), min: Chips(5), ..r.limits.field }),
-            Some(RulesRefusal::Limit { bet: Bet::Field })
+            Some(RulesError::Limit { bet: Bet::Field })
         );
     }
 
     #[test]
     fn what_may_favour_the_player_needs_allow_player_edge() {
-        let edge = |bet| Some(RulesRefusal::PlayerEdge { bet });
+        let edge = |bet| Some(RulesError::PlayerEdge { bet });
         assert_eq!(refused(|r| r.bar = Bar::None), edge(Bet::DontPass));
         assert_eq!(refused(|r| (r.bar, r.allow_player_edge) = (Bar::None, true)), None);
         assert_eq!(refused(|r| r.sides.all = Ratio::to(176, 1)), edge(Bet::All));
@@ -500,11 +500,11 @@ mod tests {
 
     #[test]
     fn pay_tables_have_bounds() {
-        let table = |bet| Some(RulesRefusal::Table { bet });
+        let table = |bet| Some(RulesError::Table { bet });
         assert_eq!(refused(|r| r.sides.fire.pays = Ladder::new(&[])), table(Bet::Fire));
         assert_eq!(refused(|r| r.sides.fire.pays = Ladder::new(&[(7, 1)])), table(Bet::Fire));
         let zero = |r: &mut Rules| r.sides.repeater_plus_3.times = 0;
         assert_eq!(refused(zero), table(Bet::RepeaterPlus(crate::craps::RepeaterPlus::ALL[2])));
-        assert_eq!(refused(|r| r.vig.rate = Ratio::to(2, 1)), Some(RulesRefusal::Vig));
+        assert_eq!(refused(|r| r.vig.rate = Ratio::to(2, 1)), Some(RulesError::Vig));
     }
 }

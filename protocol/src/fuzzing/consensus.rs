@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crate::block::{BlockHash, Height, View};
 use crate::choices::{Choices, Decisions};
-use crate::consensus::world::{World, key};
+use crate::consensus::cluster::{ConsensusCluster, key};
 use crate::consensus::{Message, Statement};
 use crate::time::BlockTime;
 use crate::wire::Hash;
@@ -32,36 +32,37 @@ pub fn consensus(bytes: &[u8]) {
     let has_twin = n >= 4 && choices.rarely(2);
     let twins: &[usize] = if has_twin { &[TWIN] } else { &[] };
     let choices = RefCell::new(choices);
-    let mut world = network(n, twins);
+    let mut cluster = network(n, twins);
     if n == 1 {
         // It waits for nothing else, and would make thousands of blocks in a minute.
-        world.disk = 5 * HOP;
+        cluster.disk = 5 * HOP;
     }
-    world.network = Box::new(|_, _, _, _| delay(&mut choices.borrow_mut()));
+    cluster.network = Box::new(|_, _, _, _| delay(&mut choices.borrow_mut()));
     for _ in 0..STEPS {
         if choices.borrow().is_over() {
             break;
         }
-        step(&mut world, &choices, n, has_twin);
+        step(&mut cluster, &choices, n, has_twin);
     }
-    world.network = Box::new(|_, _, _, _| Some(HOP));
-    let height = world.greatest_height();
-    let goes_on = world.run_until(RECOVERY_TIMEOUT, |world| world.least_height(twins) > height + 1);
-    world.assert_agreement(twins);
-    let accused: Vec<_> = world.accused.iter().collect();
+    cluster.network = Box::new(|_, _, _, _| Some(HOP));
+    let height = cluster.greatest_height();
+    let goes_on =
+        cluster.run_until(RECOVERY_TIMEOUT, |cluster| cluster.least_height(twins) > height + 1);
+    cluster.assert_agreement(twins);
+    let accused: Vec<_> = cluster.accused.iter().collect();
     assert!(accused.iter().all(|peer| has_twin && **peer == key(TWIN).peer()), "{accused:?}");
     assert!(goes_on, "nothing is decided above {height}");
 }
 
 /// Starts validators that use stand-in signatures: Ed25519 would take most of the time.
 #[cfg(feature = "simulation")]
-fn network<'a>(n: usize, twins: &[usize]) -> World<'a> {
-    World::signed(n, twins, 1, crate::hooks::Signatures::StandIn([7; 32]))
+fn network<'a>(n: usize, twins: &[usize]) -> ConsensusCluster<'a> {
+    ConsensusCluster::signed(n, twins, 1, crate::hooks::Signatures::StandIn([7; 32]))
 }
 
 #[cfg(not(feature = "simulation"))]
-fn network<'a>(n: usize, twins: &[usize]) -> World<'a> {
-    World::new(n, twins, 1)
+fn network<'a>(n: usize, twins: &[usize]) -> ConsensusCluster<'a> {
+    ConsensusCluster::new(n, twins, 1)
 }
 
 /// What becomes of one message.
@@ -76,49 +77,58 @@ fn delay(choices: &mut Choices<'_>) -> Option<Duration> {
     }
 }
 
-fn step(world: &mut World<'_>, choices: &RefCell<Choices<'_>>, n: usize, has_twin: bool) {
+fn step(
+    cluster: &mut ConsensusCluster<'_>,
+    choices: &RefCell<Choices<'_>>,
+    n: usize,
+    has_twin: bool,
+) {
     let kind = choices.borrow_mut().below(8);
     match kind {
         0..=2 => {
             let millis = choices.borrow_mut().pick(&[20, 5, 1, 100, 400, 1500]);
-            world.run(Duration::from_millis(millis));
+            cluster.run(Duration::from_millis(millis));
         }
         3 | 4 if has_twin => {
-            let (to, statement) = forged(world, &mut choices.borrow_mut(), n);
+            let (to, statement) = forged(cluster, &mut choices.borrow_mut(), n);
             if choices.borrow_mut().rarely(4) {
                 let others = choices.borrow_mut().index(3);
-                let forged = world.forged_certificate(TWIN, statement, others);
+                let forged = cluster.forged_certificate(TWIN, statement, others);
                 if let Some(certificate) = forged {
-                    world.hear(TWIN, to, Message::Certificate(certificate));
+                    cluster.hear(TWIN, to, Message::Certificate(certificate));
                 }
                 return;
             }
-            let vote = world.sign(TWIN, statement);
-            world.hear(TWIN, to, Message::Vote(vote));
+            let vote = cluster.sign(TWIN, statement);
+            cluster.hear(TWIN, to, Message::Vote(vote));
         }
         5 if !has_twin => {
             // At most f at a time lose their journals: of four or five, one, once.
             let slot = choices.borrow_mut().index(n);
-            if n >= 4 && world.wiped.is_none_or(|wiped| wiped == slot) && world.runs(slot) {
-                world.crash_and_wipe(slot, HOP);
+            if n >= 4 && cluster.wiped.is_none_or(|wiped| wiped == slot) && cluster.runs(slot) {
+                cluster.crash_and_wipe(slot, HOP);
             }
         }
         _ => {
             let slot = choices.borrow_mut().index(n);
             let pause = choices.borrow_mut().millis(1 << 10);
-            if world.runs(slot) {
-                world.crash(slot, pause);
+            if cluster.runs(slot) {
+                cluster.crash(slot, pause);
             }
         }
     }
 }
 
 /// A vote that the twin's owner signs, about a block that somebody has or nobody knows.
-fn forged(world: &World<'_>, choices: &mut Choices<'_>, n: usize) -> (usize, Statement) {
+fn forged(
+    cluster: &ConsensusCluster<'_>,
+    choices: &mut Choices<'_>,
+    n: usize,
+) -> (usize, Statement) {
     let to = 1 + choices.index(n - 1);
-    let around = world.greatest_view().0;
+    let around = cluster.greatest_view().0;
     let view = View((around + 2).saturating_sub(choices.below(6)));
-    let block = block(world, choices, n);
+    let block = block(cluster, choices, n);
     let statement = match choices.below(3) {
         0 => Statement::Notarize { view, block, time: BlockTime(choices.below(1 << 16)) },
         1 => Statement::Finalize { view, block },
@@ -127,17 +137,17 @@ fn forged(world: &World<'_>, choices: &mut Choices<'_>, n: usize) -> (usize, Sta
     (to, statement)
 }
 
-fn block(world: &World<'_>, choices: &mut Choices<'_>, n: usize) -> BlockHash {
+fn block(cluster: &ConsensusCluster<'_>, choices: &mut Choices<'_>, n: usize) -> BlockHash {
     let of = choices.index(n);
-    let proposed = world.proposals.len();
+    let proposed = cluster.proposals.len();
     match choices.below(4) {
         0 => Hash([7; 32]),
         1 => {
             let height = Height(1 + choices.below(8));
-            world.decided[of].get(&height).copied().unwrap_or_default()
+            cluster.decided[of].get(&height).copied().unwrap_or_default()
         }
         _ if proposed == 0 => Hash::default(),
-        _ => world.proposals[proposed - 1 - choices.index(proposed.min(8))],
+        _ => cluster.proposals[proposed - 1 - choices.index(proposed.min(8))],
     }
 }
 

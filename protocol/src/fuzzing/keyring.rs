@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use crate::block::ValidatorIndex;
 use crate::choices::{Choices, Decisions};
 use crate::identity::{Context, Epoch, PeerId};
-use crate::keyring::{Endorsed, Heard, Keyring, NetworkKey, NoRotation, Opened, StoredKeys};
+use crate::keyring::{Endorsed, Heard, Keyring, NetworkKey, Opened, RotationError, StoredKeys};
 use crate::rng::Rng;
 use crate::testing::keypair;
 use crate::time::Time;
@@ -21,7 +21,7 @@ const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
 /// What a node may hold of rotations that too few stand by.
 const MOST_PENDING: usize = 8;
 
-struct World {
+struct KeyringCluster {
     now: Time,
     rings: Vec<Keyring>,
     /// Everything that anybody ever said.
@@ -44,7 +44,7 @@ pub fn keyring(bytes: &[u8]) {
     let ring = |index| {
         Keyring::new(StoredKeys::of(first.clone()), keypair(index), CONTEXT, validators.clone(), 1)
     };
-    let mut world = World {
+    let mut cluster = KeyringCluster {
         now: Time::ZERO,
         rings: (0..MEMBERS).map(ring).collect(),
         said: Vec::new(),
@@ -55,14 +55,14 @@ pub fn keyring(bytes: &[u8]) {
         if choices.is_over() {
             break;
         }
-        world.step(&mut choices, &validators);
-        let most = world.rings.iter().map(|ring| ring.pending().count()).max();
+        cluster.step(&mut choices, &validators);
+        let most = cluster.rings.iter().map(|ring| ring.pending().count()).max();
         assert!(most <= Some(MOST_PENDING), "what waits is bounded");
     }
-    world.settle();
+    cluster.settle();
 }
 
-impl World {
+impl KeyringCluster {
     fn step(&mut self, choices: &mut Choices<'_>, validators: &[PeerId]) {
         let who = choices.index(MEMBERS);
         match choices.below(9) {
@@ -94,8 +94,8 @@ impl World {
                 assert_eq!(heard, Heard::Pending, "two must stand by it");
                 self.said.push(endorsed);
             }
-            Err(NoRotation::NotAValidator) => assert!(who >= VALIDATORS),
-            Err(NoRotation::Full) => {}
+            Err(RotationError::NotAValidator) => assert!(who >= VALIDATORS),
+            Err(RotationError::Full) => {}
             Err(reason) => panic!("{who} cannot make a key: {reason}"),
         }
     }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::choices::{Choices, Decisions};
 use crate::event::{Endpoint, LinkKind};
-use crate::mesh::world::{End, MTU, Wired, World, forged, peer, words};
+use crate::mesh::cluster::{End, MTU, MeshCluster, Wired, forged, peer, words};
 use crate::mesh::{Attempt, Input, Lane, Output, Serial};
 
 /// More steps make inputs slower and find nothing that fewer do not.
@@ -25,7 +25,7 @@ pub fn mesh(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let nodes = 2 + choices.index(3);
     let mut scene = Scene {
-        world: World::in_the_clear(nodes),
+        cluster: MeshCluster::in_the_clear(nodes),
         nodes,
         links: Vec::new(),
         hostile: BTreeSet::new(),
@@ -42,7 +42,7 @@ pub fn mesh(bytes: &[u8]) {
 }
 
 struct Scene {
-    world: World,
+    cluster: MeshCluster,
     nodes: usize,
     /// The near ends of all links that ever were.
     links: Vec<End>,
@@ -57,21 +57,21 @@ impl Scene {
     fn step(&mut self, choices: &mut Choices<'_>) {
         let node = choices.index(self.nodes);
         match choices.below(KINDS) {
-            0 => self.world.settle(),
+            0 => self.cluster.settle(),
             1 | 2 => {
                 for _ in 0..=choices.below(8) {
-                    let links = self.world.transit.len().max(1);
-                    self.world.step_at(choices.index(links));
+                    let links = self.cluster.transit.len().max(1);
+                    self.cluster.step_at(choices.index(links));
                 }
             }
             3 => {
                 let millis = choices.pick(&[300, 1, 20, 2_000, 16_000, 50_000]);
-                self.world.pass(Duration::from_millis(millis));
+                self.cluster.pass(Duration::from_millis(millis));
             }
             4 | 5 => self.connect(node, choices),
             6 => {
                 if let Some(end) = self.end_of_link(choices) {
-                    self.world.disconnect(end);
+                    self.cluster.disconnect(end);
                 }
             }
             7 | 8 => self.say(node, choices),
@@ -88,7 +88,7 @@ impl Scene {
         if self.links.len() < LINKS {
             let kind = choices.pick(&[LinkKind::Stream, LinkKind::Datagram]);
             let mtu = choices.pick(&[MTU, 256, 510, 65_535]);
-            let (near, _) = self.world.connect(node, other, kind, mtu);
+            let (near, _) = self.cluster.connect(node, other, kind, mtu);
             self.links.push(near);
         }
     }
@@ -99,7 +99,7 @@ impl Scene {
             return None;
         }
         let near = choices.pick(&self.links);
-        Some(if choices.rarely(2) { self.world.opposite[&near] } else { near })
+        Some(if choices.rarely(2) { self.cluster.opposite[&near] } else { near })
     }
 
     /// A node says something new to everybody, or something old again.
@@ -121,7 +121,7 @@ impl Scene {
         let (author_of, attempt) = (Some(peer(author)), Attempt(choices.below(2) as u8));
         let (author_of, from) = (author_of.filter(|_| !choices.rarely(4)), None);
         let input = Input::Broadcast { lane, author: author_of, serial, attempt, message, from };
-        self.world.input(author, input);
+        self.cluster.input(author, input);
     }
 
     fn tell(&mut self, choices: &mut Choices<'_>) {
@@ -130,16 +130,16 @@ impl Scene {
         let message = Bytes::from(alloc::vec![choices.byte(); length]);
         self.said.push(message.clone());
         let lane = choices.pick(&[Lane::Control, Lane::Votes, Lane::Sync]);
-        self.world.input(node, Input::Unicast { link, lane, message });
+        self.cluster.input(node, Input::Unicast { link, lane, message });
     }
 
     /// What an end hands to its driver does not leave any more, or does at last.
     fn stick(&mut self, choices: &mut Choices<'_>) {
         let Some(end) = self.end_of_link(choices) else { return };
-        if self.world.stuck.contains_key(&end) {
-            self.world.release(end);
-        } else if self.world.open.contains_key(&end) {
-            self.world.stuck.insert(end, 0);
+        if self.cluster.stuck.contains_key(&end) {
+            self.cluster.release(end);
+        } else if self.cluster.open.contains_key(&end) {
+            self.cluster.stuck.insert(end, 0);
         }
     }
 
@@ -147,14 +147,14 @@ impl Scene {
         let Some(end) = self.end_of_link(choices) else { return };
         self.hostile.insert(end.0);
         let packet = forged(choices, &self.said);
-        self.world.inject(end, packet);
+        self.cluster.inject(end, packet);
     }
 
     /// The wire loses, repeats or changes what is next for an end.
     fn interfere(&mut self, choices: &mut Choices<'_>) {
         let Some(end) = self.end_of_link(choices) else { return };
-        let from = self.world.opposite[&end].0;
-        let Some(queue) = self.world.transit.get_mut(&end) else { return };
+        let from = self.cluster.opposite[&end].0;
+        let Some(queue) = self.cluster.transit.get_mut(&end) else { return };
         match (choices.below(3), queue.front_mut()) {
             (0, Some(Wired::Frame(_))) => _ = queue.pop_front(),
             (1, Some(Wired::Frame(frame))) => {
@@ -190,21 +190,21 @@ impl Scene {
             6 => Input::Past { series: 0, below: choices.below(16) },
             _ => Input::Tick,
         };
-        self.world.input(node, input);
+        self.cluster.input(node, input);
     }
 
     /// Looks at what the meshes wanted since last looked.
     fn check(&mut self) {
         for node in 0..self.nodes {
-            for output in self.world.forget_of(node) {
+            for output in self.cluster.forget_of(node) {
                 self.judge(node, &output);
             }
         }
-        self.world.forget();
+        self.cluster.forget();
     }
 
     fn judge(&self, node: usize, output: &Output) {
-        let other = |link| self.world.opposite[&(node, link)].0;
+        let other = |link| self.cluster.opposite[&(node, link)].0;
         // Links are in the clear here: whoever changes a bit on the wire can pretend to be anybody.
         let is_proven = |link, who| {
             let other = other(link);
@@ -228,27 +228,27 @@ impl Scene {
 
     /// Those who are honest are linked with one another, and each says something.
     fn end(mut self) {
-        let stuck: Vec<End> = self.world.stuck.keys().copied().collect();
-        stuck.into_iter().for_each(|end| self.world.release(end));
-        let old: Vec<End> = self.world.open.keys().copied().collect();
-        old.into_iter().for_each(|end| self.world.disconnect(end));
+        let stuck: Vec<End> = self.cluster.stuck.keys().copied().collect();
+        stuck.into_iter().for_each(|end| self.cluster.release(end));
+        let old: Vec<End> = self.cluster.open.keys().copied().collect();
+        old.into_iter().for_each(|end| self.cluster.disconnect(end));
         let honest = (0..self.nodes).filter(|node| !self.hostile.contains(node));
         let honest: Vec<usize> = honest.collect();
         for (index, near) in honest.iter().enumerate() {
             for far in &honest[..index] {
-                self.world.join(*near, *far);
+                self.cluster.join(*near, *far);
             }
         }
-        self.world.pass(Duration::from_secs(20));
+        self.cluster.pass(Duration::from_secs(20));
         self.check();
         for author in &honest {
             for other in honest.iter().filter(|other| *other != author) {
-                assert!(self.world.meshes[*author].is_linked(peer(*other)));
+                assert!(self.cluster.meshes[*author].is_linked(peer(*other)));
             }
-            self.world.say(*author, 7, "in the end");
-            self.world.pass(Duration::from_secs(10));
+            self.cluster.say(*author, 7, "in the end");
+            self.cluster.pass(Duration::from_secs(10));
             for other in honest.iter().filter(|other| *other != author) {
-                let heard = self.world.read(*other);
+                let heard = self.cluster.read(*other);
                 assert!(heard.contains(&words(*author, "in the end")), "{other} hears {author}");
             }
         }

@@ -90,18 +90,18 @@ impl Target {
             files.map(|file| file.expect("the corpus can be read").path()).collect();
         paths.sort();
         for (index, bytes) in (self.seeds)().iter().enumerate() {
-            self.carry_out(&std::format!("its seed {index}"), bytes);
+            self.execute(&std::format!("its seed {index}"), bytes);
         }
         for path in &paths {
             let bytes = std::fs::read(path).expect("the corpus can be read");
-            self.carry_out(&path.display().to_string(), &bytes);
+            self.execute(&path.display().to_string(), &bytes);
         }
         assert!(!paths.is_empty(), "{} has no corpus", self.name);
         paths.len()
     }
 
     #[expect(clippy::print_stderr, reason = "the panic's message does not know the input")]
-    fn carry_out(&self, name: &str, bytes: &[u8]) {
+    fn execute(&self, name: &str, bytes: &[u8]) {
         if let Err(panic) = std::panic::catch_unwind(|| (self.body)(bytes)) {
             std::eprintln!("{} fails on {name}", self.name);
             std::panic::resume_unwind(panic);

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::chain::model::{Step, What, World};
+use crate::chain::model::{ChainModel, Step, What};
 use crate::choices::{Choices, Decisions};
 use crate::craps::Bet;
 
@@ -15,14 +15,14 @@ const STEPS: usize = 96;
 pub fn transactions(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let bets: Vec<Bet> = Bet::all().collect();
-    let mut world = World::new();
+    let mut model = ChainModel::new();
     for _ in 0..STEPS {
         if choices.is_over() {
             break;
         }
-        world.step(&step(&mut choices, &bets));
+        model.step(&step(&mut choices, &bets));
     }
-    world.finalize(0);
+    model.finalize(0);
 }
 
 const KINDS: u64 = 12;

@@ -14,13 +14,13 @@ use crate::block::Header;
 use crate::chain::{self, Body, Genesis, Operation, Part, SignedTransaction, Transaction};
 use crate::chain::{ValidatorCard, model as chains};
 use crate::chat::SignedLine;
-use crate::consensus::{self, Certified, world as machines};
+use crate::consensus::{self, Certified, cluster as machines};
 use crate::craps::{Bet, Rules, Table};
 use crate::identity::Address;
 use crate::journal::Entry;
 use crate::light::PushMessage;
-use crate::mesh::direct::{Parcel, world as letters};
-use crate::mesh::{PAYLOAD_BYTES, world as meshes};
+use crate::mesh::direct::{DirectMessage, cluster as direct};
+use crate::mesh::{PAYLOAD_BYTES, cluster as meshes};
 use crate::node::Packet;
 use crate::receipt::{Receipt, model as receipts};
 use crate::wire::limits::{GENESIS_BYTES, MESSAGE_BYTES, TRANSACTION_BYTES};
@@ -53,7 +53,7 @@ const KINDS: [fn(&[u8]); 29] = [
     |bytes| assert_canonical::<Malleable>(bytes, MESSAGE_BYTES),
     texts,
     meshes::packet,
-    |bytes| assert_canonical::<Parcel>(bytes, PAYLOAD_BYTES),
+    |bytes| assert_canonical::<DirectMessage>(bytes, PAYLOAD_BYTES),
     |bytes| assert_canonical::<SignedLine>(bytes, PAYLOAD_BYTES),
     bounds,
     |bytes| assert_canonical::<PushMessage>(bytes, PAYLOAD_BYTES),
@@ -133,9 +133,9 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     for choice in 0..12 {
         add(24, meshes::forged(&mut Choices::new(&[1, choice, 3, 1, 2, 3, 4]), &[]).to_vec());
     }
-    for parcel in post_parcels() {
-        add(25, encode(&parcel));
-        add(0, encode(&Packet::Letter(parcel)));
+    for direct_message in direct_messages() {
+        add(25, encode(&direct_message));
+        add(0, encode(&Packet::Letter(direct_message)));
     }
     let bounded = |length: u16| {
         let list = vec![9_u8; usize::from(length)];
@@ -149,9 +149,9 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
 }
 
 /// A letter of each kind.
-fn post_parcels() -> Vec<Parcel> {
-    let mut world = letters::World::line(2);
-    world.say(0, 1, "hello");
-    world.run(Duration::from_secs(1));
-    world.carried.into_iter().map(|(_, _, parcel)| parcel).collect()
+fn direct_messages() -> Vec<DirectMessage> {
+    let mut cluster = direct::DirectCluster::line(2);
+    cluster.say(0, 1, "hello");
+    cluster.run(Duration::from_secs(1));
+    cluster.carried.into_iter().map(|(_, _, direct_message)| direct_message).collect()
 }

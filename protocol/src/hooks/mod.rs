@@ -31,7 +31,7 @@ use core::any::Any;
 
 use serde::Serialize;
 
-use crate::identity::{BadSignature, Context, Domain, KeyCache, PeerId, Signature};
+use crate::identity::{Context, Domain, KeyCache, PeerId, Signature, SignatureError};
 use crate::wire::{Hash, limits};
 
 /// What a simulation changed about one node; by default nothing.
@@ -234,7 +234,7 @@ impl Hooks {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         peer.verify(domain, context, bytes, signature)
     }
 
@@ -247,7 +247,7 @@ impl Hooks {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         self.signatures.verify(peer, domain, context, bytes, signature)
     }
 
@@ -276,7 +276,7 @@ impl Hooks {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         if !self.is_strict() {
             return self.verify(peer, domain, context, bytes, signature);
         }

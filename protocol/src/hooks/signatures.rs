@@ -6,7 +6,7 @@ use core::fmt;
 use core::sync::atomic::{AtomicU64, Ordering};
 
 use crate::identity::{
-    BadSignature, Context, Domain, Keypair, PeerId, Signature, Simulated, stand_in,
+    Context, Domain, Keypair, PeerId, Signature, SignatureError, Simulated, stand_in,
 };
 
 /// How votes and transactions are signed and checked. Cards and sessions always use Ed25519.
@@ -85,7 +85,7 @@ impl Signatures {
         context: &Context,
         bytes: &[u8],
         signature: &Signature,
-    ) -> Result<(), BadSignature> {
+    ) -> Result<(), SignatureError> {
         let good = match self {
             Self::Strict => return peer.verify(domain, context, bytes, signature),
             Self::Remembered(verdicts) => {
@@ -99,7 +99,7 @@ impl Signatures {
                 stand_in(secret, peer, &domain.covers(context, bytes)) == *signature
             }
         };
-        if good { Ok(()) } else { Err(BadSignature) }
+        if good { Ok(()) } else { Err(SignatureError) }
     }
 }
 
@@ -180,7 +180,7 @@ mod tests {
                     check(keypair.peer(), Domain::Transaction, &CONTEXT, b"yes"),
                     check(keypair.peer(), Domain::Vote, &epoch, b"yes"),
                 ] {
-                    assert_eq!(wrong, Err(BadSignature), "{signatures:?}");
+                    assert_eq!(wrong, Err(SignatureError), "{signatures:?}");
                 }
             }
         }

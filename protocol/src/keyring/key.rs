@@ -13,7 +13,7 @@ use zeroize::Zeroize;
 use crate::block::Height;
 use crate::identity::NetworkId;
 use crate::rng::Rng;
-use crate::wire::{BadText, Hash, armor, encode, read_armored};
+use crate::wire::{ArmorError, Hash, armor, encode, read_armored};
 
 /// The size overhead of an envelope in bytes: key id, nonce, authentication tag and length prefix.
 pub(crate) const SEAL_BYTES: usize = 8 + 12 + 16 + 3;
@@ -142,9 +142,9 @@ impl fmt::Display for NetworkKey {
 }
 
 impl FromStr for NetworkKey {
-    type Err = BadText;
+    type Err = ArmorError;
 
-    fn from_str(text: &str) -> Result<Self, BadText> {
+    fn from_str(text: &str) -> Result<Self, ArmorError> {
         read_armored(PREFIX, text, ENCODED_BYTES)
     }
 }

@@ -12,7 +12,7 @@
 //! like a rotation that it missed, so refusing old proposals would split the network. Instead, a
 //! later proposal outranks an earlier one, and members that joined since are sent the key too.
 
-mod council;
+mod approvers;
 mod key;
 mod pairwise;
 mod rotation;
@@ -26,12 +26,12 @@ use core::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use council::Council;
+use approvers::Approvers;
 pub(crate) use key::SEAL_BYTES;
 use key::Sealer;
 pub use key::{Envelope, KeyId, NetworkKey};
-pub use rotation::{Endorsed, MEMBERS, NoKey};
-use rotation::{NotEndorsed, Rotation};
+pub use rotation::{Endorsed, MEMBERS, MemberKeyError};
+use rotation::{EndorsementError, Rotation};
 
 use crate::block::{Height, ValidatorIndex};
 #[doc(hidden)]
@@ -40,7 +40,10 @@ use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::Fault;
 use crate::rng::Rng;
 use crate::time::Time;
-use crate::wire::{Hash, List, Malformed, decode, encode};
+use crate::wire::{DecodeError, Hash, List, decode, encode};
+
+#[doc(hidden)]
+pub use crate::compat::names::keyring::*;
 
 /// How long messages under a superseded key are still accepted, so that those sent before the
 /// rotation reached everybody arrive.
@@ -106,7 +109,7 @@ impl StoredKeys {
     /// # Errors
     ///
     /// If the bytes are not a valid encoding.
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         decode(bytes, STORED_BYTES)
     }
 }
@@ -139,7 +142,7 @@ pub(crate) enum Heard {
 
 /// The reason why a rotation cannot be proposed or endorsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoRotation {
+pub enum RotationError {
     /// The network is not private.
     #[error("this network is not private: it has no key")]
     NotPrivate,
@@ -198,18 +201,18 @@ struct Held {
 #[derive(Debug)]
 pub(crate) struct Keyring {
     own: Keypair,
-    present: Council,
+    present: Approvers,
     /// Earlier epochs, newest first; at most [`FORMER`]. Their rotations may arrive late.
-    former: VecDeque<Council>,
+    former: VecDeque<Approvers>,
     /// Until then, endorsements of validators that left with the last epoch still count.
     handover_until: Time,
     /// When each present validator has its full burst of proposals again.
     proposers: BTreeMap<ValidatorIndex, Time>,
     /// Consecutive epochs that this node has not reached. It was sent their ends because it was
     /// offline while the key also changed, and so cannot read those epochs' blocks.
-    later: Vec<Council>,
+    later: Vec<Approvers>,
     /// The newest rotation that is not endorsed by the validators of any known epoch.
-    unjudged: Option<Endorsed>,
+    unverified: Option<Endorsed>,
     /// The newest first; at most [`KEYS`].
     held: Vec<Held>,
     /// The newest rotation that is in force, whether its key is known here or not.
@@ -237,12 +240,12 @@ impl Keyring {
             held: keys.into_vec().into_iter().enumerate().map(hold).collect(),
             newest: rotation,
             own,
-            present: Council { context, validators, needed: faults + 1 },
+            present: Approvers { context, validators, needed: faults + 1 },
             former: VecDeque::new(),
             handover_until: Time::ZERO,
             proposers: BTreeMap::new(),
             later: Vec::new(),
-            unjudged: None,
+            unverified: None,
             pending: BTreeMap::new(),
         }
     }
@@ -250,10 +253,10 @@ impl Keyring {
     /// Switches to the validators of a new epoch.
     pub(crate) fn enter_epoch(&mut self, epoch: Epoch, validators: Vec<PeerId>, faults: usize) {
         let context = Context { epoch, ..self.present.context };
-        let next = Council { context, validators, needed: faults + 1 };
+        let next = Approvers { context, validators, needed: faults + 1 };
         self.former.push_front(core::mem::replace(&mut self.present, next));
         self.former.truncate(FORMER);
-        self.later.retain(|council| council.context.epoch > epoch);
+        self.later.retain(|approvers| approvers.context.epoch > epoch);
         self.pending.clear();
         self.proposers.clear();
     }
@@ -276,12 +279,12 @@ impl Keyring {
 
     /// Stores `endorsed` if it is the missing rotation of the key in use. Returns whether it was.
     pub(crate) fn learn_members(&mut self, endorsed: &Endorsed) -> bool {
-        let mut councils = core::iter::once(&self.present).chain(&self.former);
+        let mut approver_sets = core::iter::once(&self.present).chain(&self.former);
         let is_of = |key| endorsed.rotation.is_of(key, self.present.context.network);
         let is_missing = self.lacks_members()
             && endorsed.is_in_order()
             && self.key().is_some_and(|key| key.version() == endorsed.rotation.version)
-            && councils.any(|council| council.has_endorsed(endorsed))
+            && approver_sets.any(|approvers| approvers.has_endorsed(endorsed))
             && self.key().is_some_and(is_of);
         if is_missing {
             self.newest = Some(endorsed.clone());
@@ -291,7 +294,7 @@ impl Keyring {
 
     /// The epoch whose end is needed to verify a rotation; `None` if none awaits verification.
     pub(crate) fn wants_end_of(&self) -> Option<Epoch> {
-        self.unjudged.as_ref()?;
+        self.unverified.as_ref()?;
         Some(self.later.last().unwrap_or(&self.present).context.epoch)
     }
 
@@ -302,19 +305,19 @@ impl Keyring {
 
     /// The context and validators of the last known epoch.
     pub(crate) fn last_known(&self) -> (Context, &[PeerId]) {
-        let council = self.later.last().unwrap_or(&self.present);
-        (council.context, &council.validators)
+        let approvers = self.later.last().unwrap_or(&self.present);
+        (approvers.context, &approvers.validators)
     }
 
     /// Learns the validators of the epoch after the last known one.
     pub(crate) fn learn_epoch(&mut self, epoch: Epoch, validators: Vec<PeerId>, faults: usize) {
         let context = Context { epoch, ..self.present.context };
-        self.later.push(Council { context, validators, needed: faults + 1 });
+        self.later.push(Approvers { context, validators, needed: faults + 1 });
     }
 
     /// Retries the rotation whose validators were unknown, in case they are known now.
     pub(crate) fn judge_again(&mut self, now: Time) -> Option<(Hash, Heard)> {
-        let endorsed = self.unjudged.take()?;
+        let endorsed = self.unverified.take()?;
         let heard = self.hear(now, &endorsed).ok()?;
         Some((endorsed.id(), heard))
     }
@@ -404,26 +407,26 @@ impl Keyring {
         rng: &mut Rng,
         members: &BTreeSet<PeerId>,
         listed_at: Height,
-    ) -> Result<(Endorsed, Heard), NoRotation> {
-        let key = self.key().ok_or(NoRotation::NotPrivate)?;
+    ) -> Result<(Endorsed, Heard), RotationError> {
+        let key = self.key().ok_or(RotationError::NotPrivate)?;
         if !self.present.validators.contains(&self.own.peer()) {
-            return Err(NoRotation::NotAValidator);
+            return Err(RotationError::NotAValidator);
         }
         if members.len() > MEMBERS {
-            return Err(NoRotation::TooManyMembers);
+            return Err(RotationError::TooManyMembers);
         }
         if !self.present.validators.iter().all(|validator| members.contains(validator)) {
-            return Err(NoRotation::LeavesOutValidator);
+            return Err(RotationError::LeavesOutValidator);
         }
         if self.pending.len() >= PENDING {
-            return Err(NoRotation::Full);
+            return Err(RotationError::Full);
         }
         let rivals: Vec<_> = self.pending.keys().filter_map(|id| self.pending_key(id)).collect();
         let mut draw = || {
             let mut next = key.next(rng, listed_at);
             rivals.iter().for_each(|rival| next.supersede(rival));
             let rotation = Rotation::make(&next, self.present.context.network, members);
-            rotation.map(Endorsed::new).map_err(|NoKey(peer)| NoRotation::NoKey(peer))
+            rotation.map(Endorsed::new).map_err(|MemberKeyError(peer)| RotationError::NoKey(peer))
         };
         let mut endorsed = draw()?;
         // Releases before 0.4.0 rank by id alone, and should choose the same key.
@@ -444,15 +447,19 @@ impl Keyring {
     }
 
     /// Verifies every copy in a pending rotation and endorses it. Returns it for broadcast.
-    pub(crate) fn endorse(&mut self, now: Time, id: Hash) -> Result<(Endorsed, Heard), NoRotation> {
+    pub(crate) fn endorse(
+        &mut self,
+        now: Time,
+        id: Hash,
+    ) -> Result<(Endorsed, Heard), RotationError> {
         let me = self.own.peer();
         let index = self.present.validators.iter().position(|validator| *validator == me);
-        let index = index.ok_or(NoRotation::NotAValidator)?;
-        let waiting = self.pending.get_mut(&id).ok_or(NoRotation::Unknown)?;
+        let index = index.ok_or(RotationError::NotAValidator)?;
+        let waiting = self.pending.get_mut(&id).ok_or(RotationError::Unknown)?;
         let network = self.present.context.network;
-        let key = waiting.rotation.open(&self.own, network).ok_or(NoRotation::Unsound)?;
+        let key = waiting.rotation.open(&self.own, network).ok_or(RotationError::Unsound)?;
         if !waiting.rotation.is_of(&key, network) {
-            return Err(NoRotation::Unsound);
+            return Err(RotationError::Unsound);
         }
         waiting.endorse(ValidatorIndex(index as u16), &self.own, &self.present.context);
         let endorsed = waiting.clone();
@@ -490,7 +497,7 @@ impl Keyring {
         match is_news {
             Ok(true) => {}
             Ok(false) => return Ok(Heard::Known),
-            Err(NotEndorsed) => {
+            Err(EndorsementError) => {
                 self.defer(received);
                 return Err(Fault::BadSignature);
             }
@@ -506,18 +513,18 @@ impl Keyring {
     /// Holds a rotation until its validators are known. It keeps a supplement that arrived earlier.
     fn defer(&mut self, received: &Endorsed) {
         let network = self.present.context.network;
-        let held = self.unjudged.as_ref().and_then(|it| it.split_supplement(&self.own, network));
+        let held = self.unverified.as_ref().and_then(|it| it.split_supplement(&self.own, network));
         if held.is_none_or(|(held, _)| held != *received) {
-            self.unjudged = Some(received.clone());
+            self.unverified = Some(received.clone());
         }
     }
 
     /// Like [`hear`](Self::hear), but an invalid rotation does not displace one that waits for
     /// the ends of epochs.
     pub(crate) fn hear_late(&mut self, now: Time, endorsed: &Endorsed) -> Option<Heard> {
-        let unjudged = self.unjudged.take();
+        let unverified = self.unverified.take();
         let heard = self.hear(now, endorsed);
-        self.unjudged = unjudged;
+        self.unverified = unverified;
         heard.ok()
     }
 
@@ -526,13 +533,15 @@ impl Keyring {
     /// After the handover only signers that still validate count. Otherwise a founder who was once
     /// the only validator could replace the key for ever, even after being excluded.
     fn needed_elsewhere(&self, now: Time, endorsed: &Endorsed) -> Option<usize> {
-        let has_authority = |(age, council): &(usize, &Council)| {
+        let has_authority = |(age, approvers): &(usize, &Approvers)| {
             *age == 0 && now < self.handover_until
-                || council.has_signers_in(&self.present, endorsed)
+                || approvers.has_signers_in(&self.present, endorsed)
         };
         let former = self.former.iter().enumerate().filter(has_authority).map(|(_, it)| it);
-        let mut councils = former.chain(&self.later);
-        councils.find(|council| council.has_endorsed(endorsed)).map(|council| council.needed)
+        let mut approver_sets = former.chain(&self.later);
+        approver_sets
+            .find(|approvers| approvers.has_endorsed(endorsed))
+            .map(|approvers| approvers.needed)
     }
 
     /// The rotation that introduced the newest key, for a member that was offline.

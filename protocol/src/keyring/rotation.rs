@@ -52,7 +52,7 @@ struct Copy {
 
 /// The error for a member whose identity is not a valid Ed25519 key, or has small order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NoKey(pub PeerId);
+pub struct MemberKeyError(pub PeerId);
 
 impl Rotation {
     /// Encrypts `key` to `members`, of which there may be at most [`MEMBERS`].
@@ -60,23 +60,23 @@ impl Rotation {
         key: &NetworkKey,
         network: NetworkId,
         members: &BTreeSet<PeerId>,
-    ) -> Result<Self, NoKey> {
+    ) -> Result<Self, MemberKeyError> {
         let Hash(bytes) = key.derive("bitcraps 2026 network key rotation", network);
         let secret = Zeroizing::new(bytes);
         let one_time = MontgomeryPoint::mul_base_clamped(*secret).to_bytes();
         let copies = members.iter().map(|member| {
-            let point = CompressedEdwardsY(member.0).decompress().ok_or(NoKey(*member))?;
+            let point = CompressedEdwardsY(member.0).decompress().ok_or(MemberKeyError(*member))?;
             let shared = point.to_montgomery().mul_clamped(*secret).to_bytes();
             let shared = Zeroizing::new(shared);
             let cipher = cipher(&shared, key.version(), &one_time, network, member);
             let mut sealed = *key.secret();
             let tag = cipher
-                .ok_or(NoKey(*member))?
+                .ok_or(MemberKeyError(*member))?
                 .encrypt_inout_detached(&Nonce::default(), &[], sealed.as_mut_slice().into())
                 .expect("thirty-two bytes are not too long for the cipher");
             Ok(Copy { member: *member, sealed, tag: tag.into() })
         });
-        let copies = copies.collect::<Result<Vec<Copy>, NoKey>>()?;
+        let copies = copies.collect::<Result<Vec<Copy>, MemberKeyError>>()?;
         let copies = List::new(copies).expect("the caller limits the members");
         Ok(Self { version: key.version(), one_time, copies })
     }
@@ -146,7 +146,7 @@ pub struct Endorsed {
 
 /// The error for an endorsement that is not signed by a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct NotEndorsed;
+pub(super) struct EndorsementError;
 
 impl Endorsed {
     /// Wraps a rotation without any endorsements.
@@ -232,16 +232,16 @@ impl Endorsed {
         other: &Self,
         validators: &[PeerId],
         context: &Context,
-    ) -> Result<bool, NotEndorsed> {
+    ) -> Result<bool, EndorsementError> {
         let known: BTreeSet<ValidatorIndex> = self.by().collect();
         let news = other.endorsements.iter().filter(|(index, _)| !known.contains(index));
         let news: Vec<(ValidatorIndex, Signature)> = news.copied().collect();
         let signed = encode(&self.id());
         for (index, signature) in &news {
-            let validator = validators.get(usize::from(index.0)).ok_or(NotEndorsed)?;
+            let validator = validators.get(usize::from(index.0)).ok_or(EndorsementError)?;
             validator
                 .verify(Domain::Rotation, context, &signed, signature)
-                .map_err(|_| NotEndorsed)?;
+                .map_err(|_| EndorsementError)?;
         }
         let is_news = !news.is_empty();
         self.merge(news);

@@ -86,7 +86,7 @@ fn unreadable_key_copies_are_not_endorsed() {
         let mut bad = Endorsed::new(rotation);
         bad.endorse(ValidatorIndex(0), &keypair(0), &CONTEXT);
         assert_eq!(other.hear(NOW, &bad), Ok(Heard::Pending));
-        assert_eq!(other.endorse(NOW, bad.id()).unwrap_err(), NoRotation::Unsound);
+        assert_eq!(other.endorse(NOW, bad.id()).unwrap_err(), RotationError::Unsound);
     }
 }
 
@@ -134,7 +134,7 @@ fn invalid_public_key_gets_no_copy() {
     for nobody in [PeerId(identity), PeerId([2; 32])] {
         all.insert(nobody);
         let outcome = ring(0).propose(NOW, &mut Rng::new([1; 32]), &all, Height(0));
-        assert_eq!(outcome.unwrap_err(), NoRotation::NoKey(nobody));
+        assert_eq!(outcome.unwrap_err(), RotationError::NoKey(nobody));
         all.remove(&nobody);
     }
 }

@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Found, Lack, LightAnswer, Subject, Trail};
+use super::{Found, HeaderChain, Query, Response, Unavailable};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
 use crate::consensus::branches::{
@@ -49,11 +49,11 @@ pub struct Follower {
 
 /// The result of verifying an acceptable response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Judged {
+pub enum Verified {
     /// The response proves this.
     Proven(Proven),
     /// The response proves nothing, but its sender may be honest.
-    Nothing(Lack),
+    Nothing(Unavailable),
 }
 
 /// The data that a response proves.
@@ -69,7 +69,7 @@ pub enum Proven {
 
 /// A response that no honest neighbour would send.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Lie {
+pub enum VerifyError {
     /// The proof is invalid; nothing else is known to be wrong.
     Unproven(Fault),
     /// Quorums signed conflicting statements, so the network cannot be trusted. Holds a
@@ -77,7 +77,7 @@ pub enum Lie {
     Contradiction(String),
 }
 
-impl Trail {
+impl HeaderChain {
     /// Whether each header extends the previous one and the finalization refers to the last. Does
     /// not verify signatures.
     fn is_linked(&self) -> bool {
@@ -133,10 +133,10 @@ impl Follower {
     /// # Errors
     ///
     /// If the milestone contradicts a verified epoch end.
-    pub fn expect_milestone(&mut self, milestone: Milestone) -> Result<(), Lie> {
+    pub fn expect_milestone(&mut self, milestone: Milestone) -> Result<(), VerifyError> {
         let mut closings = self.ends.iter().filter_map(Decided::as_end);
         if closings.any(|closing| milestone.contradicts(&closing)) {
-            return Err(Lie::Contradiction(milestone.contradiction()));
+            return Err(VerifyError::Contradiction(milestone.contradiction()));
         }
         self.milestone = Some(milestone);
         Ok(())
@@ -168,36 +168,36 @@ impl Follower {
     }
 
     /// The latest header with its finalization, from which a follower can resume.
-    pub fn newest(&self) -> Option<Trail> {
+    pub fn newest(&self) -> Option<HeaderChain> {
         let headers = List::new(alloc::vec![*self.tip()?]).ok()?;
-        Some(Trail { headers, finalization: self.finalization.clone()? })
+        Some(HeaderChain { headers, finalization: self.finalization.clone()? })
     }
 
     /// Serializes the state for [`resume`](Self::resume); `None` if there is no header yet.
     pub(crate) fn kept(&self) -> Option<Vec<u8>> {
-        let trail = self.newest()?;
+        let header_chain = self.newest()?;
         Some(match self.ends.is_empty() {
-            true => encode(&trail),
-            false => [&[KEPT_WITH_ENDS], &encode(&(&self.ends, &trail))[..]].concat(),
+            true => encode(&header_chain),
+            false => [&[KEPT_WITH_ENDS], &encode(&(&self.ends, &header_chain))[..]].concat(),
         })
     }
 
     /// Restores saved state, as far as it verifies.
     pub(crate) fn resume(&mut self, bytes: &[u8]) {
         let most = MOST_KEPT_BYTES;
-        let (ends, trail) = match bytes.strip_prefix(&[KEPT_WITH_ENDS]) {
-            Some(rest) => match decode::<(Vec<Decided>, Trail)>(rest, most) {
+        let (ends, header_chain) = match bytes.strip_prefix(&[KEPT_WITH_ENDS]) {
+            Some(rest) => match decode::<(Vec<Decided>, HeaderChain)>(rest, most) {
                 Ok(kept) => kept,
                 Err(_) => return,
             },
             None => match decode(bytes, most) {
-                Ok(trail) => (Vec::new(), trail),
+                Ok(header_chain) => (Vec::new(), header_chain),
                 Err(_) => return,
             },
         };
         if ends.into_iter().all(|end| self.cross(&end).is_ok()) {
             // If the trail is invalid, this node requests headers from its neighbours.
-            let _ = self.follow(&trail);
+            let _ = self.follow(&header_chain);
         }
     }
 
@@ -219,20 +219,20 @@ impl Follower {
     }
 
     /// Whether these are headers of a later epoch, whose validators are not known yet.
-    fn is_later(&self, trail: &Trail) -> bool {
+    fn is_later(&self, header_chain: &HeaderChain) -> bool {
         let is_later =
             |last: &Header| last.network == self.context.network && last.epoch > self.context.epoch;
-        trail.headers.last().is_some_and(is_later)
+        header_chain.headers.last().is_some_and(is_later)
     }
 
     /// Whether these are headers of a past epoch, which an honest but lagging neighbour may send.
-    fn is_earlier(&self, trail: &Trail) -> bool {
-        trail.headers.last().is_some_and(|last| last.epoch < self.context.epoch)
+    fn is_earlier(&self, header_chain: &HeaderChain) -> bool {
+        header_chain.headers.last().is_some_and(|last| last.epoch < self.context.epoch)
     }
 
     /// Verifies the current epoch's end, from any source, and advances to the next epoch.
-    fn cross(&mut self, end: &Decided) -> Result<(), Lie> {
-        let unproven = Lie::Unproven(Fault::BadCertificate);
+    fn cross(&mut self, end: &Decided) -> Result<(), VerifyError> {
+        let unproven = VerifyError::Unproven(Fault::BadCertificate);
         let closing = end.verify_end(&self.validators, &self.context).ok_or(unproven)?;
         let is_last = self.height() <= closing.height;
         let known = self.header(closing.height);
@@ -240,7 +240,7 @@ impl Follower {
             return Err(self.contradiction(&Header { height: closing.height, ..end.block.header }));
         }
         if let Some(milestone) = self.milestone.filter(|it| it.contradicts(&closing)) {
-            return Err(Lie::Contradiction(milestone.contradiction()));
+            return Err(VerifyError::Contradiction(milestone.contradiction()));
         }
         let context = Context { network: self.context.network, epoch: closing.epoch };
         let hooks = self.validators.hooks().clone();
@@ -267,34 +267,34 @@ impl Follower {
     /// # Errors
     ///
     /// If the trail is invalid or conflicts with known headers. The follower is unchanged.
-    pub fn follow(&mut self, trail: &Trail) -> Result<(), Lie> {
-        let unproven = Lie::Unproven(Fault::BadCertificate);
-        let last = *trail.headers.last().ok_or(unproven.clone())?;
+    pub fn follow(&mut self, header_chain: &HeaderChain) -> Result<(), VerifyError> {
+        let unproven = VerifyError::Unproven(Fault::BadCertificate);
+        let last = *header_chain.headers.last().ok_or(unproven.clone())?;
         let is_of_us = |header: &Header| {
             (header.network, header.epoch) == (self.context.network, self.context.epoch)
                 && header.commitments.validators == self.validators_hash
                 && !is_closing_header(header, self.ends.last())
         };
-        if !trail.headers.iter().all(is_of_us) || !trail.is_linked() {
+        if !header_chain.headers.iter().all(is_of_us) || !header_chain.is_linked() {
             return Err(unproven);
         }
         if self.tip().is_none_or(|tip| tip.hash() != last.hash()) {
             let verified =
-                trail.finalization.verify(&self.validators, &self.context, |_: &_| false);
+                header_chain.finalization.verify(&self.validators, &self.context, |_: &_| false);
             verified.map_err(|_| unproven)?;
         }
-        for header in trail.headers.iter() {
+        for header in header_chain.headers.iter() {
             self.compare(header)?;
         }
-        self.extend(trail);
+        self.extend(header_chain);
         Ok(())
     }
 
     /// Appends the verified headers that are above the tip.
-    fn extend(&mut self, trail: &Trail) {
+    fn extend(&mut self, header_chain: &HeaderChain) {
         let news: Vec<Header> = {
             let height = self.height();
-            trail.headers.iter().filter(|header| header.height > height).copied().collect()
+            header_chain.headers.iter().filter(|header| header.height > height).copied().collect()
         };
         let Some(first) = news.first() else { return };
         if first.height != self.height().next() {
@@ -306,7 +306,7 @@ impl Follower {
             }
             self.headers.push_back(header);
         }
-        self.finalization = Some(trail.finalization.clone());
+        self.finalization = Some(header_chain.finalization.clone());
     }
 
     /// The header at this height, if it is cached.
@@ -317,7 +317,7 @@ impl Follower {
     }
 
     /// Checks that a finalized header is consistent with the cached ones.
-    fn compare(&self, header: &Header) -> Result<(), Lie> {
+    fn compare(&self, header: &Header) -> Result<(), VerifyError> {
         let below = header.height.0.checked_sub(1).map(Height);
         let parent = below.and_then(|height| self.header(height));
         let fits = self.header(header.height).is_none_or(|known| known == header)
@@ -326,9 +326,9 @@ impl Follower {
         if fits { Ok(()) } else { Err(self.contradiction(header)) }
     }
 
-    fn contradiction(&self, header: &Header) -> Lie {
+    fn contradiction(&self, header: &Header) -> VerifyError {
         let own = self.tip().map_or(header.view, |tip| tip.view);
-        Lie::Contradiction(conflict_reason(&self.validators, own, header))
+        VerifyError::Contradiction(conflict_reason(&self.validators, own, header))
     }
 
     /// Whether a header, if it conflicts with the tip, is of a branch that a restore has replaced.
@@ -343,7 +343,11 @@ impl Follower {
 
     /// Checks that a block is not on a newer branch, or on any other if it `is_current`. It is verified
     /// only if it is, and never added.
-    pub(crate) fn check_branch(&self, decided: &Decided, is_current: bool) -> Result<(), Lie> {
+    pub(crate) fn check_branch(
+        &self,
+        decided: &Decided,
+        is_current: bool,
+    ) -> Result<(), VerifyError> {
         let header = &decided.block.header;
         if header.epoch != self.epoch()
             || !claims_finality(decided, &self.validators)
@@ -354,95 +358,100 @@ impl Follower {
         self.compare(header).map_err(|conflict| {
             match is_certified(decided, &self.validators, &self.context) {
                 true => conflict,
-                false => Lie::Unproven(Fault::BadCertificate),
+                false => VerifyError::Unproven(Fault::BadCertificate),
             }
         })
     }
 
     /// Fails if the validators have jumped in an earlier epoch, and so have lost this one.
-    fn check_earlier(&self, trail: &Trail) -> Result<(), Lie> {
+    fn check_earlier(&self, header_chain: &HeaderChain) -> Result<(), VerifyError> {
         let end_of = |epoch: Epoch| self.ends.get(usize::try_from(epoch.0).ok()?);
         let is_lost = || {
-            let last = trail.headers.last()?;
+            let last = header_chain.headers.last()?;
             let newest = end_of(last.epoch)?.block.header.view.max(self.tip()?.view);
             let start = end_of(naming_epoch(last.epoch)).filter(|_| is_jump(newest, last.view))?;
             let context = Context { epoch: last.epoch, ..self.context };
             let earlier = indispensable(start, &self.validators, &context)?;
-            let is_signed = trail.finalization.verify(&earlier, &context, |_: &_| false).is_ok();
-            Some(is_signed && trail.is_linked())
+            let is_signed =
+                header_chain.finalization.verify(&earlier, &context, |_: &_| false).is_ok();
+            Some(is_signed && header_chain.is_linked())
         };
         match is_lost() {
-            Some(true) => Err(Lie::Contradiction(RESTORED_GAME.into())),
+            Some(true) => Err(VerifyError::Contradiction(RESTORED_GAME.into())),
             Some(false) | None => Ok(()),
         }
     }
 
-    /// Verifies the response to a request for `subject`, in which this node reported height
+    /// Verifies the response to a request for `query`, in which this node reported height
     /// `least`. Valid headers in the response are added.
-    pub fn judge(
+    pub fn verify(
         &mut self,
-        subject: &Subject,
+        query: &Query,
         least: Height,
-        answer: LightAnswer,
-    ) -> Result<Judged, Lie> {
-        let LightAnswer { subject: of, trail, found } = answer;
-        let unproven = Err(Lie::Unproven(Fault::BadBlock));
-        if of != *subject {
+        answer: Response,
+    ) -> Result<Verified, VerifyError> {
+        let Response { subject: of, trail: header_chain, found } = answer;
+        let unproven = Err(VerifyError::Unproven(Fault::BadBlock));
+        if of != *query {
             return unproven;
         }
-        if let (Subject::Entry(StateKey::End(epoch)), Found::Entry(entry, _)) = (subject, &found)
+        if let (Query::Entry(StateKey::End(epoch)), Found::Entry(entry, _)) = (query, &found)
             && let StateEntry::End(end) = &**entry
             && *epoch == self.context.epoch
             && !self.is_superseded(&end.block.header)
         {
             self.cross(end)?;
         }
-        let last = match &trail {
-            Some(trail) if self.is_later(trail) || self.is_early() => {
+        let last = match &header_chain {
+            Some(header_chain) if self.is_later(header_chain) || self.is_early() => {
                 // If the claim is false, the end does not exist, and an honest neighbour proves
                 // it.
                 self.lacks_end = true;
                 None
             }
-            Some(trail) if self.is_earlier(trail) => {
-                self.check_earlier(trail)?;
+            Some(header_chain) if self.is_earlier(header_chain) => {
+                self.check_earlier(header_chain)?;
                 None
             }
-            Some(trail) if trail.headers.last().is_some_and(|it| self.is_abandoned(it)) => None,
-            Some(trail) => {
-                self.follow(trail)?;
-                trail.headers.last().copied()
+            Some(header_chain)
+                if header_chain.headers.last().is_some_and(|it| self.is_abandoned(it)) =>
+            {
+                None
+            }
+            Some(header_chain) => {
+                self.follow(header_chain)?;
+                header_chain.headers.last().copied()
             }
             None => None,
         };
         let newest = last.filter(|last| last.height >= least);
-        match (subject, found, newest) {
-            (_, Found::Nothing(lack), _) => Ok(Judged::Nothing(lack)),
-            (Subject::Headers, Found::Headers, None)
-            | (Subject::Entry(_), Found::Entry(..) | Found::Absent(_), None) => {
-                Ok(Judged::Nothing(Lack::Behind))
+        match (query, found, newest) {
+            (_, Found::Nothing(reason), _) => Ok(Verified::Nothing(reason)),
+            (Query::Headers, Found::Headers, None)
+            | (Query::Entry(_), Found::Entry(..) | Found::Absent(_), None) => {
+                Ok(Verified::Nothing(Unavailable::Behind))
             }
-            (Subject::Headers, Found::Headers, Some(header)) => {
-                Ok(Judged::Proven(Proven::Headers(Box::new(header))))
+            (Query::Headers, Found::Headers, Some(header)) => {
+                Ok(Verified::Proven(Proven::Headers(Box::new(header))))
             }
-            (Subject::Entry(key), Found::Entry(entry, proof), Some(header)) => {
+            (Query::Entry(key), Found::Entry(entry, proof), Some(header)) => {
                 let holds = proof.verify(&header.commitments.state, key, &entry);
                 let proven = Proven::Entry(Box::new(header), Some(entry));
-                if holds { Ok(Judged::Proven(proven)) } else { unproven }
+                if holds { Ok(Verified::Proven(proven)) } else { unproven }
             }
-            (Subject::Entry(key), Found::Absent(part), Some(header)) => {
+            (Query::Entry(key), Found::Absent(part), Some(header)) => {
                 let holds = part.lacks(key, &header.commitments.state);
                 if holds && *key == StateKey::End(self.context.epoch) {
                     self.lacks_end = false;
                 }
                 let proven = Proven::Entry(Box::new(header), None);
-                if holds { Ok(Judged::Proven(proven)) } else { unproven }
+                if holds { Ok(Verified::Proven(proven)) } else { unproven }
             }
-            (Subject::Receipt { table, round, player }, Found::Receipt(mut receipt), _) => {
+            (Query::Receipt { table, round, player }, Found::Receipt(mut receipt), _) => {
                 let asked = Asked { table: Some(*table), round: Some(*round), player: *player };
                 let Some(trust) = self.trust(receipt.header.epoch) else {
                     self.lacks_end = true;
-                    return Ok(Judged::Nothing(Lack::Behind));
+                    return Ok(Verified::Nothing(Unavailable::Behind));
                 };
                 let verdict = receipt.verify(trust, &asked);
                 let Ok(proven) = verdict.end else { return unproven };
@@ -450,16 +459,16 @@ impl Follower {
                     return unproven;
                 }
                 if self.is_abandoned(&proven.header) {
-                    return Ok(Judged::Nothing(Lack::Behind));
+                    return Ok(Verified::Nothing(Unavailable::Behind));
                 }
                 self.compare(&proven.header)?;
                 // Other verifiers may know only the genesis.
                 receipt.ends =
                     self.ends.iter().take(receipt.header.epoch.0 as usize).cloned().collect();
-                Ok(Judged::Proven(Proven::Receipt(receipt, proven)))
+                Ok(Verified::Proven(Proven::Receipt(receipt, proven)))
             }
             (
-                Subject::Headers | Subject::Entry(_) | Subject::Receipt { .. },
+                Query::Headers | Query::Entry(_) | Query::Receipt { .. },
                 Found::Headers | Found::Entry(..) | Found::Absent(_) | Found::Receipt(_),
                 _,
             ) => unproven,

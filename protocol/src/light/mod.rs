@@ -3,7 +3,7 @@
 //!
 //! The genesis lists the validators, a quorum's signatures on a header prove its state root, and a
 //! Merkle proof ties a state entry to that root. Neighbours therefore need not be trusted:
-//! [`Follower`] verifies each response ([`LightAnswer`]) to a request ([`Question`]) and detects
+//! [`Follower`] verifies each response ([`Response`]) to a request ([`Request`]) and detects
 //! false ones. It cannot detect withholding: a neighbour may know newer headers than it reveals.
 //! [`Recent`] holds the headers from which a full node responds. Instead of polling, a light node
 //! can send a [`Subscription`]; each [`Push`] is verified like a response.
@@ -14,9 +14,9 @@
 
 mod follower;
 mod push;
-mod reaction;
 mod recent;
 mod settlement;
+mod status;
 #[cfg(test)]
 mod tests;
 
@@ -33,28 +33,31 @@ use crate::identity::PeerId;
 use crate::receipt::Receipt;
 use crate::wire::List;
 
-pub use follower::{Follower, HEADERS, Judged, Lie, Proven};
+pub use follower::{Follower, HEADERS, Proven, Verified, VerifyError};
 pub use push::{DIRECTORY_ENTRIES, EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
 pub(crate) use push::{PUSHED_RECEIPTS, is_page_endpoint};
-pub use reaction::{Objection, Reaction, Reason, Settled};
 pub use recent::Recent;
 pub(crate) use settlement::Settlement;
+pub use status::{InclusionProver, Reason, RejectReason, SubmitStatus};
+
+#[doc(hidden)]
+pub use crate::compat::names::light::*;
 
 /// Maximum headers per response. A node that is further behind receives only the latest header.
-pub const TRAIL: usize = 64;
+pub const MAX_HEADERS: usize = 64;
 
 /// A light node's request to a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Question {
+pub struct Request {
     /// The height of the requester's latest header; 0 if it has none.
     pub above: Height,
     /// The requested data.
-    pub subject: Subject,
+    pub subject: Query,
 }
 
 /// The data that a light node requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Subject {
+pub enum Query {
     /// Only the latest headers.
     Headers,
     /// The entry with this key in the latest finalized state.
@@ -70,14 +73,14 @@ pub enum Subject {
     },
 }
 
-/// A full node's response to a [`Question`].
+/// A full node's response to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LightAnswer {
+pub struct Response {
     /// The subject of the request.
-    pub subject: Subject,
+    pub subject: Query,
     /// The headers above the requested height, or only the latest one. `None` if the node has just
     /// started or fetched a snapshot, and is waiting for the next block.
-    pub trail: Option<Trail>,
+    pub trail: Option<HeaderChain>,
     /// The result. State entries refer to the state after the trail's last block.
     pub found: Found,
 }
@@ -87,18 +90,18 @@ pub use crate::compat::light::Answer;
 
 /// A chain of consecutive headers, the last of which a quorum signed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trail {
+pub struct HeaderChain {
     /// The headers.
-    pub headers: List<Header, TRAIL>,
+    pub headers: List<Header, MAX_HEADERS>,
     /// The finalization of the last header.
     pub finalization: Finalization,
 }
 
-/// The result in a [`LightAnswer`].
+/// The result in a [`Response`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Found {
     /// No result, for this reason, which cannot be proven.
-    Nothing(Lack),
+    Nothing(Unavailable),
     /// The requested headers, which are in the trail.
     Headers,
     /// The entry with its Merkle proof.
@@ -111,7 +114,7 @@ pub enum Found {
 
 /// The reason a node has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Lack {
+pub enum Unavailable {
     /// It has just started, or is behind.
     Behind,
     /// The roll is not among its recent rolls.
@@ -126,7 +129,7 @@ pub enum Lack {
     TooLarge,
 }
 
-impl fmt::Display for Lack {
+impl fmt::Display for Unavailable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Behind => "no neighbour has caught up with this node: try again later",

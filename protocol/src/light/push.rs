@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::Trail;
+use super::HeaderChain;
 use crate::block::Height;
 use crate::chain::{Part, StateEntry, StateKey, StateProof, TableId};
 use crate::craps::Round;
@@ -17,7 +17,7 @@ use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::mesh::PAYLOAD_BYTES;
 use crate::receipt::Receipt;
-use crate::wire::{Hash, List, Malformed, decode, encode};
+use crate::wire::{DecodeError, Hash, List, decode, encode};
 
 /// The maximum number of state keys in a subscription.
 pub const SUBSCRIBED_KEYS: usize = 4;
@@ -75,7 +75,7 @@ pub struct Push {
     /// The number of earlier pushes of the subscription.
     pub sequence: u64,
     /// The headers, ending with that of the block.
-    pub trail: Trail,
+    pub trail: HeaderChain,
     /// One proof for each subscribed key, in the subscription's order.
     pub entries: List<EntryProof, SUBSCRIBED_KEYS>,
     /// The receipts of newly settled rolls, oldest first.
@@ -102,21 +102,21 @@ impl PushMessage {
     }
 
     /// Decodes a message from a peer. Returns `None` if it is another kind of packet.
-    pub fn decode(bytes: &[u8]) -> Option<Result<Self, Malformed>> {
+    pub fn decode(bytes: &[u8]) -> Option<Result<Self, DecodeError>> {
         bytes.strip_prefix(&[TAG]).map(|rest| decode(rest, PAYLOAD_BYTES))
     }
 
     /// Encodes a [`Push`] from its encoded fields, which many subscribers share.
     pub(crate) fn assemble(
         (id, sequence): (u64, u64),
-        trail: &[u8],
+        header_chain: &[u8],
         entries: &[Bytes],
         receipts: &[Bytes],
     ) -> Bytes {
         const PUSH_VARIANT: u8 = 2;
         let head = encode(&(TAG, PUSH_VARIANT, id, sequence));
         let counts = [entries, receipts].map(|list| encode(&list.len()));
-        let mut pieces: Vec<&[u8]> = Vec::from([&head[..], trail]);
+        let mut pieces: Vec<&[u8]> = Vec::from([&head[..], header_chain]);
         for (count, list) in counts.iter().zip([entries, receipts]) {
             pieces.push(count);
             pieces.extend(list.iter().map(|piece| &piece[..]));

@@ -2,7 +2,7 @@
 
 use alloc::collections::VecDeque;
 
-use super::{TRAIL, Trail};
+use super::{HeaderChain, MAX_HEADERS};
 use crate::block::{Header, Height};
 use crate::consensus::Finalization;
 use crate::wire::List;
@@ -24,7 +24,7 @@ impl Recent {
         if self.headers.back().is_some_and(|newest| newest.hash() != header.parent.hash) {
             self.headers.clear();
         }
-        if self.headers.len() == TRAIL {
+        if self.headers.len() == MAX_HEADERS {
             self.headers.pop_front();
         }
         self.headers.push_back(*header);
@@ -33,7 +33,7 @@ impl Recent {
 
     /// The headers above `height`, or only the latest if there are none or too many for one
     /// response.
-    pub fn above(&self, height: Height) -> Option<Trail> {
+    pub fn above(&self, height: Height) -> Option<HeaderChain> {
         let finalization = self.finalization.clone()?;
         let newest = *self.headers.back()?;
         // Each epoch has its own signers, so a trail must not span epochs.
@@ -42,6 +42,6 @@ impl Recent {
             self.headers.iter().filter(is_wanted).copied().collect();
         let follows = headers.first().is_some_and(|first| first.height == height.next());
         let headers = if follows { headers } else { alloc::vec![newest] };
-        Some(Trail { headers: List::new(headers).ok()?, finalization })
+        Some(HeaderChain { headers: List::new(headers).ok()?, finalization })
     }
 }

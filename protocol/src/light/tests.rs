@@ -11,10 +11,10 @@ use super::*;
 use crate::chain::PartId;
 use crate::craps::Chips;
 use crate::event::{Action, Notice};
-use crate::fuzzing::light::world as model;
+use crate::fuzzing::light::cluster as model;
 use crate::ledger::Account;
 use crate::link::{Fault, LinkId};
-use crate::node::{LightOutput, NoProof, Packet, Status};
+use crate::node::{LightOutput, Packet, QueryError, Status};
 use crate::receipt::model::{Net, keypair};
 use crate::testing::TABLE;
 use crate::wire::Hash;
@@ -23,39 +23,39 @@ mod peers;
 
 const STRANGER: u16 = 77;
 
-fn account(index: u16) -> Subject {
-    Subject::Entry(StateKey::Account(keypair(index).peer()))
+fn account(index: u16) -> Query {
+    Query::Entry(StateKey::Account(keypair(index).peer()))
 }
 
 /// What an honest full node with this chain answers.
-fn answer(net: &Net, question: Question) -> LightAnswer {
-    let found = match question.subject {
-        Subject::Receipt { table, round, player } => {
+fn answer(net: &Net, request: Request) -> Response {
+    let found = match request.subject {
+        Query::Receipt { table, round, player } => {
             let receipt = net.rolls.material(table, round).and_then(|it| it.receipt(player));
             receipt.map_or_else(|none| Found::Nothing(none.into()), |it| Found::Receipt(it.into()))
         }
-        subject @ (Subject::Headers | Subject::Entry(_)) => {
-            model::found(net.ledger.state(), &subject).unwrap()
+        query @ (Query::Headers | Query::Entry(_)) => {
+            model::found(net.ledger.state(), &query).unwrap()
         }
     };
-    model::answer(&model::recent(net), question, found)
+    model::answer(&model::recent(net), request, found)
 }
 
-fn judge(follower: &mut Follower, net: &Net, subject: Subject) -> Result<Judged, Lie> {
+fn judge(follower: &mut Follower, net: &Net, query: Query) -> Result<Verified, VerifyError> {
     let least = follower.height();
-    let given = answer(net, Question { above: least, subject });
-    follower.judge(&subject, least, given)
+    let given = answer(net, Request { above: least, subject: query });
+    follower.verify(&query, least, given)
 }
 
-fn proven(judged: Result<Judged, Lie>) -> Proven {
-    match judged {
-        Ok(Judged::Proven(proven)) => proven,
+fn proven(verified: Result<Verified, VerifyError>) -> Proven {
+    match verified {
+        Ok(Verified::Proven(proven)) => proven,
         other => panic!("{other:?}"),
     }
 }
 
-fn balance(judged: Result<Judged, Lie>) -> Option<Chips> {
-    match proven(judged) {
+fn balance(verified: Result<Verified, VerifyError>) -> Option<Chips> {
+    match proven(verified) {
         Proven::Entry(_, entry) => entry.map(|entry| match *entry {
             StateEntry::Account(account) => account.balance,
             other => panic!("{other:?}"),
@@ -64,7 +64,7 @@ fn balance(judged: Result<Judged, Lie>) -> Option<Chips> {
     }
 }
 
-const UNPROVEN: Result<Judged, Lie> = Err(Lie::Unproven(Fault::BadBlock));
+const UNPROVEN: Result<Verified, VerifyError> = Err(VerifyError::Unproven(Fault::BadBlock));
 
 #[test]
 fn proofs_verify_from_the_genesis() {
@@ -78,39 +78,39 @@ fn proofs_verify_from_the_genesis() {
     assert_eq!(balance(judge(&mut follower, &net, account(2))), Some(state(&net, 2).balance));
     assert_eq!(follower.tip().unwrap().hash(), net.ledger.tip.hash, "an answer brings its headers");
 
-    let table = proven(judge(&mut follower, &net, Subject::Entry(StateKey::Table(TABLE))));
+    let table = proven(judge(&mut follower, &net, Query::Entry(StateKey::Table(TABLE))));
     let entry = net.ledger.state().table(TABLE).unwrap().clone();
     let header = Box::new(*follower.tip().unwrap());
     assert_eq!(table, Proven::Entry(header, Some(Box::new(StateEntry::Table(Box::new(entry))))));
 
     let player = Some(net.ledger.players[2].peer());
-    let subject = Subject::Receipt { table: TABLE, round, player };
-    let Proven::Receipt(receipt, shown) = proven(judge(&mut follower, &net, subject)) else {
+    let query = Query::Receipt { table: TABLE, round, player };
+    let Proven::Receipt(receipt, shown) = proven(judge(&mut follower, &net, query)) else {
         panic!("a receipt was asked for")
     };
     assert_eq!((*receipt, shown.player), (net.receipt(round, Some(2)), player));
-    let unknown = Subject::Receipt { table: TABLE, round: Round(99), player };
-    assert_eq!(judge(&mut follower, &net, unknown), Ok(Judged::Nothing(Lack::Unknown)));
+    let unknown = Query::Receipt { table: TABLE, round: Round(99), player };
+    assert_eq!(judge(&mut follower, &net, unknown), Ok(Verified::Nothing(Unavailable::Unknown)));
 }
 
 #[test]
 fn a_proof_that_is_bent_in_any_way_is_found_out() {
     let mut net = Net::new(4, "light");
     net.roll();
-    let subject = account(1);
-    let honest = answer(&net, Question { above: Height(0), subject });
-    let stranger = answer(&net, Question { above: Height(0), subject: account(STRANGER) });
-    let other = answer(&net, Question { above: Height(0), subject: account(2) });
+    let query = account(1);
+    let honest = answer(&net, Request { above: Height(0), subject: query });
+    let stranger = answer(&net, Request { above: Height(0), subject: account(STRANGER) });
+    let other = answer(&net, Request { above: Height(0), subject: account(2) });
     let (Found::Entry(entry, proof), Found::Entry(_, others)) = (&honest.found, &other.found)
     else {
         panic!("both have accounts")
     };
     let richer = Box::new(StateEntry::Account(Account::holding(Chips(1_000_000))));
-    let with = |found: Found| LightAnswer { found, ..honest.clone() };
+    let with = |found: Found| Response { found, ..honest.clone() };
     let absent = net.ledger.state().part(PartId::holding(&StateKey::Meta), 0).unwrap();
     let own = PartId::holding(&StateKey::Account(keypair(1).peer()));
     let present = net.ledger.state().part(own, 0).unwrap();
-    for lie in [
+    for forgery in [
         with(Found::Entry(richer, proof.clone())),
         with(Found::Entry(entry.clone(), others.clone())),
         with(other.found.clone()),
@@ -121,7 +121,7 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
         other.clone(),
     ] {
         let mut follower = Follower::new(net.ledger.genesis.clone());
-        assert_eq!(follower.judge(&subject, Height(0), lie.clone()), UNPROVEN, "{lie:?}");
+        assert_eq!(follower.verify(&query, Height(0), forgery.clone()), UNPROVEN, "{forgery:?}");
     }
     // A proof against a state that nobody signed, and none at all.
     let mut before = Net::new(4, "light");
@@ -136,16 +136,16 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
     );
     before.advance();
     let mut follower = Follower::new(net.ledger.genesis.clone());
-    let unsigned = answer(&before, Question { above: Height(0), subject });
+    let unsigned = answer(&before, Request { above: Height(0), subject: query });
     assert_eq!(unsigned.trail, None);
-    let behind = Ok(Judged::Nothing(Lack::Behind));
-    assert_eq!(follower.judge(&subject, Height(0), unsigned), behind);
+    let behind = Ok(Verified::Nothing(Unavailable::Behind));
+    assert_eq!(follower.verify(&query, Height(0), unsigned), behind);
     // What was true once, to somebody who knows better.
-    follower.judge(&subject, Height(0), honest.clone()).unwrap();
+    follower.verify(&query, Height(0), honest.clone()).unwrap();
     net.roll();
-    assert!(balance(judge(&mut follower, &net, subject)).is_some());
+    assert!(balance(judge(&mut follower, &net, query)).is_some());
     let least = follower.height();
-    assert_eq!(follower.judge(&subject, least, honest), behind);
+    assert_eq!(follower.verify(&query, least, honest), behind);
     assert_eq!(follower.height(), least);
 }
 
@@ -157,39 +157,39 @@ fn headers_hold_only_with_a_quorum_of_the_genesis_validators() {
     }
     let good = model::recent(&net).above(Height(0)).unwrap();
     let (headers, last) = (good.headers.to_vec(), *good.headers.last().unwrap());
-    let trail = |headers: Vec<Header>, finalization: &Finalization| Trail {
+    let header_chain = |headers: Vec<Header>, finalization: &Finalization| HeaderChain {
         headers: List::new(headers).unwrap(),
         finalization: finalization.clone(),
     };
     let bent = |change: &dyn Fn(&mut Header)| {
         let mut header = last;
         change(&mut header);
-        trail(vec![header], &net.sign(&header))
+        header_chain(vec![header], &net.sign(&header))
     };
     let mut richer = last;
     richer.commitments.state = Hash::default();
     let stranger = Net::new(4, "other");
     let bad = [
-        trail(Vec::new(), &good.finalization),
-        trail(vec![richer], &good.finalization),
-        trail(headers[1..].iter().rev().copied().collect(), &good.finalization),
-        trail(vec![headers[0], last], &good.finalization),
-        trail(vec![last], &net.sign_with(&last, 2)),
-        trail(vec![last], &stranger.sign(&last)),
+        header_chain(Vec::new(), &good.finalization),
+        header_chain(vec![richer], &good.finalization),
+        header_chain(headers[1..].iter().rev().copied().collect(), &good.finalization),
+        header_chain(vec![headers[0], last], &good.finalization),
+        header_chain(vec![last], &net.sign_with(&last, 2)),
+        header_chain(vec![last], &stranger.sign(&last)),
         bent(&|header| header.epoch.0 = 1),
         bent(&|header| header.commitments.validators = Hash::default()),
         bent(&|header| header.network = stranger.ledger.genesis.network()),
     ];
     for bad in bad {
         let mut follower = Follower::new(net.ledger.genesis.clone());
-        let unproven = Err(Lie::Unproven(Fault::BadCertificate));
+        let unproven = Err(VerifyError::Unproven(Fault::BadCertificate));
         assert_eq!(follower.follow(&bad), unproven, "{bad:?}");
         assert_eq!((follower.height(), follower.newest()), (Height(0), None));
     }
     let mut follower = Follower::new(net.ledger.genesis.clone());
     assert_eq!(follower.follow(&good), Ok(()));
     assert_eq!(follower.height(), last.height);
-    assert_eq!(follower.newest(), Some(trail(vec![last], &good.finalization)));
+    assert_eq!(follower.newest(), Some(header_chain(vec![last], &good.finalization)));
 }
 
 #[test]
@@ -203,54 +203,54 @@ fn lagging_follower_gets_only_the_newest_header() {
     }
     assert_eq!(follower.header(Height(10)), None);
     assert_eq!(follower.header(Height(11)).unwrap().height, Height(11));
-    let trail = model::recent(&net).above(late.height()).unwrap();
-    assert_eq!(trail.headers.len(), 1);
-    late.follow(&trail).unwrap();
+    let header_chain = model::recent(&net).above(late.height()).unwrap();
+    assert_eq!(header_chain.headers.len(), 1);
+    late.follow(&header_chain).unwrap();
     assert_eq!(late.tip(), follower.tip());
 }
 
 /// What a neighbour makes of its answer.
-type Bend = fn(LightAnswer) -> LightAnswer;
+type Bend = fn(Response) -> Response;
 
-fn honestly(answer: LightAnswer) -> LightAnswer {
+fn honestly(answer: Response) -> Response {
     answer
 }
 
 /// Says that somebody is rich.
-fn enriching(answer: LightAnswer) -> LightAnswer {
+fn enriching(answer: Response) -> Response {
     let found = match answer.found {
         Found::Entry(_, proof) => {
             Found::Entry(Box::new(StateEntry::Account(Account::holding(Chips(1_000_000)))), proof)
         }
         other => other,
     };
-    LightAnswer { found, ..answer }
+    Response { found, ..answer }
 }
 
 /// A light node, and full ones that answer every question.
-struct World {
+struct LightFixture {
     net: Net,
-    light: model::World,
+    light: model::LightCluster,
     bends: BTreeMap<LinkId, Bend>,
-    questions: usize,
+    requests: usize,
 }
 
-impl World {
+impl LightFixture {
     fn new(bends: &[Bend]) -> Self {
         let mut net = Net::new(4, "light");
         net.advance();
-        let mut light = model::World::new(net.ledger.genesis.clone(), None);
+        let mut light = model::LightCluster::new(net.ledger.genesis.clone(), None);
         let bends = bends.iter().map(|bend| (light.link(), *bend)).collect();
-        let mut world = Self { net, light, bends, questions: 0 };
-        world.settle();
-        world
+        let mut fixture = Self { net, light, bends, requests: 0 };
+        fixture.settle();
+        fixture
     }
 
     /// Answers everything that was asked.
     fn settle(&mut self) {
-        while let Some((link, question)) = self.light.asked.pop_front() {
-            self.questions += 1;
-            let answer = self.bends[&link](answer(&self.net, question));
+        while let Some((link, request)) = self.light.asked.pop_front() {
+            self.requests += 1;
+            let answer = self.bends[&link](answer(&self.net, request));
             self.light.tell(link, Packet::Light(answer).encode());
         }
     }
@@ -266,12 +266,12 @@ impl World {
         self.light.light.status()
     }
 
-    fn ask(&mut self, subject: Subject) -> Vec<Result<Proven, NoProof>> {
-        let id = self.light.ask(subject).unwrap();
+    fn ask(&mut self, query: Query) -> Vec<Result<Proven, QueryError>> {
+        let id = self.light.ask(query).unwrap();
         self.settle();
         self.pass(Duration::from_secs(30));
         let answers = self.light.said.drain(..).filter_map(|action| match action {
-            LightOutput::Answer { question, answer } if question == id => Some(answer),
+            LightOutput::Answer { question: request, answer } if request == id => Some(answer),
             _ => None,
         });
         answers.collect()
@@ -280,68 +280,71 @@ impl World {
 
 #[test]
 fn idle_light_node_polls_with_backoff() {
-    let mut world = World::new(&[honestly, honestly]);
-    assert_eq!(world.status().height, world.net.ledger.tip.slot.height);
-    assert_eq!(world.status().state_root, world.net.ledger.state().root());
-    world.net.advance();
-    world.pass(Duration::from_secs(2));
-    assert_eq!(world.status().block, world.net.ledger.tip.hash);
-    world.pass(Duration::from_secs(100));
-    let before = world.questions;
-    world.pass(Duration::from_secs(160));
-    assert!(world.questions - before <= 10, "{} questions", world.questions - before);
+    let mut fixture = LightFixture::new(&[honestly, honestly]);
+    assert_eq!(fixture.status().height, fixture.net.ledger.tip.slot.height);
+    assert_eq!(fixture.status().state_root, fixture.net.ledger.state().root());
+    fixture.net.advance();
+    fixture.pass(Duration::from_secs(2));
+    assert_eq!(fixture.status().block, fixture.net.ledger.tip.hash);
+    fixture.pass(Duration::from_secs(100));
+    let before = fixture.requests;
+    fixture.pass(Duration::from_secs(160));
+    assert!(fixture.requests - before <= 10, "{} questions", fixture.requests - before);
 }
 
 #[test]
 fn a_liar_loses_its_link_and_another_neighbour_proves_the_truth() {
-    let mut world = World::new(&[enriching, honestly]);
-    let truth = world.net.ledger.state().account(&keypair(2).peer()).unwrap();
-    let header = Box::new(*world.light.light.follower().tip().unwrap());
+    let mut fixture = LightFixture::new(&[enriching, honestly]);
+    let truth = fixture.net.ledger.state().account(&keypair(2).peer()).unwrap();
+    let header = Box::new(*fixture.light.light.follower().tip().unwrap());
     let entry = Some(Box::new(StateEntry::Account(truth)));
-    let id = world.light.ask(account(2)).unwrap();
-    world.settle();
+    let id = fixture.light.ask(account(2)).unwrap();
+    fixture.settle();
     let closed =
         |it: &LightOutput| matches!(it, LightOutput::Action(Action::Close { link: LinkId(1), .. }));
-    assert!(world.light.said.iter().any(closed));
+    assert!(fixture.light.said.iter().any(closed));
     let blamed = |it: &LightOutput| match it {
         LightOutput::Action(Action::Notify(Notice::Misbehaved { link, fault, .. })) => {
             (*link, *fault) == (LinkId(1), Fault::BadBlock)
         }
         _ => false,
     };
-    assert!(world.light.said.iter().any(blamed));
+    assert!(fixture.light.said.iter().any(blamed));
     let answer = Ok(Proven::Entry(header, entry));
-    assert!(world.light.said.contains(&LightOutput::Answer { question: id, answer }));
+    assert!(fixture.light.said.contains(&LightOutput::Answer { question: id, answer }));
 }
 
 #[test]
 fn query_fails_without_an_honest_peer() {
-    let mut world = World::new(&[enriching]);
-    assert_eq!(world.ask(account(2)), [Err(NoProof::Lied)]);
-    let mut world = World::new(&[]);
-    assert_eq!(world.ask(account(2)), [Err(NoProof::NoNeighbour)]);
-    let mut world = World::new(&[|answer| LightAnswer { trail: None, ..answer }]);
-    assert_eq!(world.ask(account(2)), [Err(NoProof::Lack(Lack::Behind))]);
+    let mut fixture = LightFixture::new(&[enriching]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::Lied)]);
+    let mut fixture = LightFixture::new(&[]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::NoNeighbour)]);
+    let mut fixture = LightFixture::new(&[|answer| Response { trail: None, ..answer }]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::Lack(Unavailable::Behind))]);
     // What comes to another question is no answer, and no lie.
-    let mut world = World::new(&[|answer| LightAnswer { subject: account(1), ..answer }]);
-    assert_eq!(world.ask(account(2)), [Err(NoProof::TooSlow)]);
+    let mut fixture = LightFixture::new(&[|answer| Response { subject: account(1), ..answer }]);
+    assert_eq!(fixture.ask(account(2)), [Err(QueryError::TooSlow)]);
 }
 
 #[test]
 fn restart_verifies_and_resumes_stored_headers() {
-    let world = World::new(&[honestly]);
-    let kept = world.light.said.iter().rev().find_map(|action| match action {
+    let fixture = LightFixture::new(&[honestly]);
+    let kept = fixture.light.said.iter().rev().find_map(|action| match action {
         LightOutput::Keep(bytes) => Some(bytes.clone()),
         _ => None,
     });
     let kept = kept.unwrap();
-    let begin = |world: &World, kept: Bytes| {
-        model::World::new(world.net.ledger.genesis.clone(), Some(kept)).light.status().height
+    let begin = |fixture: &LightFixture, kept: Bytes| {
+        model::LightCluster::new(fixture.net.ledger.genesis.clone(), Some(kept))
+            .light
+            .status()
+            .height
     };
-    assert_eq!(begin(&world, kept.clone()), world.net.ledger.tip.slot.height);
+    assert_eq!(begin(&fixture, kept.clone()), fixture.net.ledger.tip.slot.height);
     for byte in 0..kept.len() {
         let mut bent = kept.to_vec();
         bent[byte] ^= 1;
-        assert_eq!(begin(&world, bent.into()), Height(0), "byte {byte}");
+        assert_eq!(begin(&fixture, bent.into()), Height(0), "byte {byte}");
     }
 }

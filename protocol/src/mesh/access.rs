@@ -29,7 +29,7 @@ enum Of {
 /// An error from parsing a [`Pattern`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("is neither peer:HEX nor address:HOST, with * for any text")]
-pub struct NotAPattern;
+pub struct PatternError;
 
 /// The operator's allow and deny lists. Addresses are checked when a link comes up, identities
 /// after the handshake.
@@ -73,14 +73,14 @@ impl Pattern {
 }
 
 impl FromStr for Pattern {
-    type Err = NotAPattern;
+    type Err = PatternError;
 
-    fn from_str(text: &str) -> Result<Self, NotAPattern> {
-        let (kind, rest) = text.split_once(':').ok_or(NotAPattern)?;
+    fn from_str(text: &str) -> Result<Self, PatternError> {
+        let (kind, rest) = text.split_once(':').ok_or(PatternError)?;
         let of = match kind {
             "peer" => Of::Peer,
             "address" => Of::Address,
-            _ => return Err(NotAPattern),
+            _ => return Err(PatternError),
         };
         let is_hex = |byte: u8| byte == b'*' || matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         let fits = match of {
@@ -88,7 +88,7 @@ impl FromStr for Pattern {
             Of::Address => true,
         };
         let is_sound = fits && !rest.is_empty() && rest.len() <= PATTERN_BYTES;
-        is_sound.then(|| Self { of, text: rest.to_string() }).ok_or(NotAPattern)
+        is_sound.then(|| Self { of, text: rest.to_string() }).ok_or(PatternError)
     }
 }
 
@@ -161,10 +161,10 @@ mod tests {
             assert_eq!(pattern(text).to_string(), text);
         }
         for text in ["", "peer", "peer:", "peer:xyz", "address:", "host:a", "10.1.2.3"] {
-            assert_eq!(text.parse::<Pattern>(), Err(NotAPattern), "{text}");
+            assert_eq!(text.parse::<Pattern>(), Err(PatternError), "{text}");
         }
         let long = alloc::format!("address:{}", "a".repeat(PATTERN_BYTES + 1));
-        assert_eq!(long.parse::<Pattern>(), Err(NotAPattern));
+        assert_eq!(long.parse::<Pattern>(), Err(PatternError));
     }
 
     #[test]

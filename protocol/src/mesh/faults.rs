@@ -11,7 +11,7 @@ use super::reputation::{BANNED_AT, CULPRITS, FADES, Host, LONGEST_BAN, Record, R
 use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::time::Time;
-use crate::wire::{self, List, Malformed};
+use crate::wire::{self, DecodeError, List};
 
 /// Maximum length of a stored address name, in bytes.
 const NAME_BYTES: usize = 255;
@@ -55,7 +55,7 @@ impl Reputation {
         now: Time,
         bytes: &[u8],
         elapsed: Duration,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), DecodeError> {
         let Faults { peers, hosts } = wire::decode(bytes, FAULTS_BYTES)?;
         let hosts = hosts.into_vec().into_iter();
         let hosts = hosts.map(|(endpoint, kept)| (Host::without_port(endpoint), kept));

@@ -91,8 +91,8 @@ impl Neighbourhoods {
         }
         self.without.entry(author).or_insert_with(|| {
             let needs = |hears: &Neighbourhood| author.is_none_or(|it| !hears.contains(it));
-            let lack = self.links.iter().filter(|(hears, _)| needs(hears));
-            let mut links: Vec<LinkId> = lack.flat_map(|(_, links)| links).copied().collect();
+            let reason = self.links.iter().filter(|(hears, _)| needs(hears));
+            let mut links: Vec<LinkId> = reason.flat_map(|(_, links)| links).copied().collect();
             links.sort_unstable();
             links
         })

@@ -10,7 +10,7 @@ use super::membership::MembershipMessage;
 use super::{Attempt, PAYLOAD_BYTES};
 use crate::identity::PeerId;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
-use crate::wire::{List, Malformed, decode, encode_exact};
+use crate::wire::{DecodeError, List, decode, encode_exact};
 
 /// Packet overhead for a message, in bytes: the variant, an attempt and a length.
 pub(super) const OVERHEAD_BYTES: usize = 8;
@@ -146,11 +146,11 @@ impl Packet {
     }
 
     /// Decodes a packet, and checks that its message, if any, is short enough to be relayed.
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let packet = decode(bytes, MESSAGE_BYTES)?;
         let message_bytes = match &packet {
             Self::Batch(packets) if !packets.iter().all(|it| Self::is_message(it)) => {
-                return Err(Malformed::Undecodable);
+                return Err(DecodeError::Undecodable);
             }
             Self::Ping
             | Self::Batch(_)
@@ -162,7 +162,7 @@ impl Packet {
             Self::Payload(message) => message.len(),
             Self::Gossip { body, .. } => body.len(),
         };
-        if message_bytes > PAYLOAD_BYTES { Err(Malformed::TooLarge) } else { Ok(packet) }
+        if message_bytes > PAYLOAD_BYTES { Err(DecodeError::TooLarge) } else { Ok(packet) }
     }
 }
 
@@ -181,7 +181,7 @@ mod tests {
         let payload = Packet::Payload(body);
         assert_eq!(Packet::decode(&payload.encode()), Ok(payload));
         let longer = Packet::Payload(Bytes::from(vec![0; PAYLOAD_BYTES + 1]));
-        assert_eq!(Packet::decode(&longer.encode()), Err(Malformed::TooLarge));
+        assert_eq!(Packet::decode(&longer.encode()), Err(DecodeError::TooLarge));
         let everybody = List::new(vec![Shorthand([1; 8]); NEIGHBOURS]).unwrap();
         let bytes = Packet::Neighbours(everybody).encode();
         assert!(bytes.len() <= NEIGHBOURS * Shorthand::BYTES + LIST_OVERHEAD_BYTES);

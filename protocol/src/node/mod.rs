@@ -34,10 +34,10 @@ mod tests;
 
 #[expect(deprecated, reason = "released path")]
 pub use crate::compat::LightAction;
-pub use crate::consensus::Past;
+pub use crate::consensus::JournalState;
 pub use crate::consensus::branches::RESTORED_GAME;
-pub use common::newcomer::{Introduction, OldKey};
-pub use common::output::{LightOutput, NoProof, NotTaken, QuestionId, SubmissionId};
+pub use common::newcomer::{Introduction, OutdatedKeyError};
+pub use common::output::{LightOutput, QueryError, RequestId, SubmissionId, SubmitError};
 #[cfg(all(test, not(feature = "simulation")))]
 pub(crate) use common::packet::Packet;
 #[cfg(feature = "simulation")]
@@ -48,12 +48,15 @@ pub use common::status::{
     Status,
 };
 pub use full::Node;
-pub use full::epochs::standing::{Leaving, Marked, Standing};
+pub use full::epochs::standing::{Leaving, Marked, ValidatorReport};
 pub use full::offload::{Job, JobResult};
 pub use full::privacy::members::{MemberChanges, Membership, Roster, Sponsors};
-pub use full::setup::{CannotStart, Config, Setup};
+pub use full::setup::{Config, Setup, StartError};
 pub use full::sync::SnapshotConfig;
 pub use light::{LightNode, LightSetup};
 pub use relay::{Relay, RelaySetup};
 #[cfg(feature = "simulation")]
 pub use simulated::{Heard, Incoming, Outgoing, To, counted_variants};
+
+#[doc(hidden)]
+pub use crate::compat::names::node::*;

@@ -27,7 +27,7 @@ use crate::mesh::{self, Attempt, Buckets, CircuitRole, Lane, Mesh, Rate, Work};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
-use crate::wire::Malformed;
+use crate::wire::DecodeError;
 
 /// The rate limit for gossip from one link, in bytes. A network of four sends 35 kB per roll.
 const GOSSIP_RATE: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
@@ -138,7 +138,7 @@ impl Relay {
         now: Time,
         faults: &[u8],
         elapsed: Duration,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), DecodeError> {
         self.mesh.recall_faults(now, faults, elapsed)
     }
 
@@ -243,8 +243,8 @@ impl Relay {
             {
                 self.refused += 1
             }
-            (Ok(Packet::Letter(parcel)), None) => {
-                self.direct.handle(self.now, direct::Input::Received { link, parcel });
+            (Ok(Packet::Letter(direct_message)), None) => {
+                self.direct.handle(self.now, direct::Input::Received { link, direct_message });
             }
             (Ok(Packet::Relayed { peer, message }), None) => self.forward(link, peer, message),
             (Ok(Packet::AskGenesis), None) if !self.mesh.has_role(link, CircuitRole::End) => {
@@ -298,9 +298,9 @@ impl Relay {
 
     fn on_direct(&mut self, output: direct::Output) {
         match output {
-            direct::Output::Send { link, parcel } => {
+            direct::Output::Send { link, direct_message } => {
                 self.carried += 1;
-                let packet = Packet::Letter(parcel);
+                let packet = Packet::Letter(direct_message);
                 let (lane, message) = (packet.traits().lane, packet.encode());
                 self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });
             }

@@ -37,11 +37,16 @@ use crate::chain::{Proof, SignedTransaction, StateProof, TableEntry, TableId};
 use crate::consensus::{Decided, Finalization};
 use crate::craps::{Chips, Dice, Moment, Player, Round, Rules, Settlement};
 use crate::identity::PeerId;
-use crate::wire::{List, Malformed, decode, encode, limits};
+use crate::wire::{DecodeError, List, decode, encode, limits};
 
 pub use history::History;
-pub use rolls::{BYTES, Material, NoReceipt, ROLLS, Rolls, Thrown};
-pub use verify::{Asked, Failed, Passed, Proven, REDRAW_CAVEAT, Step, Trust, Verdict, Why};
+pub use rolls::{BYTES, BuildReceiptError, Material, ROLLS, Rolls, Thrown};
+pub use verify::{
+    Asked, FailureReason, Passed, Proven, REDRAW_CAVEAT, Step, Trust, Verdict, VerifyReceiptError,
+};
+
+#[doc(hidden)]
+pub use crate::compat::names::receipt::*;
 
 /// The magic bytes of a version 1 receipt.
 pub const MAGIC: &[u8] = b"bitcraps receipt 1\n";
@@ -66,7 +71,7 @@ pub const RECEIPT_BYTES: usize = 512 * 1024;
 
 /// Maximum number of blocks from a throw's block to the signed block that finalizes it. Normally
 /// there are none; no receipt is issued if more would be needed.
-pub const TRAIL: usize = 256;
+pub const MAX_HEADERS: usize = 256;
 
 /// A proof of one roll at one table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +87,7 @@ pub struct Receipt {
     /// The validators of its epoch, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
     /// The chain of headers after `header`, up to the block that a quorum signed.
-    pub trail: List<Header, TRAIL>,
+    pub trail: List<Header, MAX_HEADERS>,
     /// The finalization of the trail's last block, or of the throw's block if the trail is empty.
     pub finalization: Finalization,
     /// The table's state after the block: the roll is in progress and all bets are frozen.
@@ -139,19 +144,20 @@ impl Receipt {
     }
 
     /// Decodes a receipt without verifying it.
-    pub fn decode(bytes: &[u8]) -> Result<Self, NotAReceipt> {
-        let (magic, fields) = bytes.split_at_checked(MAGIC.len()).ok_or(NotAReceipt::Magic)?;
+    pub fn decode(bytes: &[u8]) -> Result<Self, ParseReceiptError> {
+        let (magic, fields) =
+            bytes.split_at_checked(MAGIC.len()).ok_or(ParseReceiptError::Magic)?;
         let receipt = match magic {
             MAGIC => decode::<Self>(fields, RECEIPT_BYTES),
             MAGIC_2 | MAGIC_3 | MAGIC_4 => {
                 decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES)
                     .map(|(ends, receipt)| Self { ends, ..receipt })
             }
-            _ => return Err(NotAReceipt::Magic),
+            _ => return Err(ParseReceiptError::Magic),
         };
-        let receipt = receipt.map_err(NotAReceipt::Malformed)?;
+        let receipt = receipt.map_err(ParseReceiptError::Malformed)?;
         if receipt.magic() != magic {
-            return Err(NotAReceipt::Malformed(Malformed::NotCanonical));
+            return Err(ParseReceiptError::Malformed(DecodeError::NotCanonical));
         }
         Ok(receipt)
     }
@@ -173,13 +179,13 @@ impl Receipt {
 
 /// An error from decoding a receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotAReceipt {
+pub enum ParseReceiptError {
     /// The bytes do not begin with [`MAGIC`], [`MAGIC_2`], [`MAGIC_3`] or [`MAGIC_4`].
     #[error("it is not a version 1, 2, 3 or 4 receipt")]
     Magic,
     /// The fields are not canonically encoded.
     #[error("its fields are {0}")]
-    Malformed(Malformed),
+    Malformed(DecodeError),
 }
 
 fn settle(table: &TableEntry, dice: Dice) -> Settlement {

@@ -123,7 +123,10 @@ impl Net {
     }
 
     #[cfg(test)]
-    pub(crate) fn verify(&self, receipt: &Receipt) -> Result<alloc::boxed::Box<Proven>, Failed> {
+    pub(crate) fn verify(
+        &self,
+        receipt: &Receipt,
+    ) -> Result<alloc::boxed::Box<Proven>, VerifyReceiptError> {
         receipt.verify(Trust::Genesis(&self.ledger.genesis), &Asked::default()).end
     }
 }

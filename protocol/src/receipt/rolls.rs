@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::Deserialize;
 
-use super::{Claim, Receipt, TRAIL, Throw, payouts, settle};
-use crate::beacon::{BadCoinProof, Coin, CoinId, CoinProof, DiceKey};
+use super::{Claim, MAX_HEADERS, Receipt, Throw, payouts, settle};
+use crate::beacon::{Coin, CoinId, CoinProof, CoinProofError, DiceKey};
 use crate::block::{BlockHash, Header, View};
 use crate::chain::{
-    Body, Council, Item, Leaves, Operation, Proof, State, StateEntry, StateKey, StateProof,
+    Body, Item, Leaves, Operation, Proof, Reconfiguration, State, StateEntry, StateKey, StateProof,
     TableEntry, TableId,
 };
 use crate::consensus::{Decided, Finalization};
@@ -51,7 +51,7 @@ pub struct Rolls {
 struct CachedRoll {
     header: Header,
     /// The finalized blocks after it, up to the first that has its own finalization.
-    trail: Vec<Header>,
+    header_chain: Vec<Header>,
     finalization: Option<Arc<Finalization>>,
     /// Stored encoded: a decoded table takes several times as much memory.
     evidence: Arc<Bytes>,
@@ -74,7 +74,7 @@ pub struct Material {
     header: Header,
     validators: List<PeerId, { limits::VALIDATORS }>,
     ends: Vec<Decided>,
-    trail: Vec<Header>,
+    header_chain: Vec<Header>,
     finalization: Arc<Finalization>,
     evidence: Arc<Bytes>,
     coin: Arc<CoinProof>,
@@ -92,7 +92,7 @@ pub struct Thrown {
 
 /// The reason a receipt is unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoReceipt {
+pub enum BuildReceiptError {
     /// The roll is not among the last [`ROLLS`] that this node knows.
     #[error("no such roll among this node's last {ROLLS}")]
     Unknown,
@@ -107,7 +107,7 @@ pub enum NoReceipt {
     NoBet,
     /// The shares on the chain do not prove the coin. This indicates a bug.
     #[error("the recorded coin proof is invalid: {0}")]
-    BadCoin(BadCoinProof),
+    BadCoin(CoinProofError),
 }
 
 impl Rolls {
@@ -135,13 +135,13 @@ impl Rolls {
     /// finalization for rolls whose own blocks have none.
     fn begin_epoch(&mut self, epoch: Epoch, state: &State) {
         self.ends = state.ends().cloned().collect();
-        let peers = state.council().into_iter().flat_map(Council::peers).collect();
+        let peers = state.reconfiguration().into_iter().flat_map(Reconfiguration::peers).collect();
         let peers = List::new(peers).expect("within the validator limit");
         if let Some(end) = self.ends.last().cloned() {
             let header = &end.block.header;
             let stands = |last: &Header| header.parent.hash == last.hash();
             let newest = self.order.back().map(|roll| &self.kept[roll]);
-            if newest.is_some_and(|kept| stands(kept.trail.last().unwrap_or(&kept.header))) {
+            if newest.is_some_and(|kept| stands(kept.header_chain.last().unwrap_or(&kept.header))) {
                 self.follow(header, end.finalization.as_ref());
             }
         }
@@ -224,8 +224,8 @@ impl Rolls {
         for roll in open {
             let Some(kept) = self.kept.get_mut(&roll) else { continue };
             // Validators of a later epoch cannot vouch for the roll.
-            if kept.trail.len() < TRAIL && kept.header.epoch == header.epoch {
-                kept.trail.push(*header);
+            if kept.header_chain.len() < MAX_HEADERS && kept.header.epoch == header.epoch {
+                kept.header_chain.push(*header);
                 kept.finalization.clone_from(&finalization);
             }
         }
@@ -260,8 +260,13 @@ impl Rolls {
         let name = || Hash::of_bytes("bitcraps 2026 shared evidence", &evidence);
         let evidence = self.hooks.same(name, || Arc::new(evidence.clone()));
         self.bytes += evidence.len();
-        let kept =
-            CachedRoll { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
+        let kept = CachedRoll {
+            header: *header,
+            header_chain: Vec::new(),
+            finalization,
+            evidence,
+            coin: None,
+        };
         // A redraw replaces the frozen roll.
         if let Some(frozen) = self.kept.insert(roll, kept) {
             self.order.retain(|other| *other != roll);
@@ -290,7 +295,7 @@ impl Rolls {
     }
 
     /// Returns the data for a roll's receipt. Cheap; [`Material::receipt`] does the work.
-    pub fn material(&self, table: TableId, round: Round) -> Result<Material, NoReceipt> {
+    pub fn material(&self, table: TableId, round: Round) -> Result<Material, BuildReceiptError> {
         self.material_with(table, round, None)
     }
 
@@ -300,9 +305,9 @@ impl Rolls {
         table: TableId,
         round: Round,
         coin: Option<Arc<CoinProof>>,
-    ) -> Result<Material, NoReceipt> {
-        let kept = self.kept.get(&(table, round)).ok_or(NoReceipt::Unknown)?;
-        let coin = kept.coin.clone().or(coin).ok_or(NoReceipt::Unsettled)?;
+    ) -> Result<Material, BuildReceiptError> {
+        let kept = self.kept.get(&(table, round)).ok_or(BuildReceiptError::Unknown)?;
+        let coin = kept.coin.clone().or(coin).ok_or(BuildReceiptError::Unsettled)?;
         Ok(Material {
             table,
             round,
@@ -314,8 +319,8 @@ impl Rolls {
                 .take_while(|it| it.block.header.epoch < kept.header.epoch)
                 .cloned()
                 .collect(),
-            trail: kept.trail.clone(),
-            finalization: kept.finalization.clone().ok_or(NoReceipt::Unsigned)?,
+            header_chain: kept.header_chain.clone(),
+            finalization: kept.finalization.clone().ok_or(BuildReceiptError::Unsigned)?,
             evidence: kept.evidence.clone(),
             coin,
         })
@@ -323,9 +328,9 @@ impl Rolls {
 
     /// Returns the data to recompute a roll's settlement, once the chain has settled it. Cheap;
     /// [`Thrown::settle`] does the work.
-    pub fn thrown(&self, table: TableId, round: Round) -> Result<Thrown, NoReceipt> {
-        let kept = self.kept.get(&(table, round)).ok_or(NoReceipt::Unknown)?;
-        let coin = kept.coin.clone().ok_or(NoReceipt::Unsettled)?;
+    pub fn thrown(&self, table: TableId, round: Round) -> Result<Thrown, BuildReceiptError> {
+        let kept = self.kept.get(&(table, round)).ok_or(BuildReceiptError::Unknown)?;
+        let coin = kept.coin.clone().ok_or(BuildReceiptError::Unsettled)?;
         let (header, evidence) = (kept.header, kept.evidence.clone());
         Ok(Thrown { table, round, header, evidence, coin })
     }
@@ -392,10 +397,12 @@ impl Material {
 
     /// Builds the receipt for `player`, or for no particular player. Verifies every coin share,
     /// which takes a few milliseconds with many validators.
-    pub fn receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
+    pub fn receipt(self, player: Option<PeerId>) -> Result<Receipt, BuildReceiptError> {
         let Header { network, epoch, .. } = self.header;
-        self.build(|proof, key| proof.verify(key, network, epoch).map_err(NoReceipt::BadCoin))?
-            .for_player(player)
+        self.build(|proof, key| {
+            proof.verify(key, network, epoch).map_err(BuildReceiptError::BadCoin)
+        })?
+        .for_player(player)
     }
 
     /// Builds the receipt for no particular player, and relies on the chain having accepted the
@@ -403,12 +410,12 @@ impl Material {
     pub(crate) fn accepted_receipt(
         self,
         coins: &mut BTreeMap<(Epoch, View), Coin>,
-    ) -> Result<Receipt, NoReceipt> {
+    ) -> Result<Receipt, BuildReceiptError> {
         let Header { network, epoch, view, .. } = self.header;
         self.build(|proof, key| {
             let id = CoinId { network, epoch, key_version: key.version, view };
             let known = coins.get(&(epoch, view)).copied();
-            let coin = known.or_else(|| proof.combine(&id)).ok_or(NoReceipt::Unknown)?;
+            let coin = known.or_else(|| proof.combine(&id)).ok_or(BuildReceiptError::Unknown)?;
             coins.insert((epoch, view), coin);
             if coins.len() > COINS {
                 coins.pop_first();
@@ -419,8 +426,8 @@ impl Material {
 
     fn build(
         self,
-        coin: impl FnOnce(&CoinProof, &DiceKey) -> Result<Coin, NoReceipt>,
-    ) -> Result<Receipt, NoReceipt> {
+        coin: impl FnOnce(&CoinProof, &DiceKey) -> Result<Coin, BuildReceiptError>,
+    ) -> Result<Receipt, BuildReceiptError> {
         let Evidence { table, dice_key, throw } =
             decode_prefix(&self.evidence).expect("encoded here");
         let coin = coin(&self.coin, &dice_key.0)?;
@@ -438,7 +445,7 @@ impl Material {
             },
             header: self.header,
             validators: self.validators,
-            trail: List::new(self.trail).expect("trails are bounded"),
+            trail: List::new(self.header_chain).expect("trails are bounded"),
             finalization: Arc::unwrap_or_clone(self.finalization),
             table: table.0,
             table_proof: table.1,
@@ -453,11 +460,11 @@ impl Material {
 
 impl Receipt {
     /// Makes this the receipt of `player`, or of no particular player.
-    pub(crate) fn for_player(mut self, player: Option<PeerId>) -> Result<Self, NoReceipt> {
+    pub(crate) fn for_player(mut self, player: Option<PeerId>) -> Result<Self, BuildReceiptError> {
         let has_bet =
             |player: PeerId| self.table.table.bets().any(|(whose, ..)| whose.0 == player.0);
         if player.is_some_and(|player| !has_bet(player)) {
-            return Err(NoReceipt::NoBet);
+            return Err(BuildReceiptError::NoBet);
         }
         self.claim.player = player;
         Ok(self)

@@ -46,13 +46,13 @@ fn any_header_of_the_network_is_enough_to_trust() {
         (failed.step, failed.why)
     };
     let other = Header { network: Hash([1; 32]), ..trusted };
-    let expected = (Step::Network, Why::OtherNetwork(net.ledger.genesis.network()));
+    let expected = (Step::Network, FailureReason::OtherNetwork(net.ledger.genesis.network()));
     assert_eq!(failed(other), expected);
     let other = Header { epoch: Epoch(1), ..trusted };
-    assert_eq!(failed(other), (Step::Validators, Why::OtherEpoch(Epoch(0))));
+    assert_eq!(failed(other), (Step::Validators, FailureReason::OtherEpoch(Epoch(0))));
     let mut other = trusted;
     other.commitments.validators = Hash([1; 32]);
-    assert_eq!(failed(other), (Step::Validators, Why::NotTheTrusted));
+    assert_eq!(failed(other), (Step::Validators, FailureReason::NotTheTrusted));
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn a_receipt_reads_back_and_every_single_changed_bit_is_refused() {
         assert!(Receipt::decode(&bytes[..length]).is_err(), "{length}");
     }
     wrong.push(0);
-    let longer = NotAReceipt::Malformed(Malformed::NotCanonical);
+    let longer = ParseReceiptError::Malformed(DecodeError::NotCanonical);
     assert_eq!(Receipt::decode(&wrong), Err(longer));
 }
 
@@ -170,7 +170,7 @@ fn golden_hosted_receipt_verifies_in_one_version() {
     let table = &receipt.table.table;
     assert_eq!((table.removed().len(), table.muted().len(), table.is_last_hand()), (1, 1, true));
 
-    let other_version = Err(NotAReceipt::Malformed(Malformed::NotCanonical));
+    let other_version = Err(ParseReceiptError::Malformed(DecodeError::NotCanonical));
     bytes[..MAGIC.len()].copy_from_slice(MAGIC_2);
     assert_eq!(Receipt::decode(&bytes), other_version);
     assert_eq!(
@@ -199,9 +199,12 @@ fn the_receipt_of_a_redrawn_roll_names_the_dealer() {
     );
 
     receipt.table.table.blame_dealers([Player([1; 32])].into_iter());
-    assert_eq!(verify(&receipt).end.unwrap_err().why, Why::NoSuchTable);
+    assert_eq!(verify(&receipt).end.unwrap_err().why, FailureReason::NoSuchTable);
     bytes[..MAGIC.len()].copy_from_slice(MAGIC_3);
-    assert_eq!(Receipt::decode(&bytes), Err(NotAReceipt::Malformed(Malformed::NotCanonical)));
+    assert_eq!(
+        Receipt::decode(&bytes),
+        Err(ParseReceiptError::Malformed(DecodeError::NotCanonical))
+    );
 }
 
 /// It reads a table and its rules by position, so it must follow every change of them; here that
@@ -262,7 +265,7 @@ fn only_the_oldest_rolls_are_evicted() {
     net.rolls.forget_beyond(ROLLS, 2 * each + each / 2);
     assert_eq!(knows(&net), rounds[2..]);
     assert!(net.rolls.bytes() <= 2 * each + each / 2);
-    assert_eq!(net.rolls.material(TABLE, rounds[0]).err(), Some(NoReceipt::Unknown));
+    assert_eq!(net.rolls.material(TABLE, rounds[0]).err(), Some(BuildReceiptError::Unknown));
     for round in &rounds[2..] {
         assert!(net.verify(&net.receipt(*round, Some(2))).is_ok());
     }
@@ -279,7 +282,7 @@ fn only_the_oldest_rolls_are_evicted() {
     net.rolls.forget_beyond(0, BYTES);
     assert_eq!((net.rolls.len(), net.rolls.bytes()), (0, 0));
     net.advance();
-    assert_eq!(net.rolls.material(TABLE, round).err(), Some(NoReceipt::Unknown));
+    assert_eq!(net.rolls.material(TABLE, round).err(), Some(BuildReceiptError::Unknown));
     let next = net.roll();
     assert!(net.verify(&net.receipt(next, None)).is_ok());
 }
@@ -289,23 +292,23 @@ fn a_receipt_of_another_network_table_round_or_player_is_refused() {
     let (net, receipt) = one();
     let other = Net::new(4, "other");
     let failed = other.verify(&receipt).unwrap_err();
-    let why = Why::OtherNetwork(net.ledger.genesis.network());
-    assert_eq!(failed, Failed { step: Step::Network, why });
+    let why = FailureReason::OtherNetwork(net.ledger.genesis.network());
+    assert_eq!(failed, VerifyReceiptError { step: Step::Network, why });
 
     let ask = |asked: Asked| receipt.verify(Trust::Genesis(&net.ledger.genesis), &asked).end.err();
     let (me, them) = (net.ledger.players[2].peer(), net.ledger.players[1].peer());
     let right = Asked { table: Some(TABLE), round: Some(Round(1)), player: Some(me) };
     assert_eq!(ask(right), None);
-    let refused = |why| Some(Failed { step: Step::Subject, why });
+    let refused = |why| Some(VerifyReceiptError { step: Step::Subject, why });
     let table = Some(TableId(2));
-    assert_eq!(ask(Asked { table, ..right }), refused(Why::OtherTable(TABLE)));
+    assert_eq!(ask(Asked { table, ..right }), refused(FailureReason::OtherTable(TABLE)));
     let round = Some(Round(2));
-    assert_eq!(ask(Asked { round, ..right }), refused(Why::OtherRound(Round(1))));
+    assert_eq!(ask(Asked { round, ..right }), refused(FailureReason::OtherRound(Round(1))));
     let player = Some(them);
-    assert_eq!(ask(Asked { player, ..right }), refused(Why::OtherPlayer(Some(me))));
+    assert_eq!(ask(Asked { player, ..right }), refused(FailureReason::OtherPlayer(Some(me))));
     let anybody = net.receipt(Round(1), None);
     let end = anybody.verify(Trust::Genesis(&net.ledger.genesis), &right).end;
-    assert_eq!(end.err(), refused(Why::OtherPlayer(None)));
+    assert_eq!(end.err(), refused(FailureReason::OtherPlayer(None)));
 }
 
 #[test]
@@ -325,63 +328,72 @@ fn each_part_of_another_receipt_fails_its_own_step() {
         fails(
             &|receipt| receipt.validators = List::new(vec![net.ledger.players[0].peer()]).unwrap()
         ),
-        of(Step::Validators, Why::NotTheListed)
+        of(Step::Validators, FailureReason::NotTheListed)
     );
     assert_eq!(
         fails(&|receipt| receipt.finalization = b.finalization.clone()),
-        of(Step::Finality, Why::OtherBlock)
+        of(Step::Finality, FailureReason::OtherBlock)
     );
     assert_eq!(
         fails(&|receipt| receipt.finalization = net.sign_with(&a.header, 2)),
-        of(Step::Finality, Why::NoQuorum)
+        of(Step::Finality, FailureReason::NoQuorum)
     );
     assert_eq!(
         fails(&|receipt| receipt.trail = List::new(vec![b.header]).unwrap()),
-        of(Step::Finality, Why::BrokenTrail(0))
+        of(Step::Finality, FailureReason::BrokenTrail(0))
     );
     assert_eq!(
         fails(&|receipt| receipt.claim.table = TableId(2)),
-        of(Step::Table, Why::NoSuchTable)
+        of(Step::Table, FailureReason::NoSuchTable)
     );
     assert_eq!(
         fails(&|receipt| receipt.table = b.table.clone()),
-        of(Step::Table, Why::NoSuchTable)
+        of(Step::Table, FailureReason::NoSuchTable)
     );
     assert_eq!(
         fails(&|receipt| receipt.claim.round = second),
-        of(Step::Table, Why::NotThisRound(first))
+        of(Step::Table, FailureReason::NotThisRound(first))
     );
-    assert_eq!(fails(&|receipt| receipt.dice_key.version = 1), of(Step::DiceKey, Why::OtherKey));
-    assert_eq!(fails(&|receipt| receipt.dice_key.threshold = 2), of(Step::DiceKey, Why::NoSuchKey));
+    assert_eq!(
+        fails(&|receipt| receipt.dice_key.version = 1),
+        of(Step::DiceKey, FailureReason::OtherKey)
+    );
+    assert_eq!(
+        fails(&|receipt| receipt.dice_key.threshold = 2),
+        of(Step::DiceKey, FailureReason::NoSuchKey)
+    );
     assert_eq!(
         fails(&|receipt| receipt.throw = b.throw.clone()),
-        of(Step::Throw, Why::NotInTheBlock)
+        of(Step::Throw, FailureReason::NotInTheBlock)
     );
-    assert_eq!(fails(&|receipt| receipt.throw = Throw::House), of(Step::Throw, Why::NotInTheBlock));
-    let shares = crate::beacon::BadCoinProof::BadShare(ValidatorIndex(0));
+    assert_eq!(
+        fails(&|receipt| receipt.throw = Throw::House),
+        of(Step::Throw, FailureReason::NotInTheBlock)
+    );
+    let shares = crate::beacon::CoinProofError::BadShare(ValidatorIndex(0));
     assert_eq!(
         fails(&|receipt| receipt.shares = b.shares.clone()),
-        of(Step::Shares, Why::BadShares(shares))
+        of(Step::Shares, FailureReason::BadShares(shares))
     );
     assert_eq!(
         fails(&|receipt| receipt.claim.coin = b.claim.coin),
-        of(Step::Coin, Why::OtherCoin(a.claim.coin))
+        of(Step::Coin, FailureReason::OtherCoin(a.claim.coin))
     );
     let aces = Dice::new(1, 1).unwrap();
     let wrong = if a.claim.dice == aces { Dice::new(1, 2).unwrap() } else { aces };
     assert_eq!(
         fails(&|receipt| receipt.claim.dice = wrong),
-        of(Step::Dice, Why::OtherDice(a.claim.dice))
+        of(Step::Dice, FailureReason::OtherDice(a.claim.dice))
     );
     let stranger = net.ledger.players[3].peer();
     assert_eq!(
         fails(&|receipt| receipt.claim.player = Some(stranger)),
-        of(Step::Bet, Why::NoBet(stranger))
+        of(Step::Bet, FailureReason::NoBet(stranger))
     );
     let more = vec![(stranger, Chips(1))];
     assert_eq!(
         fails(&|receipt| receipt.claim.payouts = List::new(more.clone()).unwrap()),
-        of(Step::Payout, Why::OtherPayouts)
+        of(Step::Payout, FailureReason::OtherPayouts)
     );
 }
 
@@ -390,7 +402,7 @@ fn indirectly_finalized_roll_has_a_receipt() {
     let mut net = Net::new(4, "test");
     net.is_signed = false;
     let round = net.roll();
-    assert_eq!(net.rolls.material(TABLE, round).err(), Some(NoReceipt::Unsigned));
+    assert_eq!(net.rolls.material(TABLE, round).err(), Some(BuildReceiptError::Unsigned));
     net.advance();
     net.is_signed = true;
     net.advance();
@@ -400,8 +412,8 @@ fn indirectly_finalized_roll_has_a_receipt() {
     assert!(net.verify(&receipt).is_ok());
     let mut shorter = receipt.clone();
     shorter.trail = List::new(receipt.trail[..2].to_vec()).unwrap();
-    let why = Why::OtherBlock;
-    assert_eq!(net.verify(&shorter).unwrap_err(), Failed { step: Step::Finality, why });
+    let why = FailureReason::OtherBlock;
+    assert_eq!(net.verify(&shorter).unwrap_err(), VerifyReceiptError { step: Step::Finality, why });
 }
 
 #[test]
@@ -413,7 +425,7 @@ fn a_trail_does_not_continue_into_the_next_epoch() {
     let mut opening = Header { epoch: Epoch(1), ..another().1.header };
     opening.commitments.has_rolls = false;
     net.rolls.note(&opening, &bytes::Bytes::new(), Some(&finalization), net.ledger.state());
-    assert_eq!(net.rolls.material(TABLE, round).err(), Some(NoReceipt::Unsigned));
+    assert_eq!(net.rolls.material(TABLE, round).err(), Some(BuildReceiptError::Unsigned));
 }
 
 #[test]
@@ -424,12 +436,12 @@ fn receipt_needs_a_settled_bet() {
     net.advance();
     net.act(1, Operation::Roll { table: TABLE, round: Round(1) });
     net.advance();
-    assert_eq!(net.rolls.material(TABLE, Round(1)).err(), Some(NoReceipt::Unsettled));
-    assert_eq!(net.rolls.material(TABLE, Round(2)).err(), Some(NoReceipt::Unknown));
+    assert_eq!(net.rolls.material(TABLE, Round(1)).err(), Some(BuildReceiptError::Unsettled));
+    assert_eq!(net.rolls.material(TABLE, Round(2)).err(), Some(BuildReceiptError::Unknown));
     net.advance();
     let material = net.rolls.material(TABLE, Round(1)).unwrap();
     let stranger = net.ledger.players[3].peer();
-    assert_eq!(material.receipt(Some(stranger)).err(), Some(NoReceipt::NoBet));
+    assert_eq!(material.receipt(Some(stranger)).err(), Some(BuildReceiptError::NoBet));
 }
 
 #[test]

@@ -10,9 +10,9 @@ use core::fmt;
 use serde::Serialize;
 
 use super::{Receipt, Throw, payouts, settle};
-use crate::beacon::{BadCoinProof, BadDiceKey, Coin, threshold};
+use crate::beacon::{Coin, CoinProofError, DiceKeyError, threshold};
 use crate::block::{Commitments, Header, ValidatorIndex};
-use crate::chain::{Genesis, Item, NotAuthentic, Operation, StateEntry, StateKey, TableId};
+use crate::chain::{AuthenticationError, Genesis, Item, Operation, StateEntry, StateKey, TableId};
 use crate::consensus::{Decided, ValidatorSet};
 use crate::craps::{Dice, Phase, RollTicket, Round, Settlement};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
@@ -85,16 +85,16 @@ pub struct Passed {
 /// A verification step that failed. Later steps were not run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{step}: {why}")]
-pub struct Failed {
+pub struct VerifyReceiptError {
     /// The step.
     pub step: Step,
     /// The reason.
-    pub why: Why,
+    pub why: FailureReason,
 }
 
 /// The reason a verification step failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Why {
+pub enum FailureReason {
     /// The receipt is for this table instead.
     OtherTable(TableId),
     /// The receipt is for this round instead.
@@ -130,15 +130,15 @@ pub enum Why {
     /// The dice key's size or threshold does not match the validator set.
     KeySize,
     /// The dice key is invalid.
-    BadKey(BadDiceKey),
+    BadKey(DiceKeyError),
     /// The throw is not in the block.
     NotInTheBlock,
     /// The throw's transaction is malformed or has a bad signature.
-    NotAuthentic(NotAuthentic),
+    NotAuthentic(AuthenticationError),
     /// The transaction is not the throw of this roll.
     NotThisThrow,
     /// The coin shares are invalid.
-    BadShares(BadCoinProof),
+    BadShares(CoinProofError),
     /// The shares combine to this coin instead.
     OtherCoin(Coin),
     /// The coin yields these dice instead.
@@ -155,7 +155,7 @@ pub struct Verdict {
     /// The steps that passed, in order.
     pub passed: Vec<Passed>,
     /// The proven facts, or the step that failed.
-    pub end: Result<Box<Proven>, Failed>,
+    pub end: Result<Box<Proven>, VerifyReceiptError>,
 }
 
 /// The facts that a valid receipt proves.
@@ -214,7 +214,7 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn run(&mut self, asked: &Asked) -> Result<Box<Proven>, Failed> {
+    fn run(&mut self, asked: &Asked) -> Result<Box<Proven>, VerifyReceiptError> {
         let receipt = self.receipt;
         let claim = &receipt.claim;
         self.step(Step::Subject, |check| check.subject(asked))?;
@@ -227,12 +227,12 @@ impl Check<'_> {
         let coin = self.step(Step::Shares, Self::shares)?;
         self.step(Step::Coin, |_| {
             let found = format!("{coin}");
-            if coin == claim.coin { Ok(((), found)) } else { Err(Why::OtherCoin(coin)) }
+            if coin == claim.coin { Ok(((), found)) } else { Err(FailureReason::OtherCoin(coin)) }
         })?;
         let dice = Dice::from_bytes(coin.dice_bytes(claim.table.0, claim.round.0));
         self.step(Step::Dice, |_| {
             let found = format!("{dice} = {}", dice.total());
-            if dice == claim.dice { Ok(((), found)) } else { Err(Why::OtherDice(dice)) }
+            if dice == claim.dice { Ok(((), found)) } else { Err(FailureReason::OtherDice(dice)) }
         })?;
         self.step(Step::Bet, Self::bet)?;
         let settlement = self.step(Step::Payout, |check| check.payout(dice))?;
@@ -255,30 +255,30 @@ impl Check<'_> {
     fn step<T>(
         &mut self,
         step: Step,
-        check: impl FnOnce(&Self) -> Result<(T, String), Why>,
-    ) -> Result<T, Failed> {
-        let (value, found) = check(self).map_err(|why| Failed { step, why })?;
+        check: impl FnOnce(&Self) -> Result<(T, String), FailureReason>,
+    ) -> Result<T, VerifyReceiptError> {
+        let (value, found) = check(self).map_err(|why| VerifyReceiptError { step, why })?;
         self.passed.push(Passed { step, found });
         Ok(value)
     }
 
-    fn subject(&self, asked: &Asked) -> Result<((), String), Why> {
+    fn subject(&self, asked: &Asked) -> Result<((), String), FailureReason> {
         let claim = &self.receipt.claim;
         if asked.table.is_some_and(|table| table != claim.table) {
-            return Err(Why::OtherTable(claim.table));
+            return Err(FailureReason::OtherTable(claim.table));
         }
         if asked.round.is_some_and(|round| round != claim.round) {
-            return Err(Why::OtherRound(claim.round));
+            return Err(FailureReason::OtherRound(claim.round));
         }
         if asked.player.is_some() && asked.player != claim.player {
-            return Err(Why::OtherPlayer(claim.player));
+            return Err(FailureReason::OtherPlayer(claim.player));
         }
         let whose = claim.player.map_or("no particular player".into(), |player| player.short());
         let found = format!("table {}, roll {}, for {whose}", claim.table.0, claim.round);
         Ok(((), found))
     }
 
-    fn network(&self) -> Result<((), String), Why> {
+    fn network(&self) -> Result<((), String), FailureReason> {
         let own = self.receipt.header.network;
         let (trusted, name) = match self.trust {
             Trust::Genesis(genesis) => (genesis.network(), format!(" \"{}\"", &*genesis.name)),
@@ -286,27 +286,27 @@ impl Check<'_> {
             Trust::End(end) => (end.block.header.network, String::new()),
         };
         if own != trusted {
-            return Err(Why::OtherNetwork(own));
+            return Err(FailureReason::OtherNetwork(own));
         }
         Ok(((), format!("{}{name}", own.short())))
     }
 
-    fn validators(&self) -> Result<(ValidatorSet, String), Why> {
+    fn validators(&self) -> Result<(ValidatorSet, String), FailureReason> {
         let Header { network, epoch, commitments, .. } = self.receipt.header;
         let listed = self.receipt.validators.to_vec();
         let (trusted_epoch, trusted) = self.trusted_validators(epoch);
         let has_more = matches!(self.trust, Trust::Genesis(_))
             && self.receipt.ends.len() as u64 > trusted_epoch.0;
         if epoch != trusted_epoch || has_more {
-            return Err(Why::OtherEpoch(epoch));
+            return Err(FailureReason::OtherEpoch(epoch));
         }
         if commitments.validators != trusted {
-            return Err(Why::NotTheTrusted);
+            return Err(FailureReason::NotTheTrusted);
         }
         let distinct: BTreeSet<&PeerId> = listed.iter().collect();
         let is_a_set = !listed.is_empty() && distinct.len() == listed.len();
         if !is_a_set || Commitments::hash_of_validators(&listed) != commitments.validators {
-            return Err(Why::NotTheListed);
+            return Err(FailureReason::NotTheListed);
         }
         let set = ValidatorSet::new(listed, &Context { network, epoch });
         let found = format!("{} of epoch {}, {} decide", set.len(), epoch.0, set.quorum());
@@ -354,25 +354,30 @@ impl Check<'_> {
         (epoch, trusted)
     }
 
-    fn finality(&self, validators: &ValidatorSet) -> Result<(Vec<ValidatorIndex>, String), Why> {
-        let Receipt { header, trail, finalization, .. } = self.receipt;
+    fn finality(
+        &self,
+        validators: &ValidatorSet,
+    ) -> Result<(Vec<ValidatorIndex>, String), FailureReason> {
+        let Receipt { header, trail: headers, finalization, .. } = self.receipt;
         let mut last = header;
-        for (place, next) in trail.iter().enumerate() {
+        for (index, next) in headers.iter().enumerate() {
             let stands = next.parent.hash == last.hash() && next.parent.view == last.view;
             let is_next = (next.network, next.epoch) == (last.network, last.epoch)
                 && next.height == last.height.next();
             if !stands || !is_next {
-                return Err(Why::BrokenTrail(place));
+                return Err(FailureReason::BrokenTrail(index));
             }
             last = next;
         }
         if (finalization.view, finalization.block) != (last.view, last.hash()) {
-            return Err(Why::OtherBlock);
+            return Err(FailureReason::OtherBlock);
         }
         let context = Context { network: header.network, epoch: header.epoch };
-        finalization.verify(validators, &context, |_| false).map_err(|_| Why::NoQuorum)?;
+        finalization
+            .verify(validators, &context, |_| false)
+            .map_err(|_| FailureReason::NoQuorum)?;
         let signers: Vec<ValidatorIndex> = finalization.votes().map(|vote| vote.voter).collect();
-        let after = match trail.len() {
+        let after = match headers.len() {
             0 => String::new(),
             blocks => format!(", {blocks} blocks later"),
         };
@@ -386,38 +391,40 @@ impl Check<'_> {
         Ok((signers, found))
     }
 
-    fn table(&self) -> Result<(RollTicket, String), Why> {
+    fn table(&self) -> Result<(RollTicket, String), FailureReason> {
         let Receipt { claim, header, table, table_proof, .. } = self.receipt;
         let entry = StateEntry::Table(Box::new(table.clone()));
         if !table_proof.verify(&header.commitments.state, &StateKey::Table(claim.table), &entry) {
-            return Err(Why::NoSuchTable);
+            return Err(FailureReason::NoSuchTable);
         }
-        let Phase::Rolling { ticket } = table.table.phase() else { return Err(Why::NotRolling) };
+        let Phase::Rolling { ticket } = table.table.phase() else {
+            return Err(FailureReason::NotRolling);
+        };
         if table.table.round() != claim.round {
-            return Err(Why::NotThisRound(table.table.round()));
+            return Err(FailureReason::NotThisRound(table.table.round()));
         }
         if ticket.view != header.view {
-            return Err(Why::OtherTicket(ticket));
+            return Err(FailureReason::OtherTicket(ticket));
         }
         let bets = table.table.bets().count();
         Ok((ticket, format!("\"{}\", roll {} in the air, {bets} bets", &*table.name, claim.round)))
     }
 
-    fn dice_key(&self, ticket: RollTicket) -> Result<((), String), Why> {
+    fn dice_key(&self, ticket: RollTicket) -> Result<((), String), FailureReason> {
         let Receipt { header, validators, dice_key, dice_key_proof, .. } = self.receipt;
         if dice_key.version != ticket.key_version {
-            return Err(Why::OtherKey);
+            return Err(FailureReason::OtherKey);
         }
         let place = StateKey::DiceKey(header.epoch, dice_key.version);
         let entry = StateEntry::DiceKey(dice_key.clone());
         if !dice_key_proof.verify(&header.commitments.state, &place, &entry) {
-            return Err(Why::NoSuchKey);
+            return Err(FailureReason::NoSuchKey);
         }
         let members = validators.len();
         if dice_key.members.len() != members || dice_key.threshold != threshold(members) {
-            return Err(Why::KeySize);
+            return Err(FailureReason::KeySize);
         }
-        dice_key.table().map_err(Why::BadKey)?;
+        dice_key.table().map_err(FailureReason::BadKey)?;
         let caveat = if self.receipt.is_dealt(self.trust) {
             "; INSECURE: whoever made the network could know every roll"
         } else if self.receipt.may_be_redrawn(self.trust) {
@@ -432,14 +439,14 @@ impl Check<'_> {
         Ok(((), found))
     }
 
-    fn throw(&self) -> Result<(Option<PeerId>, String), Why> {
+    fn throw(&self) -> Result<(Option<PeerId>, String), FailureReason> {
         let Receipt { claim, header, throw, throw_proof, .. } = self.receipt;
         let item = match throw {
             Throw::Shooter(signed) => Item::Transaction(signed),
             Throw::House => Item::Roll(claim.table),
         };
         if !item.is_in(&header.commitments.transactions, throw_proof) {
-            return Err(Why::NotInTheBlock);
+            return Err(FailureReason::NotInTheBlock);
         }
         let Throw::Shooter(signed) = throw else {
             let dealers = self.receipt.table.table.faulty_dealers();
@@ -453,41 +460,44 @@ impl Check<'_> {
                 format!("by the house; REDRAWN after invalid shares from {dealers}"),
             ));
         };
-        let verified = signed.clone().verify(header.network).map_err(Why::NotAuthentic)?;
+        let verified =
+            signed.clone().verify(header.network).map_err(FailureReason::NotAuthentic)?;
         let transaction = verified.transaction();
         let this = Operation::Roll { table: claim.table, round: claim.round };
         if transaction.operation != this {
-            return Err(Why::NotThisThrow);
+            return Err(FailureReason::NotThisThrow);
         }
         let shooter = transaction.sender.peer;
         Ok((Some(shooter), format!("by {}", shooter.short())))
     }
 
-    fn shares(&self) -> Result<(Coin, String), Why> {
+    fn shares(&self) -> Result<(Coin, String), FailureReason> {
         let Receipt { header, dice_key, shares, .. } = self.receipt;
         let proof = self.receipt.coin_proof();
-        let coin = proof.verify(dice_key, header.network, header.epoch).map_err(Why::BadShares)?;
+        let coin = proof
+            .verify(dice_key, header.network, header.epoch)
+            .map_err(FailureReason::BadShares)?;
         let sharers: Vec<ValidatorIndex> = shares.iter().map(|(index, _)| *index).collect();
         Ok((coin, format!("of {}", list(&sharers))))
     }
 
-    fn bet(&self) -> Result<((), String), Why> {
+    fn bet(&self) -> Result<((), String), FailureReason> {
         let Receipt { claim, table, .. } = self.receipt;
         let Some(player) = claim.player else { return Ok(((), "no particular player".into())) };
         let bets = table.table.bets().filter(|(whose, ..)| whose.0 == player.0);
         let bets: Vec<String> = bets.map(|(_, bet, chips)| format!("{bet} {chips}")).collect();
         if bets.is_empty() {
-            return Err(Why::NoBet(player));
+            return Err(FailureReason::NoBet(player));
         }
         Ok(((), bets.join(", ")))
     }
 
-    fn payout(&self, dice: Dice) -> Result<(Settlement, String), Why> {
+    fn payout(&self, dice: Dice) -> Result<(Settlement, String), FailureReason> {
         let Receipt { claim, table, .. } = self.receipt;
         let settlement = settle(table, dice);
         let payouts = payouts(&settlement);
         if payouts != claim.payouts.to_vec() {
-            return Err(Why::OtherPayouts);
+            return Err(FailureReason::OtherPayouts);
         }
         let of = |player: PeerId| {
             let paid = payouts.iter().find(|(whose, _)| *whose == player);
@@ -548,7 +558,7 @@ impl fmt::Display for Step {
     }
 }
 
-impl fmt::Display for Why {
+impl fmt::Display for FailureReason {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherTable(table) => write!(formatter, "it is for table {}", table.0),
@@ -581,10 +591,10 @@ impl fmt::Display for Why {
             Self::KeySize => formatter.write_str("the dice key does not match the validators"),
             Self::BadKey(bad) => bad.fmt(formatter),
             Self::NotInTheBlock => formatter.write_str("the throw is not in the block"),
-            Self::NotAuthentic(NotAuthentic::Malformed(malformed)) => {
+            Self::NotAuthentic(AuthenticationError::Malformed(malformed)) => {
                 write!(formatter, "the transaction is {malformed}")
             }
-            Self::NotAuthentic(NotAuthentic::BadSignature) => {
+            Self::NotAuthentic(AuthenticationError::BadSignature) => {
                 formatter.write_str("the transaction is not signed by its sender")
             }
             Self::NotThisThrow => formatter.write_str("the transaction is not this roll"),

@@ -88,7 +88,7 @@ fn the_handshake_fits_the_smallest_frame() {
     let frames = left.seal(&[9; 230]).unwrap();
     assert_eq!(frames[0].len(), Session::MIN_MTU as usize);
     assert_eq!(take(&mut right, &frames), Ok(vec![message(&[9; 230])]));
-    assert_eq!(left.seal(&[9; 231]), Err(TooLong { limit: 230 }));
+    assert_eq!(left.seal(&[9; 231]), Err(LengthError { limit: 230 }));
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn messages_of_every_size_pass_both_ways() {
         assert_eq!(take(&mut left, &back), Ok(vec![message(&sent)]), "{length}");
     }
     let too_long = vec![0; MESSAGE_BYTES + 1];
-    assert_eq!(left.seal(&too_long), Err(TooLong { limit: MESSAGE_BYTES }));
+    assert_eq!(left.seal(&too_long), Err(LengthError { limit: MESSAGE_BYTES }));
 }
 
 #[test]

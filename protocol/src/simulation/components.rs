@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::block::{BlockHash, Height};
-use crate::chain::{Chain, Evicted, Rejection, SubmitRefusal, TransactionId, VerifiedTransaction};
+use crate::chain::{Chain, Evicted, MempoolError, Rejection, TransactionId, VerifiedTransaction};
 use crate::consensus::ValidatorSet;
 use crate::identity::{Context, Keypair, PeerId};
-use crate::keyring::{Endorsed, Envelope, Keyring, NoRotation, Opened, Pending, StoredKeys};
+use crate::keyring::{Endorsed, Envelope, Keyring, Opened, Pending, RotationError, StoredKeys};
 use crate::rng::Rng;
 use crate::time::{BlockTime, Time};
 use crate::wire::Hash;
@@ -24,7 +24,7 @@ impl MempoolAccess<'_> {
     pub fn submit_relayed(
         self,
         transaction: VerifiedTransaction,
-    ) -> Result<Option<(TransactionId, Rejection)>, SubmitRefusal> {
+    ) -> Result<Option<(TransactionId, Rejection)>, MempoolError> {
         self.0.submit_relayed(transaction)
     }
 
@@ -97,7 +97,7 @@ impl MemberKeys {
         now: Time,
         rng: &mut Rng,
         members: &BTreeSet<PeerId>,
-    ) -> Result<Endorsed, NoRotation> {
+    ) -> Result<Endorsed, RotationError> {
         self.propose_at(now, rng, members, Height(0))
     }
 
@@ -108,12 +108,12 @@ impl MemberKeys {
         rng: &mut Rng,
         members: &BTreeSet<PeerId>,
         height: Height,
-    ) -> Result<Endorsed, NoRotation> {
+    ) -> Result<Endorsed, RotationError> {
         Ok(self.0.propose(now, rng, members, height)?.0)
     }
 
     /// Endorses a pending rotation.
-    pub fn endorse(&mut self, now: Time, id: Hash) -> Result<Endorsed, NoRotation> {
+    pub fn endorse(&mut self, now: Time, id: Hash) -> Result<Endorsed, RotationError> {
         Ok(self.0.endorse(now, id)?.0)
     }
 

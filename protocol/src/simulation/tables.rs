@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::chain::TableAction;
-use crate::craps::{Dice, Moment, Player, Refusal, Settlement, Table, TableEvent, Timeouts};
+use crate::craps::{Dice, Moment, Player, Settlement, Table, TableError, TableEvent, Timeouts};
 
 /// Gives access to the methods of a [`Table`] that only a chain calls.
 #[derive(Debug)]
@@ -16,7 +16,7 @@ impl TableAccess<'_> {
     }
 
     /// Records an action of the owner.
-    pub fn manage(self, action: TableAction, at: Moment) -> Result<(), Refusal> {
+    pub fn manage(self, action: TableAction, at: Moment) -> Result<(), TableError> {
         action.apply(self.0, at, Timeouts::RULES)
     }
 

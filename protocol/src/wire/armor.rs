@@ -21,7 +21,7 @@ const MOST_ENCODINGS: usize = 3;
 
 /// An error from decoding an armored string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BadText {
+pub enum ArmorError {
     /// The string lacks this prefix, so it is of a different type.
     #[error("does not begin with \"{0}\"")]
     Prefix(&'static str),
@@ -53,7 +53,7 @@ pub fn armor(prefix: &'static str, bytes: &[u8]) -> String {
 
 /// Decodes a string produced by [`armor`] with the same prefix. Decoding is case-insensitive and
 /// tolerates line breaks, quotes, percent-encoding, a trailing full stop and surrounding text.
-pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
+pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, ArmorError> {
     let text = unescaped(text);
     match after_prefix(prefix, &text) {
         Ok(rest) => decoded(prefix, rest),
@@ -65,10 +65,10 @@ pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
 }
 
 /// Decodes the digits at the start of `text`.
-fn decoded(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
+fn decoded(prefix: &'static str, text: &str) -> Result<Vec<u8>, ArmorError> {
     let (digits, breaks) = leading_digits(text);
     if digits.len() > MOST_DIGITS {
-        return Err(BadText::Characters);
+        return Err(ArmorError::Characters);
     }
     let whole = unsealed(prefix, &digits);
     // Text after a space or line break may belong to the surrounding message.
@@ -84,10 +84,10 @@ pub fn read_armored<T: Serialize + DeserializeOwned>(
     prefix: &'static str,
     text: &str,
     limit: usize,
-) -> Result<T, BadText> {
+) -> Result<T, ArmorError> {
     let error = match dearmor(prefix, text) {
-        Ok(bytes) => return decode(&bytes, limit).map_err(|_| BadText::Content),
-        Err(BadText::Prefix(prefix)) => return Err(BadText::Prefix(prefix)),
+        Ok(bytes) => return decode(&bytes, limit).map_err(|_| ArmorError::Content),
+        Err(ArmorError::Prefix(prefix)) => return Err(ArmorError::Prefix(prefix)),
         Err(error) => error,
     };
     let (mut digits, _) = leading_digits(after_prefix(prefix, &unescaped(text))?);
@@ -97,7 +97,7 @@ pub fn read_armored<T: Serialize + DeserializeOwned>(
     let Ok(mut bytes) = BASE32_NOPAD.decode(&digits) else { return Err(error) };
     bytes.truncate(whole_bytes.min(limit + CHECKSUM_BYTES));
     let is_cut = missing::<T>(&bytes).is_none_or(|rest| rest < CHECKSUM_BYTES);
-    Err(if is_cut { BadText::Incomplete { characters } } else { error })
+    Err(if is_cut { ArmorError::Incomplete { characters } } else { error })
 }
 
 /// Whether `bytes` are a truncated encoding of a value.
@@ -134,11 +134,11 @@ fn unescaped(text: &str) -> String {
 }
 
 /// Returns the text after the first word that begins with `prefix`.
-fn after_prefix<'a>(prefix: &'static str, text: &'a str) -> Result<&'a str, BadText> {
+fn after_prefix<'a>(prefix: &'static str, text: &'a str) -> Result<&'a str, ArmorError> {
     let lower = text.to_ascii_lowercase();
     let starts = |at: &usize| !lower[..*at].ends_with(|symbol: char| symbol.is_alphanumeric());
     let found = lower.match_indices(prefix).map(|(at, _)| at).find(starts);
-    Ok(&text[found.ok_or(BadText::Prefix(prefix))? + prefix.len()..])
+    Ok(&text[found.ok_or(ArmorError::Prefix(prefix))? + prefix.len()..])
 }
 
 /// Like [`after_prefix`], for a prefix with a line break in it.
@@ -176,11 +176,11 @@ const fn is_ignored(symbol: char) -> bool {
 }
 
 /// Decodes digits and checks their checksum.
-fn unsealed(prefix: &'static str, digits: &[u8]) -> Result<Vec<u8>, BadText> {
-    let mut bytes = BASE32_NOPAD.decode(digits).map_err(|_| BadText::Characters)?;
-    let content = bytes.len().checked_sub(CHECKSUM_BYTES).ok_or(BadText::Checksum)?;
+fn unsealed(prefix: &'static str, digits: &[u8]) -> Result<Vec<u8>, ArmorError> {
+    let mut bytes = BASE32_NOPAD.decode(digits).map_err(|_| ArmorError::Characters)?;
+    let content = bytes.len().checked_sub(CHECKSUM_BYTES).ok_or(ArmorError::Checksum)?;
     if bytes[content..] != checksum(prefix, &bytes[..content]) {
-        return Err(BadText::Checksum);
+        return Err(ArmorError::Checksum);
     }
     bytes.truncate(content);
     Ok(bytes)
@@ -205,7 +205,7 @@ mod tests {
         let text = armor("craps1", &[1, 2, 3, 4, 5, 6]);
         assert_eq!(dearmor("craps1", &text), Ok(vec![1, 2, 3, 4, 5, 6]));
         assert_eq!(dearmor("craps1", &text.to_ascii_uppercase()), Ok(vec![1, 2, 3, 4, 5, 6]));
-        assert_eq!(dearmor("card1", &text), Err(BadText::Prefix("card1")));
+        assert_eq!(dearmor("card1", &text), Err(ArmorError::Prefix("card1")));
         for position in "craps1".len()..text.len() {
             let mut wrong = text.clone().into_bytes();
             wrong[position] = if wrong[position] == b'a' { b'b' } else { b'a' };
@@ -213,7 +213,7 @@ mod tests {
             assert!(dearmor("craps1", &wrong).is_err(), "{wrong}");
         }
         assert!(dearmor("craps1", "é").is_err());
-        assert_eq!(dearmor("craps1", "craps1"), Err(BadText::Checksum));
+        assert_eq!(dearmor("craps1", "craps1"), Err(ArmorError::Checksum));
     }
 
     #[test]
@@ -252,11 +252,11 @@ mod tests {
         assert_eq!(read(&text), Ok(value));
         for length in "card1".len()..text.len() {
             let cut = read(&text[..length]);
-            assert_eq!(cut, Err(BadText::Incomplete { characters: length }), "{length}");
+            assert_eq!(cut, Err(ArmorError::Incomplete { characters: length }), "{length}");
         }
         let middle = text.len() / 2;
         let other = if text.as_bytes()[middle] == b'a' { "b" } else { "a" };
         let mistyped = [&text[..middle], other, &text[middle + 1..]].concat();
-        assert_eq!(read(&mistyped), Err(BadText::Checksum));
+        assert_eq!(read(&mistyped), Err(ArmorError::Checksum));
     }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 /// A list or string exceeds its maximum length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("longer than the limit of {limit}")]
-pub struct TooLong {
+pub struct LengthError {
     /// The maximum length, in elements or bytes.
     pub limit: usize,
 }
@@ -23,8 +23,8 @@ pub struct List<T, const MAX: usize>(Vec<T>);
 
 impl<T, const MAX: usize> List<T, MAX> {
     /// Wraps `items`. Fails if there are more than `MAX`.
-    pub fn new(items: Vec<T>) -> Result<Self, TooLong> {
-        if items.len() > MAX { Err(TooLong { limit: MAX }) } else { Ok(Self(items)) }
+    pub fn new(items: Vec<T>) -> Result<Self, LengthError> {
+        if items.len() > MAX { Err(LengthError { limit: MAX }) } else { Ok(Self(items)) }
     }
 
     /// The elements.
@@ -59,11 +59,11 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for List<T, MA
 pub struct Text<const MAX: usize>(String);
 
 impl<const MAX: usize> Text<MAX> {
-    /// Wraps `text`. Fails with [`TooLong`] if it is too long or contains control characters.
-    pub fn new(text: impl Into<String>) -> Result<Self, TooLong> {
+    /// Wraps `text`. Fails with [`LengthError`] if it is too long or contains control characters.
+    pub fn new(text: impl Into<String>) -> Result<Self, LengthError> {
         let text = text.into();
         if text.len() > MAX || text.chars().any(char::is_control) {
-            return Err(TooLong { limit: MAX });
+            return Err(LengthError { limit: MAX });
         }
         Ok(Self(text))
     }
@@ -94,20 +94,20 @@ mod tests {
     use alloc::vec;
 
     use super::*;
-    use crate::wire::{Malformed, decode, encode};
+    use crate::wire::{DecodeError, decode, encode};
 
     #[test]
     fn what_is_too_long_does_not_decode() {
         let bytes = encode(&vec![1u8, 2, 3]);
         assert_eq!(decode::<List<u8, 3>>(&bytes, 16).map(List::into_vec), Ok(vec![1, 2, 3]));
-        assert_eq!(decode::<List<u8, 2>>(&bytes, 16), Err(Malformed::Undecodable));
-        assert_eq!(decode::<Text<2>>(&encode("abc"), 16), Err(Malformed::Undecodable));
+        assert_eq!(decode::<List<u8, 2>>(&bytes, 16), Err(DecodeError::Undecodable));
+        assert_eq!(decode::<Text<2>>(&encode("abc"), 16), Err(DecodeError::Undecodable));
         assert!(Text::<8>::new("a\u{1b}[2J").is_err());
     }
 
     #[test]
     fn a_length_bomb_allocates_nothing_it_was_not_sent() {
         let bomb = [0xff, 0xff, 0xff, 0xff, 0x0f];
-        assert_eq!(decode::<List<u64, 512>>(&bomb, 16), Err(Malformed::Undecodable));
+        assert_eq!(decode::<List<u64, 512>>(&bomb, 16), Err(DecodeError::Undecodable));
     }
 }

@@ -5,7 +5,7 @@ use core::fmt::Debug;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Malformed, decode, encode};
+use super::{DecodeError, decode, encode};
 
 /// If `bytes` decode, asserts that they are the value's only encoding, and that decoding fails
 /// with a byte added, a byte removed or a smaller limit.
@@ -20,6 +20,6 @@ pub(crate) fn assert_canonical<T: Serialize + DeserializeOwned + PartialEq + Deb
     assert!(decode::<T>(&longer, limit).is_err(), "trailing bytes");
     if let Some((_, shorter)) = bytes.split_last() {
         assert!(decode::<T>(shorter, limit).is_err(), "a byte is missing");
-        assert_eq!(decode::<T>(bytes, shorter.len()).err(), Some(Malformed::TooLarge));
+        assert_eq!(decode::<T>(bytes, shorter.len()).err(), Some(DecodeError::TooLarge));
     }
 }

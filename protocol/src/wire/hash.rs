@@ -11,7 +11,7 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
 use super::tags::context_key;
-use super::{Malformed, encode};
+use super::{DecodeError, encode};
 
 /// A BLAKE3 hash. Displays as 64 hexadecimal digits.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -87,14 +87,14 @@ impl fmt::Debug for Hash {
 }
 
 impl FromStr for Hash {
-    type Err = Malformed;
+    type Err = DecodeError;
 
-    fn from_str(text: &str) -> Result<Self, Malformed> {
+    fn from_str(text: &str) -> Result<Self, DecodeError> {
         let mut bytes = [0; 32];
         if text.len() != 64 {
-            return Err(Malformed::Undecodable);
+            return Err(DecodeError::Undecodable);
         }
-        HEXLOWER.decode_mut(text.as_bytes(), &mut bytes).map_err(|_| Malformed::Undecodable)?;
+        HEXLOWER.decode_mut(text.as_bytes(), &mut bytes).map_err(|_| DecodeError::Undecodable)?;
         Ok(Self(bytes))
     }
 }
@@ -109,8 +109,8 @@ mod tests {
     fn a_hash_reads_back_what_it_displays_and_nothing_else() {
         let hash = Hash::of("bitcraps test", &1u8);
         assert_eq!(hash.to_string().parse(), Ok(hash));
-        assert_eq!(hash.to_string().to_uppercase().parse::<Hash>(), Err(Malformed::Undecodable));
-        assert_eq!("00".parse::<Hash>(), Err(Malformed::Undecodable));
+        assert_eq!(hash.to_string().to_uppercase().parse::<Hash>(), Err(DecodeError::Undecodable));
+        assert_eq!("00".parse::<Hash>(), Err(DecodeError::Undecodable));
     }
 
     #[test]

@@ -19,19 +19,22 @@ use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use armor::{BadText, armor, dearmor, is_cut_short, read_armored};
-pub use bounded::{List, Text, TooLong};
+pub use armor::{ArmorError, armor, dearmor, is_cut_short, read_armored};
+pub use bounded::{LengthError, List, Text};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use canonical::assert_canonical;
 pub(crate) use hash::compare_keys;
 pub use hash::{Digest, Hash, Hasher};
+
+#[doc(hidden)]
+pub use crate::compat::names::wire::*;
 
 /// The protocol version. Nodes of different versions refuse each other's handshakes.
 pub const VERSION: u16 = 1;
 
 /// An error from decoding a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Malformed {
+pub enum DecodeError {
     /// Longer than the type's limit; nothing was decoded.
     #[error("longer than allowed")]
     TooLarge,
@@ -82,21 +85,24 @@ impl Flavor for Written {
 }
 
 /// Decodes a value from its canonical encoding of at most `limit` bytes.
-pub fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
+pub fn decode<T: Serialize + DeserializeOwned>(
+    bytes: &[u8],
+    limit: usize,
+) -> Result<T, DecodeError> {
     if bytes.len() > limit {
-        return Err(Malformed::TooLarge);
+        return Err(DecodeError::TooLarge);
     }
     let (value, rest) =
-        postcard::take_from_bytes::<T>(bytes).map_err(|_| Malformed::Undecodable)?;
+        postcard::take_from_bytes::<T>(bytes).map_err(|_| DecodeError::Undecodable)?;
     if !rest.is_empty() || !is_encoding(bytes, &value) {
-        return Err(Malformed::NotCanonical);
+        return Err(DecodeError::NotCanonical);
     }
     Ok(value)
 }
 
 /// Decodes the first value in `bytes`, which are already known to be canonical.
-pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {
-    postcard::take_from_bytes(bytes).map(|(value, _)| value).map_err(|_| Malformed::Undecodable)
+pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
+    postcard::take_from_bytes(bytes).map(|(value, _)| value).map_err(|_| DecodeError::Undecodable)
 }
 
 /// Whether `bytes` are the encoding of `value`; compares while it encodes.
@@ -142,9 +148,9 @@ mod tests {
     fn only_canonical_bytes_decode() {
         assert_eq!(encode(&5u64), vec![5]);
         assert_eq!(decode::<u64>(&[5], 8), Ok(5));
-        assert_eq!(decode::<u64>(&[0x85, 0], 8), Err(Malformed::NotCanonical));
-        assert_eq!(decode::<u64>(&[5, 0], 8), Err(Malformed::NotCanonical));
-        assert_eq!(decode::<u64>(&[0x85], 8), Err(Malformed::Undecodable));
-        assert_eq!(decode::<u64>(&[5], 0), Err(Malformed::TooLarge));
+        assert_eq!(decode::<u64>(&[0x85, 0], 8), Err(DecodeError::NotCanonical));
+        assert_eq!(decode::<u64>(&[5, 0], 8), Err(DecodeError::NotCanonical));
+        assert_eq!(decode::<u64>(&[0x85], 8), Err(DecodeError::Undecodable));
+        assert_eq!(decode::<u64>(&[5], 0), Err(DecodeError::TooLarge));
     }
 }

@@ -4,9 +4,9 @@
 use bitcraps_protocol::block::{Closing, Header, Height, Parent, View};
 use bitcraps_protocol::chain::{Body, PartAnswer, PartId, State, StateEntry, StateKey, TableId};
 use bitcraps_protocol::consensus::{
-    Block, Certificate, Certified, Decided, Gathered, Justification, Message, Quorum, Status,
+    Aggregate, Block, Certificate, Certified, Decided, Justification, Message, Quorum, Status,
 };
-use bitcraps_protocol::light::{Found, LightAnswer, Reaction, Subject, Trail};
+use bitcraps_protocol::light::{Found, HeaderChain, Query, Response, SubmitStatus};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::List;
@@ -40,7 +40,7 @@ impl Hostile {
                 let mut other = Body::decode(&[0; 4]).ok()?;
                 other.rolls = List::new(vec![TableId(0)]).ok()?;
                 let (height, proof) = (self.inner[0].header().height, other.prove(0)?);
-                Packet::Reaction { id: *id, reaction: Reaction::Final { height, proof } }
+                Packet::Reaction { id: *id, reaction: SubmitStatus::Final { height, proof } }
             }
             _ => return None,
         })
@@ -71,7 +71,7 @@ impl Hostile {
     pub(super) fn early_certificate(&mut self, rng: &mut Rng) -> Option<Packet> {
         let Block { header, justification, .. } = self.inner[0].block_as_leader()?;
         let (forger, heard) = (&self.forger, &*self.history.make_contiguous());
-        let gathered = |quorum| Message::Gathered(Gathered { by: forger.index(), quorum });
+        let aggregate = |quorum| Message::Gathered(Aggregate { by: forger.index(), quorum });
         Some(Packet::Consensus(match rng.below(4) {
             0 => Message::Certificate(Certificate::Notarization(
                 forger.notarization(&header, heard, rng)?,
@@ -80,10 +80,10 @@ impl Hostile {
                 forger.nullification(header.view, heard, rng)?,
                 justification.parent,
             )),
-            2 => gathered(Quorum::Notarization(forger.notarization(&header, heard, rng)?)),
+            2 => aggregate(Quorum::Notarization(forger.notarization(&header, heard, rng)?)),
             _ => {
                 let tip = proposals(heard).find(|it| it.block.hash() == header.parent.hash)?;
-                gathered(Quorum::Finalization(forger.finalization(
+                aggregate(Quorum::Finalization(forger.finalization(
                     &tip.block.header,
                     heard,
                     rng,
@@ -144,21 +144,21 @@ impl Forger {
     /// Returns a response for a light node with forged headers or a forged proof.
     pub(super) fn light_answer(
         &self,
-        real: &LightAnswer,
+        real: &Response,
         state: &State,
         rng: &mut Rng,
-    ) -> Option<LightAnswer> {
+    ) -> Option<Response> {
         let mut answer = real.clone();
         match (&real.subject, &real.found) {
-            (Subject::Entry(key), Found::Entry(..)) if rng.below(3) > 0 => {
+            (Query::Entry(key), Found::Entry(..)) if rng.below(3) > 0 => {
                 answer.found = self.false_entry(key, &real.found, state, rng)?;
             }
             (_, Found::Receipt(_) | Found::Absent(_)) if rng.below(3) > 0 => {
                 answer.found = mutate(&real.found, rng)?.0;
             }
             // A light node distrusts a liar, so most lies are saved for its rarer queries.
-            (Subject::Headers, _) if rng.below(4) > 0 => return None,
-            _ => answer.trail = Some(self.false_trail(real.trail.as_ref()?, rng)?),
+            (Query::Headers, _) if rng.below(4) > 0 => return None,
+            _ => answer.trail = Some(self.forged_header_chain(real.trail.as_ref()?, rng)?),
         }
         Some(answer)
     }
@@ -199,7 +199,11 @@ impl Forger {
 
     /// Returns headers of which one is not on the chain. They commit to the real state, so that the
     /// proofs that come with them hold.
-    pub(super) fn false_trail(&self, real: &Trail, rng: &mut Rng) -> Option<Trail> {
+    pub(super) fn forged_header_chain(
+        &self,
+        real: &HeaderChain,
+        rng: &mut Rng,
+    ) -> Option<HeaderChain> {
         let (mut headers, mut finalization) = (real.headers.to_vec(), real.finalization.clone());
         let last = *headers.last()?;
         let child = Header {
@@ -220,6 +224,6 @@ impl Forger {
                 finalization = self.finalization(&child, &[], rng)?;
             }
         }
-        Some(Trail { headers: List::new(headers).ok()?, finalization })
+        Some(HeaderChain { headers: List::new(headers).ok()?, finalization })
     }
 }

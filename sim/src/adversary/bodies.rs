@@ -49,7 +49,7 @@ impl Forger {
             last: block.header.parent,
             height: Height(block.header.height.0 - 1),
             epoch: Epoch(block.header.epoch.0 + 1),
-            rules: rules::COUNCIL,
+            rules: rules::RECONFIGURATION,
             validators: List::new(peers.collect()).ok()?,
         })
     }

@@ -81,7 +81,8 @@ impl Actor {
 impl Hostile {
     pub(super) fn cheats(&self) -> Cheats {
         let (node, own) = (&self.inner[0], self.inner[0].address());
-        let cards = node.state().council().map_or(&node.genesis().validators[..], |it| &it.cards);
+        let cards =
+            node.state().reconfiguration().map_or(&node.genesis().validators[..], |it| &it.cards);
         let signer = |vote: Vote| Some((self.forger.validators.peer(vote.voter)?, vote));
         let votes = self.history.iter().filter_map(vote_of).filter_map(signer);
         let is_entry =
@@ -191,7 +192,7 @@ impl Cheats {
         }
         let balance = actor.account(draft).unwrap_or_default().balance;
         let too_much = Chips(balance.0 + 1);
-        let has_council = draft.entry(&StateKey::Council).is_some();
+        let has_reconfiguration = draft.entry(&StateKey::Council).is_some();
         let game = table.and_then(|id| Some((id, table_at(draft, id)?)));
         Some(match (rng.below(16), game) {
             (0, _) => match rng.below(4) {
@@ -210,7 +211,7 @@ impl Cheats {
                 }
             },
             (1, _) => self.governance(draft, actor, rng)?,
-            (2..=5, _) if has_council => self.governance(draft, actor, rng)?,
+            (2..=5, _) if has_reconfiguration => self.governance(draft, actor, rng)?,
             (6.., Some((id, table))) => self.at_table(id, table, actor, balance, rng)?,
             _ => {
                 let to = pick(&self.actors, rng)?.address;

@@ -37,8 +37,8 @@ pub(super) struct Timers {
 
 impl Attacker<'_> {
     /// Returns the node's index.
-    pub fn place(&self) -> usize {
-        usize::from(self.hostile.place)
+    pub fn index(&self) -> usize {
+        usize::from(self.hostile.node)
     }
 
     /// Returns the wrapped honest node, whose packets the strategy sees.
@@ -61,7 +61,7 @@ impl Attacker<'_> {
     /// remove.
     pub fn chance(&mut self, permille: u32) -> bool {
         let draw = |rng: &mut Rng| u32::from(rng.below(1_000) < u64::from(permille));
-        self.decisions.choose(self.hostile.place, &mut self.hostile.rng, draw) != 0
+        self.decisions.choose(self.hostile.node, &mut self.hostile.rng, draw) != 0
     }
 
     /// Returns the time on the node's monotonic clock.

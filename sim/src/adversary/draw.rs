@@ -92,12 +92,12 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
                 config.byzantine = 2;
             }
             // A hostile dealer cheats the first member that has not dealt, so that one is away.
-            let place = plan::first_honest(&Roles::drawn(config, &root(config.seed))) as u16;
+            let node = plan::first_honest(&Roles::drawn(config, &root(config.seed))) as u16;
             // It returns about when both stages of key generation have timed out.
             let back_us = 4_000_000 + rng.below(1_500_000);
             config.workload.every_ms = 20;
-            let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
-            config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
+            let crash = TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
+            config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place: node })];
             config.dice_key = DiceKeySource::Chain;
             config.changes = config.changes.min(1);
             // An illegal block may contain a valid deal, which leaves nothing to complain about.
@@ -137,7 +137,7 @@ pub(super) fn never_bans(config: &Config) -> bool {
 /// Whether the network can afford that every forgery costs a reconnect: each one makes both nodes
 /// announce all their neighbours to all their neighbours.
 pub(super) fn is_small(config: &Config) -> bool {
-    config.full_places() <= 64
+    config.full_node_count() <= 64
 }
 
 /// For attacks that need many blocks and many turns as the leader: a small, fast network without

@@ -252,7 +252,7 @@ impl<'a> ser::Serializer for &'a mut Layout {
         serialize_i64(self, number: i64) => self.number((number << 1 ^ number >> 63) as u64);
         serialize_f32(self, _: f32) => Err(fmt::Error);
         serialize_f64(self, _: f64) => Err(fmt::Error);
-        serialize_char(self, letter: char) => self.serialize_str(&letter.to_string());
+        serialize_char(self, message: char) => self.serialize_str(&message.to_string());
         serialize_str(self, text: &str) => self.serialize_bytes(text.as_bytes());
         serialize_unit_struct(self, _: &'static str) => Ok(());
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use bitcraps_protocol::beacon::CoinProof;
 use bitcraps_protocol::beacon::generation::SignedRecord;
 use bitcraps_protocol::chain::{
-    Body, Invalid, OPEN_TABLES_PER_ACCOUNT, Operation, SignedTransaction, TableId,
+    BlockError, Body, OPEN_TABLES_PER_ACCOUNT, Operation, SignedTransaction, TableId,
 };
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::craps::{Chips, Table};
@@ -285,7 +285,7 @@ impl Session<'_> {
 }
 
 /// Returns the names of the nested variants of a verdict, without their values.
-fn reason(verdict: &Invalid) -> String {
+fn reason(verdict: &BlockError) -> String {
     let text = format!("{verdict:?}");
     let why = text.split_once("why: ").map_or(&text[..], |(_, why)| why);
     why.split([' ', ')']).next().unwrap_or(why).splitn(4, '(').take(3).collect()

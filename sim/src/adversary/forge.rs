@@ -3,7 +3,7 @@
 use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::State;
 use bitcraps_protocol::consensus::{
-    Certificate, Decided, Finalization, Gathered, Message, Notarization, Nullification, Proposal,
+    Aggregate, Certificate, Decided, Finalization, Message, Notarization, Nullification, Proposal,
     Quorum, Statement, ValidatorSet, Vote,
 };
 use bitcraps_protocol::identity::{Context, Epoch, Keypair, Signature};
@@ -80,7 +80,7 @@ impl Forger {
             | Mutation::FalseComplaint
             | Mutation::OtherDeals => self.dealing(packet, mutation, state, history, rng)?,
             Mutation::Encoding => return Some(reencode(&self.encode(packet.clone()), rng)),
-            Mutation::Lie => lie(packet, rng)?,
+            Mutation::Lie => forgery(packet, rng)?,
             Mutation::NoShare => match packet {
                 Packet::Finalize { vote, .. } => Packet::Consensus(Message::Vote(*vote)),
                 _ => return None,
@@ -91,8 +91,8 @@ impl Forger {
             }
             Mutation::Usurped => self.usurped(history, rng)?,
             Mutation::Certificate => match packet {
-                Packet::Consensus(Message::Gathered(gathered)) => {
-                    self.gathered(gathered, history, rng)?
+                Packet::Consensus(Message::Gathered(aggregate)) => {
+                    self.gathered(aggregate, history, rng)?
                 }
                 _ => self.certificate(vote_of(packet)?, history, rng)?,
             },
@@ -273,10 +273,10 @@ impl Forger {
     }
 
     /// Returns a certificate that does not match the gathered votes: it names another block.
-    fn gathered(&self, gathered: &Gathered, history: &[Packet], rng: &mut Rng) -> Option<Packet> {
+    fn gathered(&self, aggregate: &Aggregate, history: &[Packet], rng: &mut Rng) -> Option<Packet> {
         let (view, block) =
-            (gathered.quorum.view(), some_block(history, gathered.quorum.view(), rng));
-        let quorum = match &gathered.quorum {
+            (aggregate.quorum.view(), some_block(history, aggregate.quorum.view(), rng));
+        let quorum = match &aggregate.quorum {
             Quorum::Notarization(it) => {
                 let renamed = |vote: Vote| match vote.statement {
                     Statement::Notarize { view, time, .. } => {
@@ -293,7 +293,7 @@ impl Forger {
                 Quorum::Finalization(Finalization::forge(view, block, &votes)?)
             }
         };
-        Some(Packet::Consensus(Message::Gathered(Gathered { by: gathered.by, quorum })))
+        Some(Packet::Consensus(Message::Gathered(Aggregate { by: aggregate.by, quorum })))
     }
 
     /// Returns an invalid certificate: with the node's own vote repeated, too few votes, votes that
@@ -504,7 +504,7 @@ pub(super) fn false_end(packet: Packet, state: &State, rng: &mut Rng) -> Option<
     Some(Packet::of_agreement(epoch, Agreement::Consensus(message)).encode())
 }
 
-fn lie(packet: &Packet, rng: &mut Rng) -> Option<Packet> {
+fn forgery(packet: &Packet, rng: &mut Rng) -> Option<Packet> {
     Some(match packet {
         Packet::Consensus(Message::Status(status)) => {
             let mut status = *status;

@@ -48,8 +48,8 @@ impl Flood {
 
 /// Whether a block has rules with hosted games.
 pub(super) fn has_games(draft: &Draft<'_>) -> bool {
-    let council = draft.entry(&StateKey::Council);
-    matches!(council, Some(StateEntry::Council(it)) if it.rules >= rules::HOSTED)
+    let reconfiguration = draft.entry(&StateKey::Council);
+    matches!(reconfiguration, Some(StateEntry::Council(it)) if it.rules >= rules::HOSTED)
 }
 
 impl Cheats {

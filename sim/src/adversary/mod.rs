@@ -42,12 +42,12 @@ use bitcraps_protocol::beacon::generation::Participant;
 use bitcraps_protocol::block::{BlockHash, View};
 use bitcraps_protocol::chain::{Nonce, State};
 use bitcraps_protocol::event::{
-    Action, Command, CommandId, Event, LinkId, Notice, Record, Refusal,
+    Action, Command, CommandError, CommandId, Event, LinkId, Notice, Record,
 };
 use bitcraps_protocol::identity::{Epoch, Keypair, PeerId};
 use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::mesh::Attempt;
-use bitcraps_protocol::node::{CannotStart, Node, Setup};
+use bitcraps_protocol::node::{Node, Setup, StartError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{
     Coverage, Heard, Incoming, LimitGroup, Observation, Outgoing, Packet, Signatures, Simulation,
@@ -94,7 +94,7 @@ const WORK_PAUSE: Duration = Duration::from_millis(300);
 /// The node index and the strategies of a hostile process.
 #[derive(Clone, Debug)]
 pub struct Part {
-    place: u16,
+    node: u16,
     strategies: Vec<&'static Strategy>,
     scenario: Option<Scenario>,
     /// Whether the validators change.
@@ -110,7 +110,7 @@ impl Part {
     /// node gets several, otherwise one each in turn. In a small network all get the generic ones, and hostile players
     /// follow all of those unless they would be banned for it. A validator without any strategy sends
     /// nothing.
-    pub fn of(config: &Config, place: usize, nth: usize) -> Self {
+    pub fn of(config: &Config, node: usize, nth: usize) -> Self {
         let all = config.strategies.iter().filter_map(|name| named(name));
         let (mut generic, specific): (Vec<_>, Vec<_>) =
             all.partition(|it| it.is_generic() && draw::is_small(config));
@@ -119,7 +119,7 @@ impl Part {
             true => index % hostile == nth % hostile,
             false => nth % specific.len() == index,
         };
-        let player = place.checked_sub(usize::from(config.nodes));
+        let player = node.checked_sub(usize::from(config.nodes));
         let is_player = player.is_some_and(|nth| nth < usize::from(config.hostile_players));
         let is_never_banned = draw::never_bans(config);
         if is_player && is_never_banned {
@@ -127,7 +127,7 @@ impl Part {
         }
         let own = specific.iter().enumerate().filter(|(index, _)| mine(*index));
         Self {
-            place: place as u16,
+            node: node as u16,
             strategies: own.map(|(_, strategy)| *strategy).chain(generic).collect(),
             scenario: config.twins.clone().map(Scenario::Listed),
             changes: config.changes > 0,
@@ -142,7 +142,7 @@ impl Part {
 /// [`Decisions`].
 #[derive(Debug)]
 pub struct Hostile {
-    place: u16,
+    node: u16,
     /// The node with the links and, for twins, a second one that has the same key and receives the
     /// same messages.
     inner: Vec<Node>,
@@ -226,9 +226,16 @@ impl Hostile {
         rng: Rng,
         now: Time,
         records: Vec<Record>,
-    ) -> Result<Self, CannotStart> {
-        let Part { place, strategies, scenario, changes, is_player, is_private, is_never_banned } =
-            part;
+    ) -> Result<Self, StartError> {
+        let Part {
+            node: index,
+            strategies,
+            scenario,
+            changes,
+            is_player,
+            is_private,
+            is_never_banned,
+        } = part;
         let parts = setup();
         let deals = strategies.iter().any(|it| it.makes_keys())
             && (changes || !parts.genesis.is_insecure());
@@ -264,11 +271,11 @@ impl Hostile {
             inner[0].hold_blocks();
         }
         let view = has_rule(On::View).then(|| inner[0].current_view());
-        let accomplice = simulation.signatures.equip(&puppet(flooding::PUPPETS + u64::from(place)));
+        let accomplice = simulation.signatures.equip(&puppet(flooding::PUPPETS + u64::from(index)));
         let (validators, context) = inner[0].validators();
         let forger = Forger::new(keypair, validators.clone(), context);
         Ok(Self {
-            place,
+            node: index,
             inner,
             forger,
             rules,
@@ -365,7 +372,7 @@ impl Hostile {
             if let Some(twin) = self.inner.get_mut(1) {
                 while let Some(action) = twin.poll() {
                     quiet = false;
-                    twin_nodes::carry_out(twin, now, action);
+                    twin_nodes::execute(twin, now, action);
                 }
             }
             if quiet {
@@ -397,7 +404,7 @@ impl Hostile {
         now: Time,
         command: Command,
         decisions: &mut Decisions,
-    ) -> Result<CommandId, Refusal> {
+    ) -> Result<CommandId, CommandError> {
         let outcome = self.inner[0].submit(now, command);
         self.settle(now, decisions);
         outcome
@@ -409,7 +416,7 @@ impl Hostile {
         now: Time,
         version: u32,
         decisions: &mut Decisions,
-    ) -> Result<CommandId, Refusal> {
+    ) -> Result<CommandId, CommandError> {
         let outcome = self.inner[0].upgrade_to(now, version);
         self.settle(now, decisions);
         outcome
@@ -532,7 +539,7 @@ impl Hostile {
         if !rules.iter().any(|(_, rule)| matching(rule)) {
             return None;
         }
-        let choice = decisions.choose(self.place, &mut self.rng, |rng| {
+        let choice = decisions.choose(self.node, &mut self.rng, |rng| {
             let taken = (1..).zip(rules).find(|(_, (_, rule))| {
                 matching(rule) && rng.below(1_000) < u64::from(rule.permille)
             });

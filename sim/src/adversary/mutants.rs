@@ -133,9 +133,9 @@ impl Forger {
         let author = |claimed| if keeps_author { claimed } else { self.index() };
         let vote = |vote: Vote| Vote { voter: author(vote.voter), ..self.sign(vote.statement) };
         let recovery = |bytes: Vec<u8>| self.keypair.sign(Domain::Recovery, &self.context, &bytes);
-        let testimony = |testimony| {
+        let view_response = |view_response| {
             let (requester, nonce, voter, view, _): (u16, Hash, _, View, Signature) =
-                recast(&testimony)?;
+                recast(&view_response)?;
             let signature = recovery(encode(&(1_u32, requester, nonce, view)));
             recast(&(requester, nonce, author(voter), view, signature))
         };
@@ -145,14 +145,14 @@ impl Forger {
             }
             Packet::Consensus(message) => Packet::Consensus(match message {
                 Message::Vote(old) => Message::Vote(vote(old)),
-                Message::Inquiry(inquiry) => {
-                    let (requester, nonce, _): (_, Hash, Signature) = recast(&inquiry)?;
+                Message::Inquiry(view_request) => {
+                    let (requester, nonce, _): (_, Hash, Signature) = recast(&view_request)?;
                     let requester = author(requester);
                     let signature = recovery(encode(&(0_u32, requester, nonce)));
                     Message::Inquiry(recast(&(requester, nonce, signature))?)
                 }
-                Message::Testimony(old) => Message::Testimony(testimony(old)?),
-                Message::Answer(old) => Message::Answer(testimony(old)?),
+                Message::Testimony(old) => Message::Testimony(view_response(old)?),
+                Message::Answer(old) => Message::Answer(view_response(old)?),
                 other => other,
             }),
             other => other,

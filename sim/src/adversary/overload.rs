@@ -31,25 +31,25 @@ const FIRST_PUPPET: u64 = 1 << 32;
 pub(crate) const POLLS: u64 = 120;
 
 /// The number of polls between two recovery requests, and between two bursts of transactions.
-const INQUIRY_POLLS: u64 = 6;
+const VIEW_REQUEST_POLLS: u64 = 6;
 const BURST_POLLS: u64 = 10;
 
 /// The transactions that one neighbour gets at each poll of the second half.
 const UNRELAYED: u64 = 2;
 
 /// Returns the account from which a hostile node floods.
-pub(crate) fn account(genesis: &Genesis, place: usize) -> Address {
-    let peer = keypair(place).peer();
+pub(crate) fn account(genesis: &Genesis, node: usize) -> Address {
+    let peer = keypair(node).peer();
     Address { peer, proof: ProofOfWork::mine(peer, genesis.proof_of_work_bits) }
 }
 
 /// Queues the messages that a hostile node sends at this poll.
-pub(crate) fn queue(world: &mut World, place: usize, poll: u64) {
-    let Some(Process::Hostile(hostile)) = &mut world.places[place].process else { return };
+pub(crate) fn queue(world: &mut World, node: usize, poll: u64) {
+    let Some(Process::Hostile(hostile)) = &mut world.places[node].process else { return };
     let links: Vec<LinkId> = hostile.links.keys().copied().collect();
     let Some(first) = links.first().copied() else { return };
-    if poll.is_multiple_of(INQUIRY_POLLS) {
-        hostile.queue_inquiry(first, poll);
+    if poll.is_multiple_of(VIEW_REQUEST_POLLS) {
+        hostile.queue_view_request(first, poll);
     }
     if poll >= POLLS / 2 {
         hostile.queue_transfers(UNRELAYED, &[To::Link(first)]);
@@ -60,27 +60,27 @@ pub(crate) fn queue(world: &mut World, place: usize, poll: u64) {
     }
 }
 
-fn keypair(place: usize) -> Keypair {
-    puppet(FIRST_PUPPET + place as u64)
+fn keypair(node: usize) -> Keypair {
+    puppet(FIRST_PUPPET + node as u64)
 }
 
 impl Hostile {
-    fn queue_inquiry(&mut self, link: LinkId, poll: u64) {
+    fn queue_view_request(&mut self, link: LinkId, poll: u64) {
         let Some(requester) = self.forger.member else { return };
         let nonce = Hash::of("bitcraps-sim 2026 inquiry", &poll);
         let signed = encode(&(0_u32, requester, nonce));
         let signature = self.forger.keypair.sign(Domain::Recovery, &self.forger.context, &signed);
-        let Some(inquiry) = recast(&(requester, nonce, signature)) else { return };
-        let message = self.forger.encode(Packet::Consensus(Message::Inquiry(inquiry)));
+        let Some(view_request) = recast(&(requester, nonce, signature)) else { return };
+        let message = self.forger.encode(Packet::Consensus(Message::Inquiry(view_request)));
         self.queue(Outgoing { to: To::Whisper { link, attempt: Attempt::default() }, message });
     }
 
     /// Queues up to `count` new transfers, with another signature for each recipient.
     fn queue_transfers(&mut self, count: u64, recipients: &[To]) {
-        let place = usize::from(self.place);
-        let sender = account(self.inner[0].genesis(), place);
+        let node = usize::from(self.node);
+        let sender = account(self.inner[0].genesis(), node);
         let Some(account) = self.inner[0].state().account(&sender.peer) else { return };
-        let keypair = self.signatures.equip(&keypair(place));
+        let keypair = self.signatures.equip(&keypair(node));
         let network = self.forger.context.network;
         let used = self.overload_nonce.max(account.nonce).0;
         let last = (used + count).min(account.nonce.0 + limits::NONCE_GAP);

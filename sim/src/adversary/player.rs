@@ -42,13 +42,13 @@ const LINES: usize = 10;
 pub(super) type KnownDice = (TableId, Round, Dice);
 
 /// Lets the player at a hostile node act.
-pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
+pub(crate) fn play(world: &mut World, node: usize, rng: &mut Rng) {
     let validators = world.checks.validating().to_vec();
-    if !validators.contains(&place) && rng.below(60) == 0 {
-        world.leave(place);
+    if !validators.contains(&node) && rng.below(60) == 0 {
+        world.leave(node);
         return world.count("hostile player left the network");
     }
-    let Some(Process::Hostile(hostile)) = &mut world.places[place].process else { return };
+    let Some(Process::Hostile(hostile)) = &mut world.places[node].process else { return };
     // A keyed hash has only one valid value.
     let re_signs = world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in;
     if re_signs
@@ -62,7 +62,7 @@ pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
     let Some(Move { what, transactions, illegal }) = hostile.next_move(rng) else { return };
     world.count(what);
     for signed in transactions {
-        world.submit(place, Command::Submit(signed));
+        world.submit(node, Command::Submit(signed));
     }
     // It is also a client of an honest node's API.
     let Some(server) = pick(&validators, rng).copied().filter(|it| world.is_sound(*it)) else {
@@ -72,13 +72,13 @@ pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
         world.submit(server, Command::Submit(signed));
     }
     if rng.below(24) == 0 {
-        chat(world, [place, server], rng);
+        chat(world, [node, server], rng);
     }
 }
 
 /// Sends a burst of chat lines, to a table or to a node.
-fn chat(world: &mut World, places: [usize; 2], rng: &mut Rng) {
-    let [speaker, listener] = [(); 2].map(|()| places[rng.below(2) as usize]);
+fn chat(world: &mut World, nodes: [usize; 2], rng: &mut Rng) {
+    let [speaker, listener] = [(); 2].map(|()| nodes[rng.below(2) as usize]);
     let room = match rng.below(2) {
         0 => Room::Table(TableId(1 + rng.below(3) as u32)),
         _ => Room::Peer(world.address(listener).peer),

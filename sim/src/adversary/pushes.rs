@@ -38,8 +38,10 @@ impl Hostile {
             }
             (Act::Attack(Attack::WeakCertificate), _) => weaken(message, rng),
             (Act::Attack(Attack::Fork), PushMessage::Push(push)) if rng.below(3) == 0 => {
-                let trail = self.forger.false_trail(&push.trail, rng);
-                trail.map(|trail| PushMessage::Push(Box::new(Push { trail, ..(**push).clone() })))
+                let header_chain = self.forger.forged_header_chain(&push.trail, rng);
+                header_chain.map(|header_chain| {
+                    PushMessage::Push(Box::new(Push { trail: header_chain, ..(**push).clone() }))
+                })
             }
             _ => {
                 self.forge_subscription(now, rng);

@@ -11,7 +11,7 @@ use bitcraps_protocol::chain::{PendingRoll, TableId, rules};
 use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::light::{Found, LightAnswer, Subject};
+use bitcraps_protocol::light::{Found, Query, Response};
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::receipt::Receipt;
 use bitcraps_protocol::rng::Rng;
@@ -67,9 +67,9 @@ impl Stranding {
     /// Returns the response to send instead of `packet`, if that is about a stranded roll's receipt.
     pub(super) fn void_receipt(&self, packet: &Packet) -> Option<Packet> {
         let Packet::Light(answer) = packet else { return None };
-        let Subject::Receipt { table, round, player: None } = answer.subject else { return None };
+        let Query::Receipt { table, round, player: None } = answer.subject else { return None };
         let found = Found::Receipt(self.receipts.get(&(table, round))?.clone()?.into());
-        Some(Packet::Light(LightAnswer { found, ..answer.clone() }))
+        Some(Packet::Light(Response { found, ..answer.clone() }))
     }
 
     /// Returns the greeting to send instead of `packet`, if that is one.
@@ -87,7 +87,7 @@ impl Hostile {
     pub(crate) fn strand_rolls_of(&mut self, victim: PeerId, first_rules: u32) {
         self.stranding = Some(Stranding {
             victim,
-            rules: first_rules.max(rules::COUNCIL),
+            rules: first_rules.max(rules::RECONFIGURATION),
             secrets: BTreeMap::new(),
             choices: BTreeMap::new(),
             released: BTreeSet::new(),
@@ -106,7 +106,7 @@ impl Hostile {
             let kinds = if stranding.choices.is_empty() { WITHHOLDING } else { RELEASES.len() };
             let choice = *stranding.choices.entry(roll.view).or_insert_with(|| {
                 let draw = |rng: &mut Rng| (rng.below(kinds as u64) | rng.below(256) << 8) as u32;
-                decisions.choose(self.place, &mut self.rng, draw)
+                decisions.choose(self.node, &mut self.rng, draw)
             });
             let PendingRoll { epoch, key_version, view, table, round } = roll;
             let coin = CoinId { network: self.forger.context.network, epoch, key_version, view };
@@ -143,7 +143,7 @@ impl Hostile {
             Release::AtTheEnd => {
                 let is_frozen = self.inner[0].header().view.0 >= roll.view.0 + FREEZE_VIEWS;
                 let is_ready =
-                    state.council().is_some_and(|it| it.is_ready(state.next_generation()));
+                    state.reconfiguration().is_some_and(|it| it.is_ready(state.next_generation()));
                 one.filter(|_| is_frozen && is_ready)
             }
         }

@@ -3,7 +3,7 @@
 use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::chain::StateKey;
 use bitcraps_protocol::consensus::{Finalization, Statement};
-use bitcraps_protocol::light::{Follower, Found, Judged, LightAnswer, Subject, Trail};
+use bitcraps_protocol::light::{Follower, Found, HeaderChain, Query, Response, Verified};
 use bitcraps_protocol::wire::List;
 
 use super::*;
@@ -70,24 +70,26 @@ fn a_light_node_believes_the_real_answer_and_no_forged_one() {
     let node = world.node(0).unwrap();
     let (header, state, (validators, context)) = (*node.header(), node.state(), node.validators());
     let statement = Statement::Finalize { view: header.view, block: header.hash() };
-    let sign = |place: u16| {
-        let keypair = &world.places[usize::from(place)].keypair;
-        statement.sign(ValidatorIndex(place), keypair, &context).into_inner()
+    let sign = |index: u16| {
+        let keypair = &world.places[usize::from(index)].keypair;
+        statement.sign(ValidatorIndex(index), keypair, &context).into_inner()
     };
     let finalization = Finalization::forge(header.view, header.hash(), &[0, 1, 2].map(sign));
-    let trail =
-        Trail { headers: List::new(vec![header]).unwrap(), finalization: finalization.unwrap() };
+    let header_chain = HeaderChain {
+        headers: List::new(vec![header]).unwrap(),
+        finalization: finalization.unwrap(),
+    };
     let key = StateKey::Account(world.address(1).peer);
     let (entry, proof) = state.prove(&key).unwrap();
-    let (subject, found) = (Subject::Entry(key), Found::Entry(Box::new(entry.clone()), proof));
-    let real = LightAnswer { subject, trail: Some(trail), found };
-    let judge = |answer| Follower::new(world.genesis().clone()).judge(&subject, Height(0), answer);
-    assert!(matches!(judge(real.clone()), Ok(Judged::Proven(_))));
+    let (query, found) = (Query::Entry(key), Found::Entry(Box::new(entry.clone()), proof));
+    let real = Response { subject: query, trail: Some(header_chain), found };
+    let judge = |answer| Follower::new(world.genesis().clone()).verify(&query, Height(0), answer);
+    assert!(matches!(judge(real.clone()), Ok(Verified::Proven(_))));
 
     let forger = Forger::new(world.places[3].keypair.clone(), validators.clone(), context);
     let mut rng = Rng::new([1; 32]);
     let forged = (0..100).filter_map(|_| forger.light_answer(&real, state, &mut rng));
-    let forged: Vec<LightAnswer> = forged.collect();
+    let forged: Vec<Response> = forged.collect();
     assert!(forged.iter().any(|it| it.trail != real.trail));
     assert!(forged.iter().any(|it| matches!(it.found, Found::Absent(_))));
     assert!(forged.iter().any(|it| matches!(it.found, Found::Entry(..)) && it.found != real.found));

@@ -36,7 +36,7 @@ impl Hostile {
         }
         let view = match packet {
             Packet::Consensus(Message::Certificate(certificate)) => certificate.view(),
-            Packet::Consensus(Message::Gathered(gathered)) => gathered.quorum.view(),
+            Packet::Consensus(Message::Gathered(aggregate)) => aggregate.quorum.view(),
             Packet::Share { view, .. } => *view,
             _ => match forge::vote_of(packet) {
                 Some(vote) => vote.view(),
@@ -70,7 +70,7 @@ impl Hostile {
                 rounds.get(nth).copied().unwrap_or(Round::ONE)
             }
             Some(Scenario::Drawn) | None => {
-                let choice = decisions.choose(self.place, &mut self.rng, |rng| {
+                let choice = decisions.choose(self.node, &mut self.rng, |rng| {
                     if rng.below(4) == 0 { 0 } else { 1 + rng.below(u64::from(u32::MAX)) as u32 }
                 });
                 if choice == 0 { Round::ONE } else { Round::drawn(&mut details(choice)) }
@@ -91,7 +91,7 @@ impl Hostile {
 
 /// Executes an action of the second twin. It has no disk: its records are durable at once, and lost
 /// in a crash.
-pub(super) fn carry_out(twin: &mut Node, now: Time, action: Action) {
+pub(super) fn execute(twin: &mut Node, now: Time, action: Action) {
     match action {
         Action::Persist { position, .. } => twin.handle(now, Event::Persisted { position }),
         Action::Load { key } => twin.handle(now, Event::Loaded { key, bytes: None }),

@@ -26,10 +26,10 @@ pub(super) struct Agreement {
 }
 
 impl Agreement {
-    pub(super) fn new(network: NetworkId, places: usize) -> Self {
+    pub(super) fn new(network: NetworkId, nodes: usize) -> Self {
         Self {
             blocks: [(Height(0), (View(0), network))].into(),
-            newest: vec![Height(0); places],
+            newest: vec![Height(0); nodes],
             resumed: BTreeSet::new(),
             leaps: Known::new(),
             certified: Known::new(),
@@ -42,40 +42,40 @@ impl Agreement {
     /// journal make blocks final, and may then report its newest height again.
     pub(super) fn finalized(
         &mut self,
-        place: usize,
+        node: usize,
         height: Height,
         view: View,
         hash: BlockHash,
     ) -> Verdict {
-        let newest = core::mem::replace(&mut self.newest[place], height);
-        let begins = self.resumed.remove(&place);
+        let newest = core::mem::replace(&mut self.newest[node], height);
+        let begins = self.resumed.remove(&node);
         if height <= newest && !begins {
             return Err(out_of_order(height, newest));
         }
         if height > newest.next() {
-            self.leaps.insert(place, (newest, height));
+            self.leaps.insert(node, (newest, height));
         }
         self.agree(height, view, hash)
     }
 
     /// Records that a node starts to write a fetched state, after the block of this height.
-    pub(super) fn fetched(&mut self, place: usize, height: Height) {
-        if self.leaps.get(&place).is_some_and(|(_, to)| *to == height) {
-            self.leaps.remove(&place);
+    pub(super) fn fetched(&mut self, node: usize, height: Height) {
+        if self.leaps.get(&node).is_some_and(|(_, to)| *to == height) {
+            self.leaps.remove(&node);
         }
     }
 
     /// Checks a node once it has executed all actions of an event.
-    pub(super) fn came_to_rest(&mut self, place: usize) -> Verdict {
-        self.resumed.remove(&place);
-        self.leaps.get(&place).map_or(Ok(()), |(from, to)| Err(out_of_order(*to, *from)))
+    pub(super) fn came_to_rest(&mut self, node: usize) -> Verdict {
+        self.resumed.remove(&node);
+        self.leaps.get(&node).map_or(Ok(()), |(from, to)| Err(out_of_order(*to, *from)))
     }
 
     /// Records a restart at this height, which may be lower than the node has reported.
-    pub(super) fn restarted(&mut self, place: usize, height: Height) {
-        self.newest[place] = height;
-        self.resumed.insert(place);
-        self.leaps.remove(&place);
+    pub(super) fn restarted(&mut self, node: usize, height: Height) {
+        self.newest[node] = height;
+        self.resumed.insert(node);
+        self.leaps.remove(&node);
     }
 
     /// Checks a final block that a node writes.

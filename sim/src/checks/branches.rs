@@ -44,7 +44,10 @@ impl Branches {
         if !oracle.state(0, tip.height, state, true)? {
             return Err((Check::Durability, "no node has stored some blocks of the branch".into()));
         }
-        match state.council().and_then(|council| council.marks.keys().next()) {
+        match state
+            .reconfiguration()
+            .and_then(|reconfiguration| reconfiguration.marks.keys().next())
+        {
             Some(peer) => {
                 Err((Check::Accountability, format!("honest validator {peer:?} is marked")))
             }

@@ -10,7 +10,7 @@ use bitcraps_protocol::time::Time;
 use super::{Check, Verdict};
 use crate::clock::START_UNIX_MS;
 use crate::oracle::stated_times;
-use crate::world::Place;
+use crate::world::SimNode;
 
 /// Allows for clocks that round to milliseconds.
 const ROUNDING_MS: i64 = 5;
@@ -27,8 +27,8 @@ pub(super) struct Clocks {
 }
 
 impl Clocks {
-    pub(super) fn new(places: &[Place]) -> Self {
-        let drift_ppm = places.iter().map(|it| it.clock.drift_ppm.abs()).max().unwrap_or(0);
+    pub(super) fn new(nodes: &[SimNode]) -> Self {
+        let drift_ppm = nodes.iter().map(|it| it.clock.drift_ppm.abs()).max().unwrap_or(0);
         Self { drift_ppm, errors: None, stored: BTreeMap::new() }
     }
 

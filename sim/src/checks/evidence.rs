@@ -34,9 +34,9 @@ pub struct Heard {
 
 impl Evidences {
     /// Records a restart, which clears the votes that the node had received.
-    pub(super) fn restarted(&mut self, place: usize) {
-        self.heard.retain(|(of, _), _| *of != place);
-        self.accused.retain(|(of, _)| *of != place);
+    pub(super) fn restarted(&mut self, node: usize) {
+        self.heard.retain(|(of, _), _| *of != node);
+        self.accused.retain(|(of, _)| *of != node);
     }
 
     /// Records that a sound node writes a block with this justification.
@@ -45,20 +45,20 @@ impl Evidences {
     }
 
     /// Checks a node's accusation of a validator.
-    pub(super) fn accused(&mut self, place: usize, validator: ValidatorIndex) {
-        self.accused.insert((place, validator));
+    pub(super) fn accused(&mut self, node: usize, validator: ValidatorIndex) {
+        self.accused.insert((node, validator));
     }
 
     /// Checks a node after it has received and handled a faulty validator's vote.
     pub(super) fn heard(
         &mut self,
-        place: usize,
+        node: usize,
         heard: Heard,
         validators: &ValidatorSet,
         context: &Context,
     ) -> Verdict {
         let Heard { vote, justification, window: (first, last) } = heard;
-        let key = (place, vote.voter);
+        let key = (node, vote.voter);
         let kept = (first..=last).contains(&vote.view());
         // A node rejects a proposal with an invalid justification together with its vote.
         let refused = justification.is_some_and(|hash| {

@@ -35,7 +35,7 @@ use bitcraps_protocol::time::Time;
 
 use crate::oracle::{Oracle, Verifier};
 use crate::plan::Roles;
-use crate::world::Place;
+use crate::world::SimNode;
 
 use agreement::Agreement;
 pub(crate) use branches::Branches;
@@ -102,14 +102,14 @@ impl Checks {
         roles: &Roles,
         genesis: &Genesis,
         signatures: Signatures,
-        places: &[Place],
+        nodes: &[SimNode],
     ) -> Self {
         let faulty: BTreeSet<usize> = roles.byzantine.union(&roles.liars).copied().collect();
-        let peers = || places.iter().map(|place| place.keypair.peer());
+        let peers = || nodes.iter().map(|node| node.keypair.peer());
         let founders = genesis.validators.iter().map(|card| card.address.peer).collect();
         let threshold =
             genesis.dealt().map_or_else(|| genesis.dice_threshold(), |dealt| dealt.key.threshold);
-        let hostile = roles.byzantine.iter().map(|place| places[*place].keypair.peer());
+        let hostile = roles.byzantine.iter().map(|node| nodes[*node].keypair.peer());
         let stand_in = match signatures {
             Signatures::StandIn(secret) => Some(secret),
             Signatures::Strict | Signatures::Remembered(_) => None,
@@ -125,15 +125,15 @@ impl Checks {
             ),
             faulty,
             byzantine: roles.byzantine.clone(),
-            agreement: Agreement::new(genesis.network(), places.len()),
+            agreement: Agreement::new(genesis.network(), nodes.len()),
             ledger: Ledger::new(genesis),
             pace: Pace::new(),
-            dice: DiceTable::new(genesis, places.iter().map(|place| &place.keypair)),
+            dice: DiceTable::new(genesis, nodes.iter().map(|node| &node.keypair)),
             evidences: Evidences::default(),
             keys: AllKeys::new(hostile.collect()),
             oracle: Oracle::new(genesis, stand_in),
-            differential: Differential::new(genesis, places),
-            clocks: Clocks::new(places),
+            differential: Differential::new(genesis, nodes),
+            clocks: Clocks::new(nodes),
             closing: ClosingTables::default(),
             forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
             timeouts: Timeouts::default(),
@@ -165,9 +165,9 @@ impl Checks {
     }
 
     /// Reports a violation found elsewhere.
-    pub fn violate(&mut self, now: Time, check: Check, place: usize, message: String) {
-        let (at, place) = (now.as_micros(), Some(place as u16));
-        self.violation.get_or_insert(Violation { at, check, place, message });
+    pub fn violate(&mut self, now: Time, check: Check, node: usize, message: String) {
+        let (at, node) = (now.as_micros(), Some(node as u16));
+        self.violation.get_or_insert(Violation { at, check, place: node, message });
     }
 
     /// Ends the checks that assume one chain. Violations found elsewhere are still reported.
@@ -175,9 +175,9 @@ impl Checks {
         self.has_ended = true;
     }
 
-    fn judge(&mut self, now: Time, place: usize, verdict: Verdict) {
+    fn judge(&mut self, now: Time, node: usize, verdict: Verdict) {
         if let (Err((check, message)), false) = (verdict, self.has_ended) {
-            self.violate(now, check, place, message);
+            self.violate(now, check, node, message);
         }
     }
 
@@ -187,20 +187,20 @@ impl Checks {
     }
 
     /// Records that a sound node has accepted a command.
-    pub fn submitted(&mut self, now: Time, place: usize, id: CommandId, command: &Command) {
-        let verdict = self.oracle.submitted(place, id, command);
-        self.judge(now, place, verdict);
+    pub fn submitted(&mut self, now: Time, node: usize, id: CommandId, command: &Command) {
+        let verdict = self.oracle.submitted(node, id, command);
+        self.judge(now, node, verdict);
     }
 
     /// Checks a notice from a sound node.
-    pub fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
+    pub fn notified(&mut self, now: Time, node: usize, notice: &Notice) {
         // Two blocks at one height are a fork rather than a false notice.
         if let Notice::Finalized { height, view, hash, .. } = *notice {
             let verdict = self.agreement.agree(height, view, hash);
-            self.judge(now, place, verdict);
+            self.judge(now, node, verdict);
         }
-        let verdict = self.oracle.notified(place, notice);
-        self.judge(now, place, verdict);
+        let verdict = self.oracle.notified(node, notice);
+        self.judge(now, node, verdict);
     }
 
     /// Records a reading of a node's wall clock.
@@ -212,61 +212,61 @@ impl Checks {
     pub fn finalized(
         &mut self,
         now: Time,
-        place: usize,
+        node: usize,
         height: Height,
         view: View,
         hash: BlockHash,
     ) {
-        self.terms.of_view(view).shares.finalized(place, view);
-        let verdict = self.agreement.finalized(place, height, view, hash);
-        self.judge(now, place, verdict);
+        self.terms.of_view(view).shares.finalized(node, view);
+        let verdict = self.agreement.finalized(node, height, view, hash);
+        self.judge(now, node, verdict);
         self.tally.height = self.tally.height.max(height.0);
         self.finals.entry(height).or_insert((now, 0));
     }
 
     /// Records that a node's final state has a roll that waits for the coin of this view.
-    pub fn rolls_in_state(&mut self, place: usize, view: View) {
-        self.terms.of_view(view).shares.rolls_in_state(place, view);
+    pub fn rolls_in_state(&mut self, node: usize, view: View) {
+        self.terms.of_view(view).shares.rolls_in_state(node, view);
     }
 
     /// Records that a node restarts from a journal whose last block has this height. `with_state`
     /// is true if the journal begins with a checkpoint.
-    pub fn restarted(&mut self, place: usize, height: Height, with_state: bool) {
+    pub fn restarted(&mut self, node: usize, height: Height, with_state: bool) {
         if with_state {
-            self.inherits(place);
+            self.inherits(node);
         }
-        self.agreement.restarted(place, height);
-        self.oracle.restarted(place, height);
-        self.evidences.restarted(place);
+        self.agreement.restarted(node, height);
+        self.oracle.restarted(node, height);
+        self.evidences.restarted(node);
     }
 
     /// Records that a node has lost its whole journal.
-    pub fn lost_journal(&mut self, place: usize) {
-        self.terms.lost_journal(place);
+    pub fn lost_journal(&mut self, node: usize) {
+        self.terms.lost_journal(node);
     }
 
     /// Records the epoch in which a starting node's journal ends.
-    pub fn began_in(&mut self, place: usize, epoch: Epoch) {
-        self.terms.enter(place, epoch);
+    pub fn began_in(&mut self, node: usize, epoch: Epoch) {
+        self.terms.enter(node, epoch);
     }
 
     /// Records that a node starts to write a fetched state, after the block of this height.
-    pub fn fetched(&mut self, place: usize, height: Height) {
-        self.inherits(place);
-        self.agreement.fetched(place, height);
+    pub fn fetched(&mut self, node: usize, height: Height) {
+        self.inherits(node);
+        self.agreement.fetched(node, height);
         self.reach("state fetched");
     }
 
-    fn inherits(&mut self, place: usize) {
-        self.loaded.insert(place);
+    fn inherits(&mut self, node: usize) {
+        self.loaded.insert(node);
         self.pace.refilled();
-        self.terms.iter_mut().for_each(|term| term.shares.inherits(place));
+        self.terms.iter_mut().for_each(|term| term.shares.inherits(node));
     }
 
     /// Runs the checks that are due once a node has executed all actions of an event.
-    pub fn came_to_rest(&mut self, now: Time, place: usize) {
-        let verdict = self.agreement.came_to_rest(place).and(self.oracle.came_to_rest(place));
-        self.judge(now, place, verdict);
+    pub fn came_to_rest(&mut self, now: Time, node: usize) {
+        let verdict = self.agreement.came_to_rest(node).and(self.oracle.came_to_rest(node));
+        self.judge(now, node, verdict);
     }
 
     /// Records that a node has entered a view.
@@ -275,29 +275,32 @@ impl Checks {
     }
 
     /// Checks the state of a node after the block of this height.
-    pub fn state(&mut self, now: Time, place: usize, height: Height, state: &State) {
+    pub fn state(&mut self, now: Time, node: usize, height: Height, state: &State) {
         let is_new = !self.ledger.knows(height, state);
         if is_new {
-            self.new_state(now, place, height, state);
+            self.new_state(now, node, height, state);
         } else if state.accounts().nth(AUDITED_ACCOUNTS).is_none() {
             // The root might be stale.
             let verdict = self.ledger.state(height, state);
-            self.judge(now, place, verdict);
+            self.judge(now, node, verdict);
         }
-        let verdict = self.compare(place, height, state);
-        self.judge(now, place, verdict);
+        let verdict = self.compare(node, height, state);
+        self.judge(now, node, verdict);
     }
 
     /// Compares a state with the oracle's prediction.
-    fn compare(&mut self, place: usize, height: Height, state: &State) -> Verdict {
+    fn compare(&mut self, node: usize, height: Height, state: &State) -> Verdict {
         // After a violation the oracle may have stopped in the middle of a block.
         if self.violation.is_some()
-            || !self.oracle.state(place, height, state, self.loaded.contains(&place))?
+            || !self.oracle.state(node, height, state, self.loaded.contains(&node))?
         {
             return Ok(());
         }
-        self.loaded.remove(&place);
-        let mut marked = state.council().into_iter().flat_map(|council| council.marks.keys());
+        self.loaded.remove(&node);
+        let mut marked = state
+            .reconfiguration()
+            .into_iter()
+            .flat_map(|reconfiguration| reconfiguration.marks.keys());
         if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
             return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
         }
@@ -311,13 +314,13 @@ impl Checks {
     }
 
     /// Checks a state that no node has had before.
-    fn new_state(&mut self, now: Time, place: usize, height: Height, state: &State) {
+    fn new_state(&mut self, now: Time, node: usize, height: Height, state: &State) {
         let verdict = self.ledger.state(height, state).and_then(|()| self.dice.state(state));
-        self.judge(now, place, verdict);
+        self.judge(now, node, verdict);
         for generation in [state.generation(), state.next_generation()].into_iter().flatten() {
             match self.keys.generation(generation) {
                 Ok(news) => news.into_iter().for_each(|what| self.reach(what)),
-                Err(broken) => self.judge(now, place, Err(broken)),
+                Err(broken) => self.judge(now, node, Err(broken)),
             }
         }
         if state.games().any(|(_, game)| game.bank.tonight != 0) {
@@ -345,13 +348,13 @@ impl Checks {
     }
 
     /// Returns the node that leads a view in this node's epoch.
-    pub fn leader(&mut self, place: usize, view: View) -> Option<usize> {
-        self.terms.at(place).leader(view)
+    pub fn leader(&mut self, node: usize, view: View) -> Option<usize> {
+        self.terms.at(node).leader(view)
     }
 
     /// Returns the epoch of a node, if it is sound.
-    pub fn epoch_at(&self, place: usize) -> Epoch {
-        self.terms.epoch_at(place)
+    pub fn epoch_at(&self, node: usize) -> Epoch {
+        self.terms.epoch_at(node)
     }
 
     /// Returns the validators of the newest epoch.
@@ -370,58 +373,58 @@ impl Checks {
     }
 
     /// Checks a coin share that a sound node sends, with its finalize vote for a block or alone.
-    pub fn shared(&mut self, now: Time, place: usize, view: View, with: Option<BlockHash>) {
-        let verdict = self.terms.of_view(view).shares.given(place, view, with);
-        self.judge(now, place, verdict);
+    pub fn shared(&mut self, now: Time, node: usize, view: View, with: Option<BlockHash>) {
+        let verdict = self.terms.of_view(view).shares.given(node, view, with);
+        self.judge(now, node, verdict);
         if with.is_none() {
             self.reach("share given after finality");
         }
     }
 
     /// Checks a node's accusation of a validator.
-    pub fn accused(&mut self, now: Time, place: usize, validator: ValidatorIndex, what: &str) {
-        self.evidences.accused(place, validator);
-        let accused = self.terms.at(place).place(validator);
+    pub fn accused(&mut self, now: Time, node: usize, validator: ValidatorIndex, what: &str) {
+        self.evidences.accused(node, validator);
+        let accused = self.terms.at(node).place(validator);
         self.caught.accused.extend(accused.filter(|it| self.byzantine.contains(it)));
         if accused.is_none_or(|accused| !self.faulty.contains(&accused)) {
             let message = format!("sound validator {validator} is accused: it {what}");
-            self.violate(now, Check::Accountability, place, message);
+            self.violate(now, Check::Accountability, node, message);
         }
     }
 
     /// Checks a node after it has received and handled a vote.
-    pub fn heard(&mut self, now: Time, place: usize, heard: Heard) {
+    pub fn heard(&mut self, now: Time, node: usize, heard: Heard) {
         self.overhears = true;
-        self.terms.heard(place, &heard.vote, &self.faulty);
-        let term = self.terms.at(place);
+        self.terms.heard(node, &heard.vote, &self.faulty);
+        let term = self.terms.at(node);
         if term.place(heard.vote.voter).is_some_and(|voter| self.faulty.contains(&voter)) {
-            let verdict = self.evidences.heard(place, heard, &term.validators, &term.context);
-            self.judge(now, place, verdict);
+            let verdict = self.evidences.heard(node, heard, &term.validators, &term.context);
+            self.judge(now, node, verdict);
         }
     }
 
     /// Checks a fault for which a node blames a peer.
-    pub fn blamed(&mut self, now: Time, place: usize, culprit: usize, fault: Fault) {
+    pub fn blamed(&mut self, now: Time, node: usize, culprit: usize, fault: Fault) {
         if self.byzantine.contains(&culprit) {
             self.caught.penalised.insert(culprit);
         } else {
             let message = format!("honest node {culprit} is blamed for {fault:?}");
-            self.violate(now, Check::Blame, place, message);
+            self.violate(now, Check::Blame, node, message);
         }
     }
 
     /// Checks a sound node's suspicion. As for [`accused`](Self::accused), a node that lost
     /// durable records may contradict itself without being hostile. [`blamed`](Self::blamed)
     /// checks faults of links.
-    pub fn suspected(&mut self, now: Time, place: usize, suspect: usize, suspicion: Suspicion) {
+    pub fn suspected(&mut self, now: Time, node: usize, suspect: usize, suspicion: Suspicion) {
         if !self.faulty.contains(&suspect) {
             let message = format!("sound node {suspect} is suspected of {suspicion}");
-            self.violate(now, Check::Blame, place, message);
+            self.violate(now, Check::Blame, node, message);
         }
     }
 
     /// Checks the dice that a node reports for a final roll.
-    pub fn rolled(&mut self, now: Time, place: usize, table: TableId, round: Round, dice: Dice) {
+    pub fn rolled(&mut self, now: Time, node: usize, table: TableId, round: Round, dice: Dice) {
         match self.dice.shown(table, round, dice) {
             Ok(None) => {}
             Ok(Some(view)) => {
@@ -434,7 +437,7 @@ impl Checks {
                     self.tally.faces_of_hostile[face] += 1;
                 }
             }
-            Err(broken) => self.judge(now, place, Err(broken)),
+            Err(broken) => self.judge(now, node, Err(broken)),
         }
     }
 
@@ -444,8 +447,8 @@ impl Checks {
     }
 
     /// Checks a roll that is settled on the chain.
-    pub fn settled(&mut self, now: Time, place: usize, table: TableId, round: Round, dice: Dice) {
-        self.rolled(now, place, table, round, dice);
+    pub fn settled(&mut self, now: Time, node: usize, table: TableId, round: Round, dice: Dice) {
+        self.rolled(now, node, table, round, dice);
     }
 }
 

@@ -22,8 +22,8 @@ const VERIFIED_VIEWS: u64 = 8;
 
 impl Checks {
     /// Checks a record that a node writes.
-    pub fn written(&mut self, now: Time, place: usize, entry: &Entry) {
-        let epoch = self.terms.epoch_at(place);
+    pub fn written(&mut self, now: Time, node: usize, entry: &Entry) {
+        let epoch = self.terms.epoch_at(node);
         let verdict = match entry {
             Entry::Block(block) => {
                 self.evidences.justified(block.header.epoch, block.header.justification);
@@ -38,35 +38,35 @@ impl Checks {
                 Ok(())
             }
             Entry::Vote(_) | Entry::Overridden | Entry::Part { .. } | Entry::Promises(_) => Ok(()),
-            Entry::Ended(ended) => self.ended(place, ended),
+            Entry::Ended(ended) => self.ended(node, ended),
             Entry::Base { header, .. } => self.agreement.decided(header),
             Entry::BaseInEpoch { header, ended, .. } => {
                 let verdict = self.agreement.decided(header);
-                verdict.and_then(|()| self.ended(place, ended))
+                verdict.and_then(|()| self.ended(node, ended))
             }
             Entry::Snapshot(certified) => self.certified(certified),
             Entry::Decided(decided) => self.decided(decided),
         };
-        self.judge(now, place, verdict);
-        self.follow(now, place);
+        self.judge(now, node, verdict);
+        self.follow(now, node);
     }
 
     /// Lets the oracle execute the final blocks that it can.
-    fn follow(&mut self, now: Time, place: usize) {
+    fn follow(&mut self, now: Time, node: usize) {
         while self.violation.is_none() {
             match self.oracle.advance() {
                 Ok(None) => return,
                 Ok(Some((block, effects))) => {
                     let verdict = self.executed(now, &block, &effects);
-                    self.judge(now, place, verdict);
+                    self.judge(now, node, verdict);
                 }
-                Err((culprit, finding)) => self.judge(now, culprit.unwrap_or(place), Err(finding)),
+                Err((culprit, finding)) => self.judge(now, culprit.unwrap_or(node), Err(finding)),
             }
         }
     }
 
     /// Checks the end of an epoch, after which the node enters the next one.
-    fn ended(&mut self, place: usize, Ended { end, remembers }: &Ended) -> Verdict {
+    fn ended(&mut self, node: usize, Ended { end, remembers }: &Ended) -> Verdict {
         let epoch = end.block.header.epoch;
         let Some((closing, finalization)) = end.as_end().zip(end.finalization.as_ref()) else {
             let message = format!("epoch {} ends without a final closing block", epoch.0);
@@ -78,9 +78,9 @@ impl Checks {
         self.forgeries.end(self.terms.of_mut(epoch)?, end)?;
         self.agreement.ended(&closing)?;
         self.terms.end(epoch, &closing)?;
-        if self.terms.epoch_at(place) != closing.epoch {
-            self.terms.enter(place, closing.epoch);
-            self.evidences.restarted(place);
+        if self.terms.epoch_at(node) != closing.epoch {
+            self.terms.enter(node, closing.epoch);
+            self.evidences.restarted(node);
             self.reach("epoch ended");
             if !remembers {
                 self.reach("epoch begun with votes forgotten");
@@ -90,22 +90,22 @@ impl Checks {
     }
 
     /// Records that a sound node's vote has become durable and may be sent.
-    pub fn promised(&mut self, now: Time, place: usize, vote: Vote) {
-        let epoch = self.terms.epoch_of(place, &vote);
-        let verdict = self.own_vote(place, epoch, &vote);
-        self.judge(now, place, verdict);
+    pub fn promised(&mut self, now: Time, node: usize, vote: Vote) {
+        let epoch = self.terms.epoch_of(node, &vote);
+        let verdict = self.own_vote(node, epoch, &vote);
+        self.judge(now, node, verdict);
     }
 
-    fn own_vote(&mut self, place: usize, epoch: Epoch, vote: &Vote) -> Verdict {
+    fn own_vote(&mut self, node: usize, epoch: Epoch, vote: &Vote) -> Verdict {
         let term = self.terms.of_mut(epoch)?;
         term.votes.durable(*vote)?;
-        term.shares.promised(place, vote);
+        term.shares.promised(node, vote);
         let view = vote.view();
         let is_leader_sound = term.leader(view).is_some_and(|it| !self.faulty.contains(&it));
         let proposer =
             if is_leader_sound || self.overhears { term.follows_leader(vote) } else { Ok(()) };
         let is_sampled = view.0.saturating_sub(term.base.0) % VERIFIED_VIEWS == 1;
-        let is_trusted = !is_sampled && term.place(vote.voter) == Some(place);
+        let is_trusted = !is_sampled && term.place(vote.voter) == Some(node);
         self.check_vote(epoch, vote, is_trusted).and(proposer)
     }
 

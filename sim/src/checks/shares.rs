@@ -43,35 +43,35 @@ impl Shares {
     }
 
     /// Records that a sound validator's vote has become durable.
-    pub(super) fn promised(&mut self, place: usize, vote: &Vote) {
+    pub(super) fn promised(&mut self, node: usize, vote: &Vote) {
         if let Statement::Finalize { view, block } = vote.statement {
-            self.finalize.insert((view, place), block);
+            self.finalize.insert((view, node), block);
         }
     }
 
     /// Records that a sound node reports the block of a view as final.
-    pub(super) fn finalized(&mut self, place: usize, view: View) {
-        self.settled.insert((place, view));
+    pub(super) fn finalized(&mut self, node: usize, view: View) {
+        self.settled.insert((node, view));
         self.final_for_some.insert(view);
     }
 
     /// Records that a node fetched its state or started from it, instead of computing it.
-    pub(super) fn inherits(&mut self, place: usize) {
-        self.heirs.insert(place);
+    pub(super) fn inherits(&mut self, node: usize) {
+        self.heirs.insert(node);
     }
 
     /// The final state of a node has a roll that waits for the coin of this view. If the node did
     /// not compute the state itself, this shows that the block of the view is final for it.
-    pub(super) fn rolls_in_state(&mut self, place: usize, view: View) {
-        if self.heirs.contains(&place) {
-            self.settled.insert((place, view));
+    pub(super) fn rolls_in_state(&mut self, node: usize, view: View) {
+        if self.heirs.contains(&node) {
+            self.settled.insert((node, view));
         }
     }
 
     /// Checks a sound validator's share, sent `with` its finalize vote for a block or alone.
-    pub(super) fn given(&mut self, place: usize, view: View, with: Option<BlockHash>) -> Verdict {
-        let is_final = self.settled.contains(&(place, view));
-        let voted = self.finalize.get(&(view, place)).copied();
+    pub(super) fn given(&mut self, node: usize, view: View, with: Option<BlockHash>) -> Verdict {
+        let is_final = self.settled.contains(&(node, view));
+        let voted = self.finalize.get(&(view, node)).copied();
         let allowed = match with {
             Some(block) => voted == Some(block),
             None => is_final || voted.is_some(),
@@ -83,11 +83,10 @@ impl Shares {
             );
             return Err((Check::Dice, message));
         }
-        self.given.insert((view, place));
-        let places = (view, 0)..=(view, usize::MAX);
-        let known_to_some =
-            self.given.range(places.clone()).count() + self.faulty >= self.threshold;
-        let behind = self.finalize.range(places).count();
+        self.given.insert((view, node));
+        let nodes = (view, 0)..=(view, usize::MAX);
+        let known_to_some = self.given.range(nodes.clone()).count() + self.faulty >= self.threshold;
+        let behind = self.finalize.range(nodes).count();
         let is_final_for_some = is_final || self.final_for_some.contains(&view);
         if known_to_some && !is_final_for_some && behind < self.behind {
             let message = format!(

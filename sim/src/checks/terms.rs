@@ -23,7 +23,7 @@ pub(super) struct Term {
     /// The blocks that the leaders of their views have signed.
     proposed: BTreeSet<(View, BlockHash)>,
     /// The node of each validator.
-    places: Vec<usize>,
+    nodes: Vec<usize>,
     /// The view of the block on which the first one stands.
     pub(super) base: View,
     /// The closing that its ends carry.
@@ -38,7 +38,7 @@ pub(super) struct Terms {
     terms: Vec<Term>,
     /// The epoch of each node by its journal.
     present: Vec<Epoch>,
-    places: BTreeMap<PeerId, usize>,
+    nodes: BTreeMap<PeerId, usize>,
     faulty: BTreeSet<usize>,
     signatures: Signatures,
     verifier: Verifier,
@@ -47,7 +47,7 @@ pub(super) struct Terms {
 impl Term {
     /// The node that is this validator.
     pub(super) fn place(&self, validator: ValidatorIndex) -> Option<usize> {
-        self.places.get(usize::from(validator.0)).copied()
+        self.nodes.get(usize::from(validator.0)).copied()
     }
 
     /// The node that leads a view.
@@ -107,9 +107,10 @@ impl Terms {
         faulty: BTreeSet<usize>,
         signatures: Signatures,
     ) -> Self {
-        let places: BTreeMap<PeerId, usize> = nodes.zip(0..).collect();
-        let present = vec![Epoch(0); places.len()];
-        let mut terms = Self { terms: Vec::new(), present, places, faulty, signatures, verifier };
+        let indexes: BTreeMap<PeerId, usize> = nodes.zip(0..).collect();
+        let present = vec![Epoch(0); indexes.len()];
+        let mut terms =
+            Self { terms: Vec::new(), present, nodes: indexes, faulty, signatures, verifier };
         terms.begin(
             Context { network: verifier.network, epoch: Epoch(0) },
             founders,
@@ -120,9 +121,9 @@ impl Terms {
     }
 
     fn begin(&mut self, context: Context, peers: Vec<PeerId>, threshold: usize, base: View) {
-        let places: Vec<usize> = peers.iter().map(|peer| self.places[peer]).collect();
-        let faulty = places.iter().filter(|place| self.faulty.contains(place)).count();
-        let shares = Shares::new(places.len(), faulty, threshold);
+        let nodes: Vec<usize> = peers.iter().map(|peer| self.nodes[peer]).collect();
+        let faulty = nodes.iter().filter(|node| self.faulty.contains(node)).count();
+        let shares = Shares::new(nodes.len(), faulty, threshold);
         let validators =
             ValidatorSet::new(peers.clone(), &context).checked_by(self.signatures.clone());
         self.terms.push(Term {
@@ -132,7 +133,7 @@ impl Terms {
             leaders: oracle::leaders(context.network, context.epoch, peers.len()),
             peers,
             proposed: BTreeSet::new(),
-            places,
+            nodes,
             base,
             closing: None,
             votes: Votes::default(),
@@ -142,7 +143,7 @@ impl Terms {
 
     /// Whether an identity belongs to a node that is hostile or loses durable records.
     pub(super) fn is_faulty(&self, peer: &PeerId) -> bool {
-        self.places.get(peer).is_none_or(|place| self.faulty.contains(place))
+        self.nodes.get(peer).is_none_or(|node| self.faulty.contains(node))
     }
 
     /// Checks that an end agrees with the others of its epoch.
@@ -168,18 +169,18 @@ impl Terms {
     }
 
     /// Records the epoch that a node's journal is in.
-    pub(super) fn enter(&mut self, place: usize, epoch: Epoch) {
-        self.present[place] = epoch;
+    pub(super) fn enter(&mut self, node: usize, epoch: Epoch) {
+        self.present[node] = epoch;
     }
 
     /// The epoch in which a node is.
-    pub(super) fn epoch_at(&self, place: usize) -> Epoch {
-        self.present[place]
+    pub(super) fn epoch_at(&self, node: usize) -> Epoch {
+        self.present[node]
     }
 
     /// The epoch for which a node has signed a vote: the current one, or one that has ended since.
-    pub(super) fn epoch_of(&self, place: usize, vote: &Vote) -> Epoch {
-        let present = self.present[place];
+    pub(super) fn epoch_of(&self, node: usize, vote: &Vote) -> Epoch {
+        let present = self.present[node];
         if self.terms.len() == 1 {
             return present;
         }
@@ -192,8 +193,8 @@ impl Terms {
 
     /// Records a vote that a node has received, if it is a proposal of one of the `unobserved`
     /// nodes. The same event may have ended the vote's epoch, so the signature decides which it is.
-    pub(super) fn heard(&mut self, place: usize, vote: &Vote, unobserved: &BTreeSet<usize>) {
-        for term in self.terms.iter_mut().take(self.present[place].0 as usize + 1) {
+    pub(super) fn heard(&mut self, node: usize, vote: &Vote, unobserved: &BTreeSet<usize>) {
+        for term in self.terms.iter_mut().take(self.present[node].0 as usize + 1) {
             if term.place(vote.voter).is_some_and(|voter| unobserved.contains(&voter)) {
                 term.heard(vote);
             }
@@ -201,17 +202,17 @@ impl Terms {
     }
 
     /// Records that a node has lost its votes of all epochs.
-    pub(super) fn lost_journal(&mut self, place: usize) {
+    pub(super) fn lost_journal(&mut self, node: usize) {
         for term in &mut self.terms {
-            if let Some(index) = term.places.iter().position(|it| *it == place) {
+            if let Some(index) = term.nodes.iter().position(|it| *it == node) {
                 term.votes.lose(ValidatorIndex(index as u16));
             }
         }
     }
 
     /// The epoch in which a node is.
-    pub(super) fn at(&mut self, place: usize) -> &mut Term {
-        let index = self.present[place].0 as usize;
+    pub(super) fn at(&mut self, node: usize) -> &mut Term {
+        let index = self.present[node].0 as usize;
         let newest = self.terms.len() - 1;
         &mut self.terms[index.min(newest)]
     }
@@ -241,11 +242,11 @@ impl Terms {
 
     /// The size of the largest validator set.
     pub(super) fn most_validators(&self) -> usize {
-        self.terms.iter().map(|term| term.places.len()).max().unwrap_or_default()
+        self.terms.iter().map(|term| term.nodes.len()).max().unwrap_or_default()
     }
 
     /// The nodes that validate in the newest epoch.
     pub(super) fn validating(&self) -> &[usize] {
-        &self.newest().places
+        &self.newest().nodes
     }
 }

@@ -48,11 +48,11 @@ impl Checks {
     }
 
     /// Checks a sound validator's vote to nullify a view.
-    pub(crate) fn gave_up(&mut self, now: Time, place: usize, view: View) {
-        let leader = self.leader(place, view);
+    pub(crate) fn gave_up(&mut self, now: Time, node: usize, view: View) {
+        let leader = self.leader(node, view);
         let is_excused = leader.is_none_or(|it| self.faulty.contains(&it));
         let verdict = self.timeouts.nullified(now, view, is_excused);
-        self.judge(now, place, verdict);
+        self.judge(now, node, verdict);
     }
 }
 

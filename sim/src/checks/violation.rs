@@ -147,8 +147,8 @@ impl fmt::Display for Violation {
             self.at / 1_000_000,
             self.at % 1_000_000
         )?;
-        if let Some(place) = self.place {
-            write!(formatter, " at node {place}")?;
+        if let Some(node) = self.place {
+            write!(formatter, " at node {node}")?;
         }
         write!(formatter, ": {}", self.message)
     }

@@ -53,7 +53,7 @@ struct Group<'a> {
 }
 
 /// The results of one swarm, and where they come from.
-struct Judged<'a> {
+struct Assessment<'a> {
     name: String,
     results: Results,
     files: BTreeSet<&'a Path>,
@@ -70,11 +70,12 @@ impl Merge {
         for path in &self.files {
             add_file(&mut groups, path)?;
         }
-        let swarms: Vec<Judged<'_>> = groups.into_iter().map(Group::judge).collect();
+        let swarms: Vec<Assessment<'_>> = groups.into_iter().map(Group::judge).collect();
         let summary = total(&swarms);
-        let verdicts = swarms.iter().map(|swarm| swarm.results.judged().verdict());
+        let verdicts = swarms.iter().map(|swarm| swarm.results.verified().verdict());
         let verdict = verdicts.max().unwrap_or(Verdict::Incomplete);
-        let suite = |swarm: &Judged<'_>| swarm.results.suite(&swarm.name, |seed| swarm.kept(seed));
+        let suite =
+            |swarm: &Assessment<'_>| swarm.results.suite(&swarm.name, |seed| swarm.kept(seed));
         self.junit.write(|| swarms.iter().map(suite).collect())?;
         print_line(&match self.json {
             true => {
@@ -161,7 +162,7 @@ impl<'a> Group<'a> {
         self.reports.entry(report.config.seed).or_default().push(report);
     }
 
-    fn judge(self) -> Judged<'a> {
+    fn judge(self) -> Assessment<'a> {
         let Self { requested, files, plans, reports, failed_in, vacuous, .. } = self;
         let name = listed(files.iter().map(|path| path.display()), files.len() as u64);
         let missing = match reports.is_empty() {
@@ -172,7 +173,7 @@ impl<'a> Group<'a> {
         let requested = requested.unwrap_or_else(|| guess_requested(&reports));
         let mut results = Results::new(reports, requested, missing);
         extend_distinct(&mut results.summary.vacuous, vacuous);
-        Judged { name, results, files, failed_in }
+        Assessment { name, results, files, failed_in }
     }
 }
 
@@ -193,7 +194,7 @@ fn guess_requested(reports: &[Report]) -> Requested {
     Requested { strategies, ..if is_drawn { Requested::nothing() } else { implied } }
 }
 
-impl Judged<'_> {
+impl Assessment<'_> {
     /// Returns the file of a failed seed. Shards usually keep it beside their reports.
     fn kept(&self, seed: u64) -> PathBuf {
         let name = failure_name(seed);
@@ -205,9 +206,9 @@ impl Judged<'_> {
 
 /// Returns the counts of all swarms, with the findings of each. Their statistics are not pooled:
 /// equal seeds throw equal dice.
-fn total(swarms: &[Judged<'_>]) -> Summary {
+fn total(swarms: &[Assessment<'_>]) -> Summary {
     if let [swarm] = swarms {
-        return swarm.results.judged();
+        return swarm.results.verified();
     }
     let reports = swarms.iter().flat_map(|swarm| swarm.results.reports.iter().cloned());
     let mut total = Summary {
@@ -216,7 +217,7 @@ fn total(swarms: &[Judged<'_>]) -> Summary {
         vacuous: Vec::new(),
         ..Summary::with(&swarm::merge(reports.collect()), &Requested::nothing())
     };
-    for summary in swarms.iter().map(|swarm| swarm.results.judged()) {
+    for summary in swarms.iter().map(|swarm| swarm.results.verified()) {
         for (message, seeds) in summary.failures {
             total.failures.entry(message).or_default().extend(seeds);
         }
@@ -238,8 +239,8 @@ fn extend_distinct(list: &mut Vec<String>, items: impl IntoIterator<Item = Strin
     }
 }
 
-fn text(swarms: &[Judged<'_>], verdict: Verdict) -> String {
-    let text = |swarm: &Judged<'_>| swarm.results.text(|seed| swarm.kept(seed));
+fn text(swarms: &[Assessment<'_>], verdict: Verdict) -> String {
+    let text = |swarm: &Assessment<'_>| swarm.results.text(|seed| swarm.kept(seed));
     if let [swarm] = swarms {
         return text(swarm);
     }

@@ -224,7 +224,7 @@ pub(super) fn decisions(failure: &Failure) -> String {
 
 /// Formats the nodes that are not validators.
 fn others(config: &Config) -> String {
-    let total = config.places() - usize::from(config.nodes);
+    let total = config.node_count() - usize::from(config.nodes);
     let kinds =
         [(config.light, "light"), (config.hostile_players, "hostile"), (config.relays, "relaying")];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
@@ -286,7 +286,7 @@ fn gossip(tally: &Tally) -> String {
 /// Formats the bytes sent per node and final block, and what flooding would take: each message sent
 /// once over every link, without the overhead of frames.
 fn bytes(report: &Report) -> String {
-    let share = report.config.places() as u64 * report.tally.height.max(1);
+    let share = report.config.node_count() as u64 * report.tally.height.max(1);
     format!(
         "bytes: {} per node and final block; flooding the messages would take {}",
         report.traffic.bytes / share,

@@ -30,7 +30,7 @@ impl Results {
     }
 
     /// Returns the summary that decides the verdict. In it, missing runs count as vacuous.
-    pub(super) fn judged(&self) -> Summary {
+    pub(super) fn verified(&self) -> Summary {
         let mut summary = self.summary.clone();
         summary.vacuous.extend_from_slice(&self.missing);
         summary
@@ -46,7 +46,7 @@ impl Results {
             text += &print::summary(&self.summary, &Tested::of(&self.reports), kept);
         }
         text.extend(self.missing.iter().map(|missing| format!("MISSING: {missing}\n")));
-        let verdict = self.judged().verdict();
+        let verdict = self.verified().verdict();
         format!("{text}{verdict}: {}\n", self.reason(verdict))
     }
 

@@ -72,7 +72,7 @@ impl Replay {
         let outcome = saved.replay(watch(trace, html));
         let reports = std::slice::from_ref(&outcome.report);
         let requested = requested_of(&saved, recorded.as_ref(), &outcome.report);
-        let judged = Summary::with(reports, &recorded.unwrap_or_else(Requested::nothing));
+        let verified = Summary::with(reports, &recorded.unwrap_or_else(Requested::nothing));
         let summary = Summary::with(reports, &requested);
         print_line(&print::report(&Printed {
             report: &outcome.report,
@@ -86,7 +86,7 @@ impl Replay {
         let is_same = outcome.report.digest == saved.digest;
         rounding::check(&self.file, &saved.config, || is_same)?;
         print_line(&comparison(saved.check, check, is_same, summary.verdict()))?;
-        if summary.exit_code() != judged.exit_code() {
+        if summary.exit_code() != verified.exit_code() {
             print_line(
                 "The file does not record which of these events were requested, so they do not \
                  change the exit code.",
@@ -96,7 +96,7 @@ impl Replay {
         let kept = |_| self.file.clone();
         self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &summary, kept)])?;
         let differs = check.is_some() && check == saved.check && !is_same;
-        Ok(if differs { Check::Determinism.exit_code() } else { judged.exit_code() })
+        Ok(if differs { Check::Determinism.exit_code() } else { verified.exit_code() })
     }
 }
 

@@ -205,7 +205,7 @@ impl Session {
         written?;
         let origin = self.origin();
         self.log.take().map(|log| log.sort(&results, &origin)).transpose()?;
-        Ok(results.judged().exit_code())
+        Ok(results.verified().exit_code())
     }
 
     /// Describes the seeds that should have a report and have none.

@@ -29,7 +29,7 @@ impl Config {
     pub(crate) fn check_basics(&self) -> anyhow::Result<()> {
         ensure!(self.nodes >= 1, "a network needs at least one validator");
         ensure!(self.nodes <= 512, "a network has at most 512 validators");
-        ensure!(u16::try_from(self.places()).is_ok(), "a network has at most 65535 nodes");
+        ensure!(u16::try_from(self.node_count()).is_ok(), "a network has at most 65535 nodes");
         for name in &self.strategies {
             ensure!(
                 adversary::named(name).is_some(),
@@ -81,8 +81,8 @@ impl Config {
     pub(crate) fn check_timed(&self, at: u64, fault: &TimedFault) -> anyhow::Result<()> {
         let decision = Decision::Timed { at, fault: fault.clone() };
         let mut kept = decision.clone();
-        if !kept.is_among(self.places() as u16) || kept != decision {
-            let last = self.places() - 1;
+        if !kept.is_among(self.node_count() as u16) || kept != decision {
+            let last = self.node_count() - 1;
             bail!("{fault:?} names a node that does not exist: the nodes are 0 to {last}");
         }
         Ok(())

@@ -58,8 +58,8 @@ impl Latency {
                 least + rng.below(most.saturating_sub(*least).saturating_add(1))
             }
             Self::LogNormal { median } => {
-                let place = rng.below(63 * 1024);
-                let (index, part) = ((place / 1024) as usize, place % 1024);
+                let position = rng.below(63 * 1024);
+                let (index, part) = ((position / 1024) as usize, position % 1024);
                 let (low, high) = (LOG_NORMAL_PERMILLE[index], LOG_NORMAL_PERMILLE[index + 1]);
                 median * (low * (1024 - part) + high * part) / (1000 * 1024)
             }

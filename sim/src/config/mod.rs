@@ -451,7 +451,7 @@ impl Config {
 
     /// Returns the rules that the network must have at the end of the run.
     pub fn final_rules(&self) -> u32 {
-        let least = if self.changes > 0 { rules::COUNCIL } else { rules::FIRST };
+        let least = if self.changes > 0 { rules::RECONFIGURATION } else { rules::FIRST };
         self.upgrade_ms.map_or(self.rules.unwrap_or(least).max(least), |_| rules::NEWEST)
     }
 
@@ -461,7 +461,7 @@ impl Config {
     }
 
     /// Returns the number of nodes, validators and others.
-    pub fn places(&self) -> usize {
+    pub fn node_count(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players) + usize::from(self.relays)
     }
 
@@ -475,8 +475,8 @@ impl Config {
     /// Returns the validators that lose their disk in the timeline.
     pub fn scripted_wipes(&self) -> BTreeSet<usize> {
         let wiped = self.timeline.iter().filter_map(|(_, fault)| {
-            let TimedFault::Wipe { place } = fault else { return None };
-            (*place < self.nodes).then_some(usize::from(*place))
+            let TimedFault::Wipe { place: node } = fault else { return None };
+            (*node < self.nodes).then_some(usize::from(*node))
         });
         wiped.collect()
     }

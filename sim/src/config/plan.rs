@@ -27,7 +27,7 @@ impl Roles {
         let mut order: Vec<usize> = (0..usize::from(config.nodes)).collect();
         shuffle(&mut order, &mut rng.fork("roles"));
         let mut strangers = rng.fork("hostile players");
-        let players = usize::from(config.nodes)..config.full_places();
+        let players = usize::from(config.nodes)..config.full_node_count();
         let is_hostile = config.changes > 0 && config.byzantine > 0;
         // They may become validators. The owners ensure that no more than f of those are faulty.
         // The last ones stay honest, to be excluded.
@@ -36,7 +36,7 @@ impl Roles {
         let chosen = players.take(usize::from(config.hostile_players));
         let hostile: Vec<usize> = hostile.chain(chosen).collect();
         let scripted = config.scripted_wipes();
-        let mut order = order.into_iter().filter(|place| !scripted.contains(place));
+        let mut order = order.into_iter().filter(|node| !scripted.contains(node));
         let mut take =
             |count: u16| -> BTreeSet<usize> { order.by_ref().take(usize::from(count)).collect() };
         let byzantine: BTreeSet<usize> = take(config.byzantine);
@@ -49,8 +49,8 @@ impl Roles {
     }
 
     /// Whether a node is hostile, or loses durable records or its disk.
-    pub fn is_faulty(&self, place: usize) -> bool {
-        [&self.byzantine, &self.liars, &self.wiped].into_iter().any(|those| those.contains(&place))
+    pub fn is_faulty(&self, node: usize) -> bool {
+        [&self.byzantine, &self.liars, &self.wiped].into_iter().any(|those| those.contains(&node))
     }
 
     /// Returns all validators that count towards f.
@@ -63,8 +63,8 @@ impl Roles {
 /// Returns the players that will be excluded from a private network: the last honest ones with full
 /// nodes. There may be fewer than the configuration asks for.
 pub fn outcasts(config: &Config, roles: &Roles) -> BTreeSet<usize> {
-    let players = (usize::from(config.nodes)..config.full_places()).rev();
-    let honest = players.filter(|place| config.private && !roles.byzantine.contains(place));
+    let players = (usize::from(config.nodes)..config.full_node_count()).rev();
+    let honest = players.filter(|node| config.private && !roles.byzantine.contains(node));
     honest.take(usize::from(config.exclusions)).collect()
 }
 
@@ -74,12 +74,12 @@ pub fn absentee(config: &Config, roles: &Roles) -> Option<usize> {
         return None;
     }
     let faulty = roles.faulty();
-    (0..config.full_places()).rev().find(|place| !faulty.contains(place))
+    (0..config.full_node_count()).rev().find(|node| !faulty.contains(node))
 }
 
 /// Returns the first node that is not hostile.
 pub(crate) fn first_honest(roles: &Roles) -> usize {
-    (0..).take_while(|place| roles.byzantine.contains(place)).count()
+    (0..).take_while(|node| roles.byzantine.contains(node)).count()
 }
 
 /// Draws the timed faults of a run, in the order of their times in microseconds.
@@ -87,86 +87,86 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
     let mut plan = Vec::new();
     let end = config.faulty_ms * 1_000;
     let stable = config.stabilises_ms.min(config.faulty_ms) * 1_000;
-    let places = config.places() as u64;
+    let nodes = config.node_count() as u64;
     let (faulty, absentee) = (roles.faulty(), absentee(config, roles));
-    let is_sound = |place: &usize| !faulty.contains(place) && Some(*place) != absentee;
-    let sound: Vec<usize> = (0..config.places()).filter(is_sound).collect();
-    if let Some(place) = absentee {
+    let is_sound = |node: &usize| !faulty.contains(node) && Some(*node) != absentee;
+    let sound: Vec<usize> = (0..config.node_count()).filter(is_sound).collect();
+    if let Some(node) = absentee {
         // It leaves early, so that it misses as much as possible.
         let latest = end.saturating_sub(config.absent_ms * 1_000).min(500_000);
-        let (at, place) = (rng.fork("absence").below(latest), place as u16);
-        plan.push((at, TimedFault::Crash { place, kept_permille: 1_000, lied: 0 }));
-        plan.push((at + config.absent_ms * 1_000, TimedFault::Restart { place }));
+        let (at, node) = (rng.fork("absence").below(latest), node as u16);
+        plan.push((at, TimedFault::Crash { place: node, kept_permille: 1_000, lied: 0 }));
+        plan.push((at + config.absent_ms * 1_000, TimedFault::Restart { place: node }));
     }
 
     let mut crashes = rng.fork("crashes");
     for _ in 0..config.faults.crashes {
         // One crash in four takes all nodes down at once.
         let at = crashes.below(stable.max(1));
-        let place = pick(&sound, &mut crashes);
+        let node = pick(&sound, &mut crashes);
         let all = crashes.below(4) == 0;
         let (kept_permille, down) = (crashes.below(1_001) as u32, crashes.below(2_000_000));
-        for victim in sound.iter().copied().filter(|victim| all || *victim == place) {
-            let place = victim as u16;
-            plan.push((at, TimedFault::Crash { place, kept_permille, lied: 0 }));
-            plan.push((at + down, TimedFault::Restart { place }));
+        for victim in sound.iter().copied().filter(|victim| all || *victim == node) {
+            let node = victim as u16;
+            plan.push((at, TimedFault::Crash { place: node, kept_permille, lied: 0 }));
+            plan.push((at + down, TimedFault::Restart { place: node }));
         }
     }
     let mut liars = rng.fork("liars");
-    for place in &roles.liars {
-        let (at, place) = (liars.below(stable.max(1)), *place as u16);
+    for node in &roles.liars {
+        let (at, node) = (liars.below(stable.max(1)), *node as u16);
         let lied = 1 + liars.below(20) as u32;
-        plan.push((at, TimedFault::Crash { place, kept_permille: 0, lied }));
-        plan.push((at + liars.below(1_000_000), TimedFault::Restart { place }));
+        plan.push((at, TimedFault::Crash { place: node, kept_permille: 0, lied }));
+        plan.push((at + liars.below(1_000_000), TimedFault::Restart { place: node }));
     }
     let mut wipes = rng.fork("wipes");
-    for place in roles.wiped.difference(&config.scripted_wipes()) {
-        let (at, place) = (wipes.below(stable.max(1)), *place as u16);
-        plan.push((at, TimedFault::Wipe { place }));
-        plan.push((at + wipes.below(1_000_000), TimedFault::Restart { place }));
+    for node in roles.wiped.difference(&config.scripted_wipes()) {
+        let (at, node) = (wipes.below(stable.max(1)), *node as u16);
+        plan.push((at, TimedFault::Wipe { place: node }));
+        plan.push((at + wipes.below(1_000_000), TimedFault::Restart { place: node }));
     }
     let mut rot = rng.fork("rot");
-    for place in &roles.rotten {
-        let (at, place) = (rot.below(stable.max(1)), *place as u16);
+    for node in &roles.rotten {
+        let (at, node) = (rot.below(stable.max(1)), *node as u16);
         let permille = rot.below(1_000) as u32;
-        plan.push((at, TimedFault::Rot { place, permille }));
-        plan.push((at, TimedFault::Crash { place, kept_permille: 0, lied: 0 }));
-        plan.push((at + rot.below(1_000_000), TimedFault::Restart { place }));
+        plan.push((at, TimedFault::Rot { place: node, permille }));
+        plan.push((at, TimedFault::Crash { place: node, kept_permille: 0, lied: 0 }));
+        plan.push((at + rot.below(1_000_000), TimedFault::Restart { place: node }));
     }
     let mut unreadable = rng.fork("unreadable disks");
     for _ in 0..config.faults.unreadable_disks {
-        let (at, place) = (unreadable.below(stable.max(1)), pick(&sound, &mut unreadable) as u16);
-        plan.push((at, TimedFault::Unreadable { place }));
+        let (at, node) = (unreadable.below(stable.max(1)), pick(&sound, &mut unreadable) as u16);
+        plan.push((at, TimedFault::Unreadable { place: node }));
         let lasts = 500_000 + unreadable.below(4_000_000);
-        plan.push((at + lasts, TimedFault::Restart { place }));
+        plan.push((at + lasts, TimedFault::Restart { place: node }));
     }
     let mut full = rng.fork("full disks");
     for _ in 0..config.faults.full_disks {
-        let (at, place) = (full.below(stable.max(1)), pick(&sound, &mut full) as u16);
-        plan.push((at, TimedFault::Full { place }));
-        plan.push((at + 500_000 + full.below(1_000_000), TimedFault::Restart { place }));
+        let (at, node) = (full.below(stable.max(1)), pick(&sound, &mut full) as u16);
+        plan.push((at, TimedFault::Full { place: node }));
+        plan.push((at + 500_000 + full.below(1_000_000), TimedFault::Restart { place: node }));
     }
     let mut jumps = rng.fork("clock jumps");
     for _ in 0..config.faults.clock_jumps {
-        let (at, place) = (jumps.below(end.max(1)), jumps.below(places) as u16);
+        let (at, node) = (jumps.below(end.max(1)), jumps.below(nodes) as u16);
         let by_ms = jumps.below(7_200_000) as i64 - 3_600_000;
-        plan.push((at, TimedFault::Jump { place, by_ms }));
+        plan.push((at, TimedFault::Jump { place: node, by_ms }));
     }
     let mut cuts = rng.fork("cuts");
     for id in 0..config.faults.cuts {
-        draw_cut(id * FLAPS, stable, places as u16, &mut cuts, &mut plan);
+        draw_cut(id * FLAPS, stable, nodes as u16, &mut cuts, &mut plan);
     }
     let mut eclipses = rng.fork("eclipses");
     for nth in 0..config.faults.eclipses {
         // The first one begins when the absent node returns, and has to catch up.
-        let returns = absentee.filter(|_| nth == 0).and_then(|place| {
-            let restart = TimedFault::Restart { place: place as u16 };
-            Some((plan.iter().find(|(_, fault)| *fault == restart)?.0, place))
+        let returns = absentee.filter(|_| nth == 0).and_then(|node| {
+            let restart = TimedFault::Restart { place: node as u16 };
+            Some((plan.iter().find(|(_, fault)| *fault == restart)?.0, node))
         });
         let (at, victim) =
             returns.unwrap_or_else(|| (eclipses.below(stable.max(1)), pick(&sound, &mut eclipses)));
         let others =
-            (0..config.places()).filter(|it| *it != victim && !roles.byzantine.contains(it));
+            (0..config.node_count()).filter(|it| *it != victim && !roles.byzantine.contains(it));
         let (left, right) = (vec![victim as u16], others.map(|it| it as u16).collect());
         let id = config.faults.cuts * FLAPS + nth;
         plan.push((at, TimedFault::Cut { id, left, right, one_way: false, breaks: true }));
@@ -180,18 +180,18 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
 /// Number of times that a flapping partition starts and ends.
 const FLAPS: u16 = 4;
 
-fn draw_cut(id: u16, stable: u64, places: u16, rng: &mut Rng, plan: &mut Vec<(u64, TimedFault)>) {
-    let mut order: Vec<u16> = (0..places).collect();
+fn draw_cut(id: u16, stable: u64, nodes: u16, rng: &mut Rng, plan: &mut Vec<(u64, TimedFault)>) {
+    let mut order: Vec<u16> = (0..nodes).collect();
     shuffle(&mut order, rng);
     let at = rng.below(stable.max(1));
     let lasts = 100_000 + rng.below((stable - at).max(200_000));
-    let middle = (1 + rng.below(u64::from(places.max(2)) - 1)) as usize;
+    let middle = (1 + rng.below(u64::from(nodes.max(2)) - 1)) as usize;
     let (breaks, kind) = (rng.below(2) == 0, rng.below(5));
     let (left, right) = match kind {
         // One node alone.
         0 => order.split_at(1),
         // The last node is a bridge and hears both sides.
-        1 if places > 2 => order[..order.len() - 1].split_at(middle.min(order.len() - 2)),
+        1 if nodes > 2 => order[..order.len() - 1].split_at(middle.min(order.len() - 2)),
         _ => order.split_at(middle),
     };
     let (left, right, one_way) = (left.to_vec(), right.to_vec(), kind == 2);

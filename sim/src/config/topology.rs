@@ -131,11 +131,11 @@ fn ring(nodes: usize, steps: usize) -> Links {
 }
 
 fn radio(nodes: usize, honest: &BTreeSet<usize>, radius: u16, rng: &mut Rng) -> Links {
-    let places: Vec<_> = (0..nodes).map(|_| (rng.below(1_000), rng.below(1_000))).collect();
+    let positions: Vec<_> = (0..nodes).map(|_| (rng.below(1_000), rng.below(1_000))).collect();
     let mut radius = u64::from(radius.max(1));
     loop {
         let hears = |(one, other): &(usize, usize)| {
-            let ((x, y), (u, v)) = (places[*one], places[*other]);
+            let ((x, y), (u, v)) = (positions[*one], positions[*other]);
             x.abs_diff(u).pow(2) + y.abs_diff(v).pow(2) <= radius.pow(2)
         };
         let links: Links =

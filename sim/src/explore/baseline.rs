@@ -28,7 +28,7 @@ const MEASURES: [Measure; 4] = [
     },
     Measure {
         name: "bytes per block and node",
-        of: |it| it.traffic.bytes.checked_div(it.tally.height * it.config.places() as u64),
+        of: |it| it.traffic.bytes.checked_div(it.tally.height * it.config.node_count() as u64),
         limit: 7_000,
     },
 ];

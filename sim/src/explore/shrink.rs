@@ -144,16 +144,16 @@ fn fewer_nodes(shrinker: &mut Shrinker<'_>) {
     while shrinker.best.config.exclusions > 0 && shrinker.attempt(|it| it.config.exclusions -= 1) {}
     let without_relay = |it: &mut Failure| {
         it.config.relays -= 1;
-        let places = it.config.places() as u16;
-        it.decisions.retain_mut(|decision| decision.is_among(places));
+        let nodes = it.config.node_count() as u16;
+        it.decisions.retain_mut(|decision| decision.is_among(nodes));
     };
     while shrinker.best.config.relays > 0 && shrinker.attempt(without_relay) {}
     let without_players = |it: &mut Failure| {
         it.config.players -= 1;
         it.config.light = it.config.light.saturating_sub(1);
         it.config.hostile_players = it.config.hostile_players.min(it.config.players);
-        let places = it.config.places() as u16;
-        it.decisions.retain_mut(|decision| decision.is_among(places));
+        let nodes = it.config.node_count() as u16;
+        it.decisions.retain_mut(|decision| decision.is_among(nodes));
     };
     while shrinker.best.config.players > 0 && shrinker.attempt(without_players) {}
     let fewer = |it: &mut Failure| {

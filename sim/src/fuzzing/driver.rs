@@ -7,14 +7,14 @@ use bitcraps_protocol::chain::{Genesis, rules};
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::consensus::Vote;
 use bitcraps_protocol::event::{
-    Action, Command, CommandId, Direction, Endpoint, Event, Label, LinkId, LinkKind, Notice,
-    Position, Record, RecordKey, Refusal,
+    Action, Command, CommandError, CommandId, Direction, Endpoint, Event, Label, LinkId, LinkKind,
+    Notice, Position, Record, RecordKey,
 };
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 use bitcraps_protocol::journal::{Beginnings, Entry};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::mesh;
-use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup, SnapshotConfig};
+use bitcraps_protocol::node::{Config, JournalState, Node, Setup, SnapshotConfig, StartError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Observation, Outgoing, Shared, Signatures, Simulation};
 pub(super) use bitcraps_protocol::testing::START_MS;
@@ -134,7 +134,7 @@ impl Driver {
         checked: bool,
         now: Time,
         journal: Vec<Record>,
-    ) -> Result<Self, CannotStart> {
+    ) -> Result<Self, StartError> {
         let is_validator = index < founded.genesis.validators.len();
         let key = founded.key.clone().filter(|_| is_validator);
         let kept = key.map_or_else(StoredKeys::nothing, StoredKeys::of);
@@ -148,7 +148,7 @@ impl Driver {
         now: Time,
         journal: Vec<Record>,
         kept: StoredKeys,
-    ) -> Result<Self, CannotStart> {
+    ) -> Result<Self, StartError> {
         let (keypair, proof) = &founded.identities[index];
         let simulation = Simulation {
             signatures: SIGNATURES,
@@ -174,7 +174,7 @@ impl Driver {
                 proof: *proof,
                 seed: [index as u8; 32],
                 config: config.clone(),
-                past: Past::Known,
+                past: JournalState::Known,
                 begins,
                 keys: kept.clone(),
             };
@@ -183,7 +183,9 @@ impl Driver {
             node.begin_with_rules(founded.rules);
             Ok(node)
         };
-        let votes = (0..).zip(&journal).filter_map(|(place, record)| Some((place, vote(record)?)));
+        let votes = (0..)
+            .zip(&journal)
+            .filter_map(|(node_index, record)| Some((node_index, vote(record)?)));
         let mut driver = Self {
             founded,
             index,
@@ -197,13 +199,13 @@ impl Driver {
             kept: kept.clone(),
             halted: false,
         };
-        let seen = driver.carry_out(now);
+        let seen = driver.drain_actions(now);
         assert!(seen.frames.is_empty() && seen.closed.is_empty(), "there is no link yet");
         Ok(driver)
     }
 
     /// Restarts the node after a crash, with its durable records.
-    pub(super) fn restart(self, now: Time) -> Result<Self, CannotStart> {
+    pub(super) fn restart(self, now: Time) -> Result<Self, StartError> {
         let Self { founded, index, double, mut journal, durable, kept, .. } = self;
         journal.truncate(durable);
         Self::start_with(founded, index, double.is_some(), now, journal, kept)
@@ -257,7 +259,7 @@ impl Driver {
         self.node.handle(now, event);
         let deadline = self.node.deadline();
         assert!(deadline.is_none_or(|deadline| deadline > now), "deadlines lie ahead");
-        self.carry_out(now)
+        self.drain_actions(now)
     }
 
     /// A link comes up.
@@ -272,7 +274,7 @@ impl Driver {
         &mut self,
         now: Time,
         command: Command,
-    ) -> (Result<CommandId, Refusal>, Seen) {
+    ) -> (Result<CommandId, CommandError>, Seen) {
         let before = (self.node.state().root(), self.node.status());
         if let Some(double) = &mut self.double {
             _ = double.submit(now, command.clone());
@@ -283,13 +285,13 @@ impl Driver {
             assert_eq!(before.0, after.0, "a refusal changes nothing");
             assert_eq!(before.1.waiting_transactions, after.1.waiting_transactions);
         }
-        (outcome, self.carry_out(now))
+        (outcome, self.drain_actions(now))
     }
 
     /// Sends a message in the name of this node.
     pub(super) fn release(&mut self, now: Time, outgoing: Outgoing) -> Seen {
         self.node.release(now, outgoing);
-        self.carry_out(now)
+        self.drain_actions(now)
     }
 
     /// Returns the next message that waits to be released.
@@ -332,7 +334,7 @@ impl Driver {
         self.give(now, Event::Loaded { key, bytes })
     }
 
-    fn carry_out(&mut self, now: Time) -> Seen {
+    fn drain_actions(&mut self, now: Time) -> Seen {
         let mut seen = Seen::default();
         let mut count = 0;
         while let Some(action) = self.node.poll() {
@@ -352,7 +354,7 @@ impl Driver {
         while let Some(observation) = self.node.observation() {
             if let Observation::Vote(vote) = observation {
                 let durable = self.votes.iter().rev();
-                let durable = durable.filter(|(place, _)| *place < self.durable);
+                let durable = durable.filter(|(node, _)| *node < self.durable);
                 let mut votes = durable.map(|(_, vote)| vote);
                 assert!(votes.any(|it| *it == vote), "{vote:?} leaves before it is durable");
             }

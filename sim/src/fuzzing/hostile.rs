@@ -6,7 +6,7 @@ use bitcraps_protocol::consensus::{Message, Request, Statement, Status};
 use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
 use bitcraps_protocol::fuzzing::Choices;
 use bitcraps_protocol::identity::Address;
-use bitcraps_protocol::light::{Question, Subject};
+use bitcraps_protocol::light::{self, Query};
 use bitcraps_protocol::simulation::{Agreement, Packet};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, Text};
@@ -117,10 +117,10 @@ impl Net {
     }
 
     /// Returns a rarely used request.
-    pub(super) fn question(&self, choices: &mut Choices<'_>) -> Packet {
+    pub(super) fn request(&self, choices: &mut Choices<'_>) -> Packet {
         let status = self.victim().node().status();
         let table = TABLE;
-        let ask = |subject| Packet::AskLight(Question { above: Height(0), subject });
+        let ask = |query| Packet::AskLight(light::Request { above: Height(0), subject: query });
         match choices.below(8) {
             0 => Packet::Hello,
             1 => Packet::AskRotation,
@@ -131,11 +131,11 @@ impl Net {
                 let parts = [PartId::all(0).next().expect("the whole"), PartId::holding(&key)];
                 Packet::AskPart { block: status.block, part: choices.pick(&parts) }
             }
-            5 => ask(Subject::Headers),
-            6 => ask(Subject::Entry(StateKey::Table(table))),
+            5 => ask(Query::Headers),
+            6 => ask(Query::Entry(StateKey::Table(table))),
             _ => {
                 let round = Round(1 + choices.below(2));
-                ask(Subject::Receipt { table, round, player: None })
+                ask(Query::Receipt { table, round, player: None })
             }
         }
     }

@@ -10,7 +10,7 @@ use bitcraps_protocol::craps::{Bet, Chips};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::fuzzing::Choices;
 use bitcraps_protocol::identity::{Address, Epoch};
-use bitcraps_protocol::light::{Question, Subject};
+use bitcraps_protocol::light::{Query, Request};
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List, Text};
@@ -36,7 +36,7 @@ impl Net {
                 let operation = match kind {
                     0..=2 => self.game_operation(sender, choices),
                     3 => self.table_operation(other, choices),
-                    _ => self.council_operation(choices),
+                    _ => self.reconfiguration_operation(choices),
                 };
                 self.send(sender, operation, choices);
                 self.ordinary(4 * choices.index(4));
@@ -109,7 +109,7 @@ impl Net {
         Operation::Manage { table, action }
     }
 
-    fn council_operation(&self, choices: &mut Choices<'_>) -> Operation {
+    fn reconfiguration_operation(&self, choices: &mut Choices<'_>) -> Operation {
         let proposals = self.state().proposals().map(|(by, it)| (by, it.change.hash()));
         let missing = (self.peer(VICTIM), Hash::default());
         let (proposer, change) = choices.pick(&Vec::from_iter(proposals.chain([missing])));
@@ -167,6 +167,6 @@ impl Net {
             2 => StateKey::Council,
             _ => StateKey::Proposal(self.peer(other)),
         };
-        Packet::AskLight(Question { above: Height(0), subject: Subject::Entry(key) })
+        Packet::AskLight(Request { above: Height(0), subject: Query::Entry(key) })
     }
 }

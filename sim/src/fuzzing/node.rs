@@ -7,7 +7,9 @@ use std::time::Duration;
 use bitcraps_protocol::chain::{Operation, TableId, rules};
 use bitcraps_protocol::chat::{Line, Room, Words};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::{Command, CommandId, Direction, Endpoint, Event, LinkId, Refusal};
+use bitcraps_protocol::event::{
+    Command, CommandError, CommandId, Direction, Endpoint, Event, LinkId,
+};
 use bitcraps_protocol::fuzzing::{Choices, Decisions};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::mesh::Attempt;
@@ -119,7 +121,7 @@ fn start_with_later_rules(shape: Shape, version: u32, choices: &mut Choices<'_>)
 pub(super) struct Net {
     pub(super) founded: &'static Founded,
     pub(super) now: Time,
-    places: Vec<Driver>,
+    nodes: Vec<Driver>,
     /// The current link to each peer.
     links: Vec<LinkId>,
     next_link: u64,
@@ -146,7 +148,7 @@ impl Net {
         let mut net = Self {
             founded,
             now,
-            places: (0..count).map(start).collect(),
+            nodes: (0..count).map(start).collect(),
             links: vec![LinkId(0); count],
             next_link: 0,
             inward: vec![VecDeque::new(); count],
@@ -167,16 +169,16 @@ impl Net {
 
     /// Returns the node under test.
     pub(super) fn victim(&self) -> &Driver {
-        &self.places[VICTIM]
+        &self.nodes[VICTIM]
     }
 
     /// Returns any node.
     pub(super) fn node(&self, index: usize) -> &Node {
-        self.places[index].node()
+        self.nodes[index].node()
     }
 
     fn give(&mut self, index: usize, event: Event) {
-        let seen = self.places[index].give(self.now, event);
+        let seen = self.nodes[index].give(self.now, event);
         self.note(index, seen);
     }
 
@@ -202,7 +204,7 @@ impl Net {
             let of = self.links.iter().position(|it| *it == link).unwrap_or(index);
             self.disconnect(of, link);
         }
-        while let Some(outgoing) = self.places[index].outgoing() {
+        while let Some(outgoing) = self.nodes[index].outgoing() {
             if self.said.len() == REMEMBERED {
                 self.said.pop_front();
             }
@@ -213,7 +215,7 @@ impl Net {
 
     /// Sends a message in the name of a peer.
     pub(super) fn release(&mut self, index: usize, outgoing: Outgoing) {
-        let seen = self.places[index].release(self.now, outgoing);
+        let seen = self.nodes[index].release(self.now, outgoing);
         self.note(index, seen);
     }
 
@@ -246,9 +248,9 @@ impl Net {
         self.links[other] = link;
         self.inward[other].clear();
         self.outward[other].clear();
-        let seen = self.places[other].link_up(self.now, link, Direction::Outbound);
+        let seen = self.nodes[other].link_up(self.now, link, Direction::Outbound);
         self.note(other, seen);
-        let seen = self.places[VICTIM].link_up(self.now, link, Direction::Inbound);
+        let seen = self.nodes[VICTIM].link_up(self.now, link, Direction::Inbound);
         self.note(VICTIM, seen);
     }
 
@@ -259,7 +261,7 @@ impl Net {
 
     fn disconnect(&mut self, other: usize, link: LinkId) {
         for index in [VICTIM, other] {
-            if self.places[index].has(link) {
+            if self.nodes[index].has(link) {
                 self.give(index, Event::LinkDown { link });
             }
         }
@@ -268,14 +270,14 @@ impl Net {
     /// Runs a number of rounds without faults.
     pub(super) fn ordinary(&mut self, rounds: usize) {
         for _ in 0..rounds {
-            for index in 0..self.places.len() {
-                let (now, place) = (self.now, &mut self.places[index]);
-                let mut seen = place.send_all(now);
-                seen.add(place.persist(now, usize::MAX));
-                seen.add(place.load(now, true));
+            for index in 0..self.nodes.len() {
+                let (now, node) = (self.now, &mut self.nodes[index]);
+                let mut seen = node.send_all(now);
+                seen.add(node.persist(now, usize::MAX));
+                seen.add(node.load(now, true));
                 self.note(index, seen);
             }
-            for other in 1..self.places.len() {
+            for other in 1..self.nodes.len() {
                 for _ in 0..self.inward[other].len() {
                     self.deliver(other);
                 }
@@ -291,8 +293,8 @@ impl Net {
     pub(super) fn advance(&mut self) {
         self.ordinary(1);
         let is_idle = self.inward.iter().chain(&self.outward).all(VecDeque::is_empty)
-            && self.places.iter().all(Driver::is_idle);
-        let deadline = self.places.iter().filter_map(|place| place.node().deadline()).min();
+            && self.nodes.iter().all(Driver::is_idle);
+        let deadline = self.nodes.iter().filter_map(|node| node.node().deadline()).min();
         if let Some(deadline) = deadline.filter(|it| is_idle && *it > self.now) {
             self.pass(deadline - self.now);
         }
@@ -302,7 +304,7 @@ impl Net {
     fn deliver(&mut self, other: usize) {
         let link = self.links[other];
         if let Some(frame) = self.inward[other].pop_front()
-            && self.places[VICTIM].has(link)
+            && self.nodes[VICTIM].has(link)
         {
             self.give(VICTIM, Event::Received { link, frame });
         }
@@ -312,7 +314,7 @@ impl Net {
     fn answer(&mut self, other: usize) {
         let link = self.links[other];
         if let Some(frame) = self.outward[other].pop_front()
-            && self.places[other].has(link)
+            && self.nodes[other].has(link)
         {
             self.give(other, Event::Received { link, frame });
         }
@@ -321,8 +323,8 @@ impl Net {
     /// Advances the time, and calls the nodes whose deadline has passed.
     pub(super) fn pass(&mut self, span: Duration) {
         self.now = self.now + span;
-        for index in 0..self.places.len() {
-            let deadline = self.places[index].node().deadline();
+        for index in 0..self.nodes.len() {
+            let deadline = self.nodes[index].node().deadline();
             if deadline.is_some_and(|deadline| deadline <= self.now) {
                 self.give(index, Event::Tick);
             }
@@ -335,8 +337,12 @@ impl Net {
     }
 
     /// Submits a command at any node.
-    pub(super) fn ask(&mut self, index: usize, command: Command) -> Result<CommandId, Refusal> {
-        let (outcome, seen) = self.places[index].submit(self.now, command);
+    pub(super) fn ask(
+        &mut self,
+        index: usize,
+        command: Command,
+    ) -> Result<CommandId, CommandError> {
+        let (outcome, seen) = self.nodes[index].submit(self.now, command);
         self.note(index, seen);
         outcome
     }
@@ -345,14 +351,14 @@ impl Net {
     fn sit_down(&mut self) {
         self.submit(Command::Operate(open_table(Chips(5_000))));
         self.ordinary(8);
-        for index in 1..self.places.len() {
+        for index in 1..self.nodes.len() {
             _ = self.ask(index, Command::Operate(Operation::Sit { table: TABLE }));
         }
         self.ordinary(8);
     }
 
     fn step(&mut self, kind: u64, choices: &mut Choices<'_>) {
-        let other = 1 + choices.index(self.places.len() - 1);
+        let other = 1 + choices.index(self.nodes.len() - 1);
         match kind {
             0..=2 => self.ordinary(1 + choices.index(4)),
             3 | 4 => {
@@ -361,7 +367,7 @@ impl Net {
             }
             5 => {
                 let most = choices.index(4);
-                let seen = self.places[VICTIM].persist(self.now, most);
+                let seen = self.nodes[VICTIM].persist(self.now, most);
                 self.note(VICTIM, seen);
             }
             6 => (0..choices.below(8)).for_each(|_| self.deliver(other)),
@@ -385,8 +391,8 @@ impl Net {
             16 => self.talk(other, choices),
             17 => self.change_keys(choices),
             18 => {
-                let question = self.question(choices);
-                self.say(other, question.encode(), choices);
+                let request = self.request(choices);
+                self.say(other, request.encode(), choices);
             }
             KINDS.. => self.later_step(kind - KINDS, other, choices),
         }
@@ -409,7 +415,7 @@ impl Net {
             }
             _ => {
                 let frame = Bytes::from(choices.bytes(255));
-                if self.places[VICTIM].has(link) {
+                if self.nodes[VICTIM].has(link) {
                     self.give(VICTIM, Event::Received { link, frame });
                 }
             }
@@ -428,7 +434,7 @@ impl Net {
 
     pub(super) fn say(&mut self, other: usize, message: Bytes, choices: &mut Choices<'_>) {
         let link = self.links[other];
-        if !self.places[other].has(link) {
+        if !self.nodes[other].has(link) {
             return;
         }
         let to = if choices.rarely(3) {
@@ -447,7 +453,7 @@ impl Net {
 
     /// Sends a chat line to a table or a player. `other` may send a changed copy.
     fn talk(&mut self, other: usize, choices: &mut Choices<'_>) {
-        let (who, to) = (choices.index(self.places.len()), choices.index(self.places.len() + 1));
+        let (who, to) = (choices.index(self.nodes.len()), choices.index(self.nodes.len() + 1));
         let room = match self.founded.identities.get(to) {
             Some((key, _)) => Room::Peer(key.peer()),
             None => Room::Table(TABLE),
@@ -468,14 +474,14 @@ impl Net {
 
     /// Proposes a new network key, or approves one.
     fn change_keys(&mut self, choices: &mut Choices<'_>) {
-        let who = choices.index(self.places.len());
-        let private = self.places[who].node().status().private;
+        let who = choices.index(self.nodes.len());
+        let private = self.nodes[who].node().status().private;
         let pending = private.map(|it| it.pending).unwrap_or_default();
         let command = match pending.first() {
             Some(rotation) if !choices.rarely(3) => Command::Endorse { rotation: rotation.id },
             _ => {
                 let mut some = |often| {
-                    let peers = (0..self.places.len()).map(|index| self.peer(index));
+                    let peers = (0..self.nodes.len()).map(|index| self.peer(index));
                     let some = peers.filter(|_| choices.rarely(often));
                     some.collect()
                 };
@@ -495,7 +501,7 @@ impl Net {
             3 => Event::Discovered { endpoint },
             _ => {
                 let (now, found) = (self.now, choices.rarely(2));
-                let seen = self.places[VICTIM].load(now, found);
+                let seen = self.nodes[VICTIM].load(now, found);
                 return self.note(VICTIM, seen);
             }
         };
@@ -504,11 +510,11 @@ impl Net {
 
     /// Crashes and restarts the node under test.
     pub(super) fn crash(&mut self) {
-        let others = 1..self.places.len();
-        let crashed = self.places.remove(VICTIM);
+        let others = 1..self.nodes.len();
+        let crashed = self.nodes.remove(VICTIM);
         let open = others.clone().filter(|other| crashed.has(self.links[*other]));
         let open: Vec<usize> = open.collect();
-        self.places.insert(VICTIM, crashed.restart(self.now).expect("it accepts its own journal"));
+        self.nodes.insert(VICTIM, crashed.restart(self.now).expect("it accepts its own journal"));
         self.lives += 1;
         open.into_iter().for_each(|other| self.unplug(other));
         others.for_each(|other| self.connect(other));
@@ -527,7 +533,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         (rules::NEWEST, STRANDED),
         (rules::NEWEST, FROZEN),
         (rules::HOSTED, STRANDED),
-        (rules::COUNCIL, NIGHT),
+        (rules::RECONFIGURATION, NIGHT),
     ] {
         seeds.push(with_rules(empty_change_in(situation), version));
     }

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
-use bitcraps_protocol::chain::{Invalid, rules};
+use bitcraps_protocol::chain::{BlockError, rules};
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event, Label, Record};
@@ -96,7 +96,7 @@ pub fn recovery(bytes: &[u8]) {
     driver.persist(now, usize::MAX);
     if let Err(error) = driver.restart(now) {
         let is_forged = records.iter().any(|record| !genuine(which, version).contains(record));
-        let is_bad_end = error.0.ends_with(&Invalid::BadEnd.to_string());
+        let is_bad_end = error.0.ends_with(&BlockError::BadEnd.to_string());
         assert!(is_forged && is_bad_end, "its own journal is refused: {error}");
     }
 }
@@ -126,8 +126,8 @@ fn change(
         4 => {
             let mut bytes = records[at].bytes.to_vec();
             if !bytes.is_empty() {
-                let place = choices.below(1 << 16) as usize % bytes.len();
-                bytes[place] ^= 1 << choices.below(8);
+                let node = choices.below(1 << 16) as usize % bytes.len();
+                bytes[node] ^= 1 << choices.below(8);
                 records[at].bytes = Bytes::from(bytes);
             }
         }

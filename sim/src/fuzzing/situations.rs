@@ -181,7 +181,7 @@ impl Net {
         let keypair = SIGNATURES.equip(&self.founded.identities[DEALER].0);
         let mut dealer = Participant::new(network, ValidatorIndex(DEALER as u16), &keypair);
         let mut sent = Vec::new();
-        self.wait_for("the first epoch", |state| state.council().is_some());
+        self.wait_for("the first epoch", |state| state.reconfiguration().is_some());
         self.wait_with("the faulty dice key", |net| {
             let state = net.state();
             let generation = state.generation().expect("the first epoch generates its key");

@@ -27,7 +27,7 @@ thread_local! {
     /// For each version of the rules, the states to choose from.
     static STARTS: [Vec<Start>; rules::NEWEST as usize] = [
         vec![Start::playing()],
-        vec![Start::governing(rules::COUNCIL)],
+        vec![Start::governing(rules::RECONFIGURATION)],
         vec![Start::hosting(rules::HOSTED), Start::governing(rules::HOSTED)],
         vec![Start::hosting(rules::NEWEST), Start::governing(rules::NEWEST)],
     ];

@@ -27,7 +27,7 @@ const SEED: u64 = 1;
 pub fn world(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let mut config = network(&mut choices);
-    if let version @ rules::COUNCIL.. = rules_of(bytes) {
+    if let version @ rules::RECONFIGURATION.. = rules_of(bytes) {
         config.rules = Some(version);
         config.dice_key = DiceKeySource::Chain;
     }
@@ -83,15 +83,15 @@ const KINDS: u64 = 12;
 
 fn decision(choices: &mut Choices<'_>, config: &Config, roles: &Roles) -> Option<Decision> {
     let kind = choices.below(KINDS);
-    let place = choices.index(config.places()) as u16;
-    let choose_place = |choices: &mut Choices<'_>| choices.index(config.places()) as u16;
+    let node = choices.index(config.node_count()) as u16;
+    let choose_node = |choices: &mut Choices<'_>| choices.index(config.node_count()) as u16;
     let timed = |choices: &mut Choices<'_>, fault| {
         let at = choices.below(256) * (FAULTY_MS * 1_000 / 256);
         Some(Decision::Timed { at, fault })
     };
     match kind {
         0..=5 => {
-            let (to, nth) = (choose_place(choices), choices.below(256));
+            let (to, nth) = (choose_node(choices), choices.below(256));
             let fault = match choices.below(4) {
                 0 | 1 => FrameFault::Lost,
                 2 => FrameFault::Delayed(1 << choices.below(21)),
@@ -99,22 +99,22 @@ fn decision(choices: &mut Choices<'_>, config: &Config, roles: &Roles) -> Option
                 _ if config.link.datagram => FrameFault::Duplicated(1 << choices.below(21)),
                 _ => FrameFault::Lost,
             };
-            (place != to).then_some(Decision::Frame { from: place, to, nth, fault })
+            (node != to).then_some(Decision::Frame { from: node, to, nth, fault })
         }
         6 | 7 => {
-            let place = *roles.byzantine.first()? as u16;
+            let node = *roles.byzantine.first()? as u16;
             let (nth, choice) = (choices.below(256), choices.below(16) as u32);
-            Some(Decision::Choice { place, nth, choice })
+            Some(Decision::Choice { place: node, nth, choice })
         }
         8 => {
             let kept_permille = choices.below(5) as u32 * 250;
-            timed(choices, TimedFault::Crash { place, kept_permille, lied: 0 })
+            timed(choices, TimedFault::Crash { place: node, kept_permille, lied: 0 })
         }
-        9 => timed(choices, TimedFault::Restart { place }),
+        9 => timed(choices, TimedFault::Restart { place: node }),
         10 => {
-            let side = choices.below(1 << config.places());
+            let side = choices.below(1 << config.node_count());
             let (left, right) =
-                (0..config.places() as u16).partition(|place| side >> place & 1 == 1);
+                (0..config.node_count() as u16).partition(|node| side >> node & 1 == 1);
             let id = choices.below(4) as u16;
             if choices.rarely(3) {
                 return timed(choices, TimedFault::Heal { id });
@@ -123,15 +123,15 @@ fn decision(choices: &mut Choices<'_>, config: &Config, roles: &Roles) -> Option
             timed(choices, TimedFault::Cut { id, left, right, one_way, breaks })
         }
         _ => match choices.below(4) {
-            0 => timed(choices, TimedFault::Full { place }),
-            1 => timed(choices, TimedFault::Unreadable { place }),
+            0 => timed(choices, TimedFault::Full { place: node }),
+            1 => timed(choices, TimedFault::Unreadable { place: node }),
             2 => {
                 let by_ms = choices.below(1 << 23) as i64 - (1 << 22);
-                timed(choices, TimedFault::Jump { place, by_ms })
+                timed(choices, TimedFault::Jump { place: node, by_ms })
             }
             _ => {
-                let place = *roles.wiped.first()? as u16;
-                timed(choices, TimedFault::Wipe { place })
+                let node = *roles.wiped.first()? as u16;
+                timed(choices, TimedFault::Wipe { place: node })
             }
         },
     }
@@ -146,14 +146,14 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         if enemy > 1 {
             decisions.put(enemy, adversary::playable().count() as u64);
         }
-        let places = [4, 4, 3, 5, 1, 2][nodes as usize];
+        let indexes = [4, 4, 3, 5, 1, 2][nodes as usize];
         for step in 0..24_u64 {
-            if places > 1 {
-                decisions.put(step % 6, KINDS).put(step % places, places);
-                decisions.put((step + 1) % places, places).put(step * 9, 256).put(step % 2, 4);
+            if indexes > 1 {
+                decisions.put(step % 6, KINDS).put(step % indexes, indexes);
+                decisions.put((step + 1) % indexes, indexes).put(step * 9, 256).put(step % 2, 4);
             }
-            decisions.put(8, KINDS).put(step % places, places).put(2, 5).put(step * 10, 256);
-            decisions.put(9, KINDS).put(step % places, places).put(step * 10 + 9, 256);
+            decisions.put(8, KINDS).put(step % indexes, indexes).put(2, 5).put(step * 10, 256);
+            decisions.put(9, KINDS).put(step % indexes, indexes).put(step * 10 + 9, 256);
         }
         seeds.push(with_rules(decisions.into_bytes(), rules::NEWEST));
     }

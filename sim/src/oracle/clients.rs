@@ -68,33 +68,33 @@ impl Clients {
         for executed in &effects.executed {
             let (id, operation) = (executed.id, fingerprint(&executed.transaction.operation));
             self.included.insert(id, Included { height, operation, opened: executed.opened });
-            if let Some((place, rejection)) = self.failed.get(&id) {
-                return Err((*place, took_effect(id, rejection, height)));
+            if let Some((node, rejection)) = self.failed.get(&id) {
+                return Err((*node, took_effect(id, rejection, height)));
             }
         }
         for (roll, dice) in &effects.settled {
             let known = self.rolls.get_mut(&(roll.table, roll.round)).expect("it was thrown");
             known.settled = Some(*dice);
-            if let Some((place, shown)) = known.shown {
-                same("the roll that it showed", &shown, dice).map_err(|why| (place, why))?;
+            if let Some((node, shown)) = known.shown {
+                same("the roll that it showed", &shown, dice).map_err(|why| (node, why))?;
             }
         }
         for roll in &effects.rolled {
             let thrown = Roll { view: roll.view, settled: None, shown: None };
             let frozen = self.rolls.insert((roll.table, roll.round), thrown);
-            if let Some((place, dice)) = frozen.and_then(|it| it.shown) {
-                return Err((place, format!("it showed {dice} for a roll that is redrawn")));
+            if let Some((node, dice)) = frozen.and_then(|it| it.shown) {
+                return Err((node, format!("it showed {dice} for a roll that is redrawn")));
             }
         }
-        for (place, notice) in self.waiting.remove(&height).unwrap_or_default() {
-            self.verify(blocks, place, &notice).map_err(|why| (place, why))?;
+        for (node, notice) in self.waiting.remove(&height).unwrap_or_default() {
+            self.verify(blocks, node, &notice).map_err(|why| (node, why))?;
         }
         Ok(())
     }
 
     /// Records that a new process starts with a state of this height.
-    pub(super) fn restarted(&mut self, place: usize, height: Height) {
-        let client = self.nodes.entry(place).or_default();
+    pub(super) fn restarted(&mut self, node: usize, height: Height) {
+        let client = self.nodes.entry(node).or_default();
         *client = Client { is_full: client.is_full, height, ..Client::default() };
     }
 
@@ -102,13 +102,13 @@ impl Clients {
         self.included.contains_key(id)
     }
 
-    pub(super) fn has_state(&mut self, place: usize) {
-        self.nodes.entry(place).or_default().is_full = true;
+    pub(super) fn has_state(&mut self, node: usize) {
+        self.nodes.entry(node).or_default().is_full = true;
     }
 
     pub(super) fn submitted(
         &mut self,
-        place: usize,
+        node: usize,
         id: CommandId,
         command: &Command,
     ) -> Result<(), String> {
@@ -122,10 +122,10 @@ impl Clients {
             Command::Say { .. } | Command::Rotate { .. } | Command::Endorse { .. } => return Ok(()),
         };
         // Signing the same operation with the same nonce again gives the same id.
-        if self.failed.get(&id).is_some_and(|(by, _)| *by == place) {
+        if self.failed.get(&id).is_some_and(|(by, _)| *by == node) {
             self.failed.remove(&id);
         }
-        let client = self.nodes.entry(place).or_default();
+        let client = self.nodes.entry(node).or_default();
         client.ended.remove(&id);
         // Under rules 1, an upgrade is no transaction and has no result.
         client.open.extend((*command != Command::Upgrade).then_some((id, operation)));
@@ -138,10 +138,10 @@ impl Clients {
     pub(super) fn notified(
         &mut self,
         blocks: &[Final],
-        place: usize,
+        node: usize,
         notice: &Notice,
     ) -> Result<(), String> {
-        let client = self.nodes.entry(place).or_default();
+        let client = self.nodes.entry(node).or_default();
         if let Notice::Done { id, .. } | Notice::Failed { id, .. } = notice
             && !client.ended.insert(*id)
         {
@@ -170,7 +170,7 @@ impl Clients {
                 if !is_definite {
                     return Ok(());
                 }
-                self.failed.insert(*id, (place, rejection.clone()));
+                self.failed.insert(*id, (node, rejection.clone()));
                 return self
                     .included
                     .get(id)
@@ -179,15 +179,15 @@ impl Clients {
             _ => return Ok(()),
         };
         if height.0 > blocks.len() as u64 {
-            self.waiting.entry(height).or_default().push((place, notice.clone()));
+            self.waiting.entry(height).or_default().push((node, notice.clone()));
             return Ok(());
         }
-        self.verify(blocks, place, notice)
+        self.verify(blocks, node, notice)
     }
 
     /// Checks that a node, after an event, has reported its commands in the blocks it executed.
-    pub(super) fn came_to_rest(&mut self, place: usize) -> Result<(), String> {
-        let Some(client) = self.nodes.get_mut(&place) else { return Ok(()) };
+    pub(super) fn came_to_rest(&mut self, node: usize) -> Result<(), String> {
+        let Some(client) = self.nodes.get_mut(&node) else { return Ok(()) };
         for height in std::mem::take(&mut client.executed) {
             let is_in =
                 |id: &&CommandId| self.included.get(id).is_some_and(|it| it.height == height);
@@ -201,8 +201,8 @@ impl Clients {
         Ok(())
     }
 
-    fn verify(&mut self, blocks: &[Final], place: usize, notice: &Notice) -> Result<(), String> {
-        let client = self.nodes.entry(place).or_default();
+    fn verify(&mut self, blocks: &[Final], node: usize, notice: &Notice) -> Result<(), String> {
+        let client = self.nodes.entry(node).or_default();
         let unthrown = || format!("it reports {notice:?}, but no final block has that roll");
         match *notice {
             Notice::Finalized { height, view, hash, time, transactions } => {
@@ -248,7 +248,7 @@ impl Clients {
             Notice::Rolled { table, round, dice, view } => {
                 let roll = self.rolls.get_mut(&(table, round)).ok_or_else(unthrown)?;
                 same("the reported view of a roll", &view, &roll.view)?;
-                let (_, first) = *roll.shown.get_or_insert((place, dice));
+                let (_, first) = *roll.shown.get_or_insert((node, dice));
                 same("a reported roll", &dice, &roll.settled.unwrap_or(first))
             }
             Notice::Settled { table, round, dice } => {

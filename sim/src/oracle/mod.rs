@@ -5,14 +5,13 @@
 //! encoding, never the code that it judges.
 //!
 //! `model` executes a block, with `ledger` for transactions, `tables` and `craps` for tables,
-//! `keygen` for dice keys, `council` for validators, `games` for hosted games and `bounds` for the
+//! `keygen` for dice keys, `reconfiguration` for validators, `games` for hosted games and `bounds` for the
 //! limits on work and empty accounts; `rules` lists the differences between rule versions.
 //! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
 //! `clients` checks notices. `crypto` has hashes, signatures and coins.
 
 mod bounds;
 mod clients;
-mod council;
 mod craps;
 mod crypto;
 mod frozen;
@@ -21,6 +20,7 @@ mod headers;
 mod keygen;
 mod ledger;
 mod model;
+mod reconfiguration;
 mod rules;
 mod state;
 mod tables;
@@ -43,12 +43,12 @@ use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 
 use crate::checks::Check;
 use clients::Clients;
-pub(crate) use council::{MAY_BE_RESTORED, contradict};
 pub(crate) use craps::{Settled, Table, standard_rules};
 pub(crate) use crypto::{Verifier, quorum};
 pub(crate) use frozen::FREEZE_VIEWS;
 pub(crate) use headers::{highest, leaders, stated_times};
 pub(crate) use model::{Effects, Model, describe};
+pub(crate) use reconfiguration::{MAY_BE_RESTORED, contradict};
 pub(crate) use state::Comparison;
 
 /// Maximum lead of a node over the oracle, which needs every block to continue.
@@ -220,7 +220,7 @@ impl Oracle {
             .map(|peer| ((*peer, height), self.model.accounts.get(peer).copied()));
         self.history.extend(written);
         let told = self.clients.block(&self.blocks, &effects);
-        told.map_err(|(place, why)| (Some(place), (Check::Client, why)))?;
+        told.map_err(|(node, why)| (Some(node), (Check::Client, why)))?;
         Ok(Some((block, effects)))
     }
 
@@ -229,12 +229,12 @@ impl Oracle {
     /// root. Returns whether it was compared entry by entry.
     pub(crate) fn state(
         &mut self,
-        place: usize,
+        node: usize,
         height: Height,
         state: &State,
         was_loaded: bool,
     ) -> Result<bool, Finding> {
-        self.clients.has_state(place);
+        self.clients.has_state(node);
         if height.0 > self.height().0 + MOST_LAG {
             let missing = self.height().next();
             let message = format!("no sound node has stored the final block of height {missing}");
@@ -251,27 +251,27 @@ impl Oracle {
         same(what, &state.root(), &root).map(|()| false).map_err(|why| (Check::StateRoot, why))
     }
 
-    pub(crate) fn restarted(&mut self, place: usize, height: Height) {
-        self.clients.restarted(place, height);
+    pub(crate) fn restarted(&mut self, node: usize, height: Height) {
+        self.clients.restarted(node, height);
     }
 
     pub(crate) fn submitted(
         &mut self,
-        place: usize,
+        node: usize,
         id: CommandId,
         command: &Command,
     ) -> Result<(), Finding> {
-        self.clients.submitted(place, id, command).map_err(|why| (Check::Client, why))
+        self.clients.submitted(node, id, command).map_err(|why| (Check::Client, why))
     }
 
-    pub(crate) fn notified(&mut self, place: usize, notice: &Notice) -> Result<(), Finding> {
+    pub(crate) fn notified(&mut self, node: usize, notice: &Notice) -> Result<(), Finding> {
         let is_roll = matches!(notice, Notice::Rolled { .. } | Notice::Settled { .. });
         let check = if is_roll { Check::Dice } else { Check::Client };
-        self.clients.notified(&self.blocks, place, notice).map_err(|why| (check, why))
+        self.clients.notified(&self.blocks, node, notice).map_err(|why| (check, why))
     }
 
-    pub(crate) fn came_to_rest(&mut self, place: usize) -> Result<(), Finding> {
-        self.clients.came_to_rest(place).map_err(|why| (Check::Client, why))
+    pub(crate) fn came_to_rest(&mut self, node: usize) -> Result<(), Finding> {
+        self.clients.came_to_rest(node).map_err(|why| (Check::Client, why))
     }
 }
 

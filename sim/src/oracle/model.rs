@@ -9,8 +9,8 @@ use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::game::{Applicant, Game};
 use bitcraps_protocol::chain::{
-    Body, Council, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, SignedTransaction,
-    Slot, TableEffect, TableId, Transaction, TransactionId, ValidatorCard,
+    Body, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, Reconfiguration,
+    SignedTransaction, Slot, TableEffect, TableId, Transaction, TransactionId, ValidatorCard,
 };
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
@@ -61,7 +61,7 @@ pub(crate) struct Model {
     pub(super) deals: BTreeMap<(Epoch, u32, ValidatorIndex), Arc<Deal>>,
     /// The key generations of this epoch and the next.
     pub(super) generations: BTreeMap<Epoch, Generation>,
-    pub(crate) council: Option<Council>,
+    pub(crate) reconfiguration: Option<Reconfiguration>,
     pub(crate) proposals: BTreeMap<PeerId, Proposal>,
     pub(super) ends: Vec<Arc<Decided>>,
     pub(super) effects: Effects,
@@ -130,7 +130,7 @@ impl Model {
             dice_keys: BTreeMap::new(),
             deals: BTreeMap::new(),
             generations: BTreeMap::new(),
-            council: None,
+            reconfiguration: None,
             proposals: BTreeMap::new(),
             ends: Vec::new(),
             effects: Effects::default(),

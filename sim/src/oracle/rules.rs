@@ -5,7 +5,7 @@
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Features {
     /// Whether validators can be changed and accused.
-    pub(super) council: bool,
+    pub(super) reconfiguration: bool,
     /// Whether players can choose names.
     pub(super) names: bool,
     /// Whether tables are hosted.
@@ -25,7 +25,7 @@ pub(super) struct Features {
 
 /// The rules of epoch 0.
 pub(super) const FIRST: Features = Features {
-    council: false,
+    reconfiguration: false,
     names: false,
     hosted: false,
     free_names: false,
@@ -39,9 +39,9 @@ pub(super) const FIRST: Features = Features {
 pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
-        2 => Some(Features { council: true, names: true, ..FIRST }),
+        2 => Some(Features { reconfiguration: true, names: true, ..FIRST }),
         3 | 4 => Some(Features {
-            council: true,
+            reconfiguration: true,
             names: true,
             hosted: true,
             free_names: true,

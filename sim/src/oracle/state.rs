@@ -110,9 +110,9 @@ impl Comparison {
                 StateEntry::Proposal(Box::new(proposal.clone())),
             );
         }
-        same("the council", &state.council(), &model.council.as_ref())?;
-        if let Some(council) = &model.council {
-            self.put(StateKey::Council, StateEntry::Council(Box::new(council.clone())));
+        same("the council", &state.reconfiguration(), &model.reconfiguration.as_ref())?;
+        if let Some(reconfiguration) = &model.reconfiguration {
+            self.put(StateKey::Council, StateEntry::Council(Box::new(reconfiguration.clone())));
         }
         same("the number of ends", &state.ends().count(), &model.ends.len())?;
         for (epoch, end) in (0..).map(Epoch).zip(&model.ends) {

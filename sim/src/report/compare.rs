@@ -50,10 +50,10 @@ pub fn describe(one: &[Happening], other: &[Happening]) -> Option<String> {
 }
 
 fn line(happening: &Happening) -> String {
-    let Happening { at, kind, place, what, digest } = happening;
+    let Happening { at, kind, place: node, what, digest } = happening;
     match kind {
         Kind::Checkpoint => format!("{:>12} µs  checkpoint {what:016x}{digest:016x}", at),
-        _ => format!("{at:>12} µs  node {place:<3} {kind:?} {what} [{digest:016x}]"),
+        _ => format!("{at:>12} µs  node {node:<3} {kind:?} {what} [{digest:016x}]"),
     }
 }
 

@@ -93,7 +93,10 @@ impl fmt::Display for Tested {
 
 /// Returns the counters to increment for the block that the oracle has just executed.
 pub(crate) fn counters(model: &Model) -> impl Iterator<Item = &'static str> + use<> {
-    let version = model.council.as_ref().map_or(rules::FIRST, |council| council.rules);
+    let version = model
+        .reconfiguration
+        .as_ref()
+        .map_or(rules::FIRST, |reconfiguration| reconfiguration.rules);
     let key = if model.epoch == Epoch(0) { FIRST_KEY_COUNTER } else { LATER_KEY_COUNTER };
     let version = RULES_COUNTERS.get((version - rules::FIRST) as usize).copied();
     version.into_iter().chain(model.dice_key.map(|_| key))

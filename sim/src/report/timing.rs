@@ -53,28 +53,28 @@ pub struct Stopwatch {
 
 impl Stopwatch {
     /// Records that a node has accepted a command.
-    pub(crate) fn submitted(&mut self, now: Time, place: usize, id: CommandId, command: &Command) {
+    pub(crate) fn submitted(&mut self, now: Time, node: usize, id: CommandId, command: &Command) {
         let Command::Operate(operation) = command else { return };
-        self.commands.insert((place, id), now);
+        self.commands.insert((node, id), now);
         if let Operation::Roll { table, round } = operation {
-            self.rolls.entry((place, *table, *round)).or_insert(now);
+            self.rolls.entry((node, *table, *round)).or_insert(now);
         }
     }
 
     /// Records a notice from a node.
-    pub(crate) fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
+    pub(crate) fn notified(&mut self, now: Time, node: usize, notice: &Notice) {
         let since = |start: Time| Sample {
             at: now.as_micros(),
             latency_us: (now - start).as_micros() as u64,
         };
         if let Notice::Done { id, .. } = notice {
-            self.to_final.extend(self.commands.remove(&(place, *id)).map(since));
+            self.to_final.extend(self.commands.remove(&(node, *id)).map(since));
         } else if let Notice::Failed { id, .. } = notice {
-            self.commands.remove(&(place, *id));
+            self.commands.remove(&(node, *id));
         } else if let Notice::Rolled { table, round, .. } | Notice::Settled { table, round, .. } =
             notice
         {
-            self.to_dice.extend(self.rolls.remove(&(place, *table, *round)).map(since));
+            self.to_dice.extend(self.rolls.remove(&(node, *table, *round)).map(since));
         }
     }
 

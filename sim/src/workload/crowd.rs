@@ -25,8 +25,8 @@ pub(super) struct Crowd {
 impl Crowd {
     /// Lets a node's player pay for as many new accounts as a block may create, unless it waits
     /// for commands.
-    pub(super) fn grow(&mut self, world: &mut World, place: usize, size: u32) {
-        if world.node(place).is_none() || world.is_waiting(place) {
+    pub(super) fn grow(&mut self, world: &mut World, node: usize, size: u32) {
+        if world.node(node).is_none() || world.is_waiting(node) {
             return;
         }
         let bits = world.genesis().proof_of_work_bits;
@@ -35,7 +35,7 @@ impl Crowd {
             self.number += gap;
             let peer = peer(self.number);
             let to = Address { peer, proof: ProofOfWork::mine(peer, bits) };
-            ask(world, place, Operation::Transfer { to, amount: Chips(1) });
+            ask(world, node, Operation::Transfer { to, amount: Chips(1) });
         }
     }
 

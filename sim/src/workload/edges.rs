@@ -11,11 +11,11 @@ use super::{pick, regulars};
 use crate::world::World;
 
 /// Chooses operations for a node's player, without regard to whether they are allowed.
-pub(super) fn operations(world: &World, place: usize, rng: &mut Rng) -> Option<Vec<Operation>> {
-    let state = world.state_seen_by(place)?;
-    let me = world.address(place);
+pub(super) fn operations(world: &World, node: usize, rng: &mut Rng) -> Option<Vec<Operation>> {
+    let state = world.state_seen_by(node)?;
+    let me = world.address(node);
     let balance = state.account(&me.peer)?.balance;
-    let other = world.address(rng.below(world.config.member_places() as u64) as usize);
+    let other = world.address(rng.below(world.config.member_count() as u64) as usize);
     let tables: Vec<_> = state.tables().collect();
     if tables.is_empty() || rng.below(4) == 0 {
         return Some(vec![match rng.below(8) {

@@ -37,20 +37,20 @@ pub(crate) struct Lobby<'a> {
 }
 
 /// Lets the honest player at `place`, or the owner of a table, act in a game.
-pub(super) fn play(world: &mut World, place: usize, rng: &mut Rng) {
+pub(super) fn play(world: &mut World, node: usize, rng: &mut Rng) {
     let mut below = |end| rng.below(end);
     let draws = &mut Draws(&mut below);
-    let tables = world.state_seen_by(place).into_iter().flat_map(|state| state.tables());
-    let owners = tables.take(GAMES).filter_map(|(_, entry)| world.place_of_peer(&entry.owner));
+    let tables = world.state_seen_by(node).into_iter().flat_map(|state| state.tables());
+    let owners = tables.take(GAMES).filter_map(|(_, entry)| world.node_of_peer(&entry.owner));
     let host = draws.any(owners.filter(|it| !world.roles.byzantine.contains(it)));
-    let place = host.filter(|_| draws.rarely(3)).unwrap_or(place);
-    let Some(lobby) = Lobby::at(world, place) else { return };
+    let node = host.filter(|_| draws.rarely(3)).unwrap_or(node);
+    let Some(lobby) = Lobby::at(world, node) else { return };
     let operation = lobby.draw(draws);
     let is_first_night = matches!(operation, GameOperation::StartNight { .. })
         && lobby.game_of(&lobby.own.peer).is_none();
     let invitation = is_first_night.then(|| lobby.invite(draws));
     for operation in [operation].into_iter().chain(invitation) {
-        ask(world, place, Operation::Game(operation));
+        ask(world, node, Operation::Game(operation));
     }
 }
 
@@ -60,16 +60,16 @@ pub(crate) fn link(index: u64) -> Keypair {
 }
 
 impl<'a> Lobby<'a> {
-    fn at(world: &'a World, place: usize) -> Option<Self> {
-        let (state, own) = (world.state_seen_by(place)?, world.address(place));
+    fn at(world: &'a World, node: usize) -> Option<Self> {
+        let (state, own) = (world.state_seen_by(node)?, world.address(node));
         let oracle = world.checks.oracle();
         Some(Self {
             network: world.genesis().network(),
             now: oracle.header(oracle.height())?.time,
-            keypair: &world.places[place].keypair,
+            keypair: &world.places[node].keypair,
             own,
             balance: state.account(&own.peer).unwrap_or_default().balance,
-            people: (0..world.config.member_places()).map(|it| world.address(it)).collect(),
+            people: (0..world.config.member_count()).map(|it| world.address(it)).collect(),
             games: state.games().collect(),
             tables: state.tables().map(|(id, entry)| (id, entry.owner)).collect(),
         })
@@ -188,12 +188,12 @@ impl<'a> Lobby<'a> {
     fn doubtful_terms(&self, draws: &mut Draws<'_>) -> InvitationTerms {
         let terms = self.terms(draws);
         let funds = self.balance.0 + self.game_of(&self.own.peer).map_or(0, |it| it.escrow().0);
-        let (places, buy_in) = match draws.below(4) {
+        let (nodes, buy_in) = match draws.below(4) {
             0 => return InvitationTerms { expires: self.now.plus_millis(draws.below(2)), ..terms },
             1 => draws.pick(&[(1, funds + 1), (2, 1 << 63), (1, funds)]),
             _ => (draws.pick(&[0, 129, 128]), 1),
         };
-        InvitationTerms { places, buy_in: Chips(buy_in), ..terms }
+        InvitationTerms { places: nodes, buy_in: Chips(buy_in), ..terms }
     }
 
     fn game_of(&self, host: &PeerId) -> Option<&'a Game> {

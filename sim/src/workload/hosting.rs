@@ -21,19 +21,14 @@ const ABSENCES_MS: [u64; 3] = [500, 2_000, 15_000];
 pub(super) struct Absences(BTreeMap<usize, Time>);
 
 impl Absences {
-    pub(super) fn has_vanished(&self, world: &World, place: usize) -> bool {
-        self.0.get(&place).is_some_and(|until| world.now < *until)
+    pub(super) fn has_vanished(&self, world: &World, node: usize) -> bool {
+        self.0.get(&node).is_some_and(|until| world.now < *until)
     }
 }
 
 /// Lets the owner or a player of a hosted table that `place` sees act. Returns whether there is one.
-pub(super) fn play(
-    world: &mut World,
-    place: usize,
-    absences: &mut Absences,
-    rng: &mut Rng,
-) -> bool {
-    let tables = world.state_seen_by(place).into_iter().flat_map(|state| state.tables());
+pub(super) fn play(world: &mut World, node: usize, absences: &mut Absences, rng: &mut Rng) -> bool {
+    let tables = world.state_seen_by(node).into_iter().flat_map(|state| state.tables());
     // Closing, pausing or leaving a table before its first roll often leaves a run without any.
     let includes_new = rng.below(8) == 0;
     let suits = |table: &Table| table.is_hosted() && (includes_new || table.round() > Round(1));
@@ -60,7 +55,7 @@ pub(super) fn play(
     };
     let is_free =
         |it: &usize| !world.roles.byzantine.contains(it) && !absences.has_vanished(world, *it);
-    let Some(actor) = world.place_of_peer(&PeerId(actor.0)).filter(is_free) else { return true };
+    let Some(actor) = world.node_of_peer(&PeerId(actor.0)).filter(is_free) else { return true };
     operations.into_iter().for_each(|operation| ask(world, actor, operation));
     if vanishes {
         absences.0.insert(actor, world.now + Duration::from_millis(pick(&ABSENCES_MS, rng)));

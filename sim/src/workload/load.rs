@@ -29,23 +29,23 @@ impl Load {
         if Some(world.now) < self.next_at || !is_active(world) {
             return;
         }
-        let places = world.config.full_places()..world.config.member_places();
+        let nodes = world.config.full_node_count()..world.config.member_count();
         // Their players know no nonces before the first final block.
-        if places.clone().all(|place| world.state_seen_by(place).is_none()) {
+        if nodes.clone().all(|node| world.state_seen_by(node).is_none()) {
             return;
         }
         self.next_at = Some(world.now + INTERVAL * u32::from(world.config.light));
-        for place in places {
-            if !world.is_waiting(place) {
-                burst(world, place);
+        for node in nodes {
+            if !world.is_waiting(node) {
+                burst(world, node);
             }
         }
     }
 }
 
 /// Whether a node sends bursts. Its player does nothing else, which would compete for nonces.
-pub(super) fn occupies(world: &World, place: usize) -> bool {
-    place >= world.config.full_places() && is_active(world)
+pub(super) fn occupies(world: &World, node: usize) -> bool {
+    node >= world.config.full_node_count() && is_active(world)
 }
 
 fn is_active(world: &World) -> bool {
@@ -53,16 +53,16 @@ fn is_active(world: &World) -> bool {
     world.network.faulty && world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in
 }
 
-fn burst(world: &mut World, place: usize) {
-    let sender = world.address(place);
-    let account = world.state_seen_by(place).and_then(|state| state.account(&sender.peer));
+fn burst(world: &mut World, node: usize) {
+    let sender = world.address(node);
+    let account = world.state_seen_by(node).and_then(|state| state.account(&sender.peer));
     let Some(account) = account else { return };
-    let expires = Height(world.places[place].height.0 + limits::EXPIRY_BLOCKS / 2);
+    let expires = Height(world.places[node].height.0 + limits::EXPIRY_BLOCKS / 2);
     for nonce in (1..=BURST).map(|step| Nonce(account.nonce.0 + step)) {
         let operation = Operation::Transfer { to: world.address(0), amount: Chips(1) };
         let transaction = Transaction { sender, nonce, expires, operation };
-        let verified = transaction.sign(&world.places[place].keypair, world.genesis().network());
-        world.submit(place, Command::Submit(verified.signed().clone()));
+        let verified = transaction.sign(&world.places[node].keypair, world.genesis().network());
+        world.submit(node, Command::Submit(verified.signed().clone()));
     }
     world.count("light node sent a burst");
 }

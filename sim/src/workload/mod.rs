@@ -46,7 +46,7 @@ const CROWD_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Largest number of full nodes among which regulars start at once.
-const SMALL_PLACES: usize = 64;
+const SMALL_NODES: usize = 64;
 
 /// Their delay in larger networks. Until nodes have announced their neighbours, every node relays
 /// every vote, which takes n³ frames.
@@ -101,7 +101,7 @@ impl Player {
         if workload.operations > 0 && self.asked >= workload.operations {
             return wait;
         }
-        let is_large = world.config.full_places() > SMALL_PLACES;
+        let is_large = world.config.full_node_count() > SMALL_NODES;
         if is_large && workload.rolls > 0 && world.now.as_micros() < WARM_UP_US {
             return WARM_UP_US - world.now.as_micros();
         }
@@ -111,13 +111,13 @@ impl Player {
         if is_large && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
             return DICE_POLL_US;
         }
-        let place = rng.below(world.config.member_places() as u64) as usize;
+        let node = rng.below(world.config.member_count() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
         self.asked += 1;
         if workload.crowd > 0 {
-            let payer = (0..world.places.len()).find(|place| !world.roles.is_faulty(*place));
+            let payer = (0..world.places.len()).find(|node| !world.roles.is_faulty(*node));
             self.crowd.grow(world, payer.unwrap_or(0), workload.crowd);
             // The others act less often, which keeps the run short.
             if rng.fork("crowd").below(8) > 0 {
@@ -135,68 +135,68 @@ impl Player {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
             regulars.play(world, &self.bets, &self.absences, &workload, &rng);
         }
-        if world.state_seen_by(place).is_none() {
+        if world.state_seen_by(node).is_none() {
             return wait;
         }
-        if world.roles.byzantine.contains(&place) {
-            adversary::play(world, place, &mut rng);
+        if world.roles.byzantine.contains(&node) {
+            adversary::play(world, node, &mut rng);
             return wait;
         }
-        if self.absences.has_vanished(world, place) || load::occupies(world, place) {
+        if self.absences.has_vanished(world, node) || load::occupies(world, node) {
             return wait;
         }
         let hosts = workload.varied && rng.fork("hosts").below(4) == 0;
-        if hosts && hosting::play(world, place, &mut self.absences, &mut rng.fork("hosting")) {
+        if hosts && hosting::play(world, node, &mut self.absences, &mut rng.fork("hosting")) {
             return wait;
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
-            change_keys(world, place, &mut rng);
+            change_keys(world, node, &mut rng);
             return wait;
         }
-        let has_games = world.state_seen_by(place).is_some_and(|it| it.rules() >= rules::HOSTED);
+        let has_games = world.state_seen_by(node).is_some_and(|it| it.rules() >= rules::HOSTED);
         if has_games && rng.fork("games").below(4) == 0 {
             // Does not use up the turn, or short runs would often end before their first roll.
-            games::play(world, place, &mut rng.fork("game"));
+            games::play(world, node, &mut rng.fork("game"));
         }
         if workload.varied && rng.fork("chat").below(24) == 0 {
-            chat(world, place, self.asked, &mut rng);
+            chat(world, node, self.asked, &mut rng);
             return wait;
         }
         if workload.varied && rng.fork("edges").below(3) == 0 {
-            let operations = edges::operations(world, place, &mut rng);
-            operations.into_iter().flatten().for_each(|operation| ask(world, place, operation));
+            let operations = edges::operations(world, node, &mut rng);
+            operations.into_iter().flatten().for_each(|operation| ask(world, node, operation));
             return wait;
         }
         if has_regulars && rng.fork("casual").below(3) > 0 {
             return wait;
         }
         if workload.lively {
-            self.act(world, place, &workload, &mut rng);
+            self.act(world, node, &workload, &mut rng);
             return wait;
         }
-        let Some(operation) = self.operation(world, place, &workload, &mut rng) else {
+        let Some(operation) = self.operation(world, node, &workload, &mut rng) else {
             return wait;
         };
-        ask(world, place, operation);
+        ask(world, node, operation);
         wait
     }
 
     /// Lets a lively player act, or a shooter throw the dice.
-    fn act(&self, world: &mut World, place: usize, workload: &Workload, rng: &mut Rng) {
+    fn act(&self, world: &mut World, node: usize, workload: &Workload, rng: &mut Rng) {
         if rng.below(3) == 0 {
             return throw(world, &self.absences, rng);
         }
-        let is_player = !world.checks.validating().contains(&place);
+        let is_player = !world.checks.validating().contains(&node);
         if is_player && rng.below(40) == 0 {
-            world.leave(place);
+            world.leave(node);
             return world.count("player left the network");
         }
-        let Some(state) = world.state_seen_by(place) else { return };
-        let me = world.address(place).peer;
+        let Some(state) = world.state_seen_by(node) else { return };
+        let me = world.address(node).peer;
         if state.account(&me).is_none() {
             return;
         }
-        let newcomer = world.places[..world.config.member_places()].iter().enumerate().find_map(
+        let newcomer = world.places[..world.config.member_count()].iter().enumerate().find_map(
             |(other, it)| {
                 let unknown = state.account(&it.keypair.peer()).is_none();
                 unknown.then(|| world.address(other))
@@ -204,7 +204,7 @@ impl Player {
         );
         if let Some(to) = newcomer.filter(|_| rng.below(4) == 0) {
             world.count("newcomer joined");
-            return ask(world, place, Operation::Transfer { to, amount: Chips(5_000) });
+            return ask(world, node, Operation::Transfer { to, amount: Chips(5_000) });
         }
         let own = state.tables().find(|(_, entry)| entry.owner == me).map(|(id, _)| id);
         let tables: Vec<_> = state.tables().collect();
@@ -217,22 +217,22 @@ impl Player {
                 let (id, entry) = seated[rng.below(seated.len() as u64) as usize];
                 self.bets.at(*id, &entry.table, craps::Player(me.0), workload.varied, rng)
             }
-            _ => self.operation(world, place, workload, rng),
+            _ => self.operation(world, node, workload, rng),
         };
         if let Some(operation) = operation {
-            ask(world, place, operation);
+            ask(world, node, operation);
         }
     }
 
     fn operation(
         &self,
         world: &World,
-        place: usize,
+        node: usize,
         workload: &Workload,
         rng: &mut Rng,
     ) -> Option<Operation> {
-        let state = world.state_seen_by(place)?;
-        let me = world.address(place).peer;
+        let state = world.state_seen_by(node)?;
+        let me = world.address(node).peer;
         let account = state.account(&me)?;
         let open = state.tables().count();
         if open < usize::from(workload.tables) && rng.below(2) == 0 {
@@ -245,7 +245,7 @@ impl Player {
             let bank = Chips(1 + account.balance.0 / 4);
             return Some(Operation::OpenTable { name, rules, bank });
         }
-        let to = world.address(rng.below(world.config.member_places() as u64) as usize);
+        let to = world.address(rng.below(world.config.member_count() as u64) as usize);
         let kind = draw_kind(workload, rng);
         let choice = state.tables().nth(rng.below(open as u64) as usize);
         match (kind, choice) {
@@ -304,8 +304,8 @@ fn pick<T: Copy>(items: &[T], rng: &mut Rng) -> T {
 }
 
 /// Lets a validator propose a new network key, or approve one that is pending.
-fn change_keys(world: &mut World, place: usize, rng: &mut Rng) {
-    let private = world.node(place).and_then(|node| node.status().private);
+fn change_keys(world: &mut World, index: usize, rng: &mut Rng) {
+    let private = world.node(index).and_then(|node| node.status().private);
     let command = match private.as_ref().and_then(|it| it.pending.first()) {
         Some(rotation) => Command::Endorse { rotation: rotation.id },
         None if rng.below(4) > 0 => return,
@@ -314,20 +314,20 @@ fn change_keys(world: &mut World, place: usize, rng: &mut Rng) {
             Command::Rotate { without: Vec::new(), with }
         }
     };
-    world.submit(place, command);
+    world.submit(index, command);
 }
 
 /// Lets a player write at a random table, whether or not it sits there.
-fn chat(world: &mut World, place: usize, number: u32, rng: &mut Rng) {
-    let tables = world.state_seen_by(place).into_iter().flat_map(|state| state.tables());
+fn chat(world: &mut World, node: usize, number: u32, rng: &mut Rng) {
+    let tables = world.state_seen_by(node).into_iter().flat_map(|state| state.tables());
     let tables: Vec<TableId> = tables.map(|(id, _)| id).collect();
     if let (false, Ok(words)) = (tables.is_empty(), Words::new(format!("line {number}"))) {
-        world.submit(place, Command::Say { room: Room::Table(pick(&tables, rng)), words });
+        world.submit(node, Command::Say { room: Room::Table(pick(&tables, rng)), words });
     }
 }
 
-fn ask(world: &mut World, place: usize, operation: Operation) {
-    match world.submit(place, Command::Operate(operation)) {
+fn ask(world: &mut World, node: usize, operation: Operation) {
+    match world.submit(node, Command::Operate(operation)) {
         Some(Ok(_)) => world.count("operation accepted"),
         Some(Err(_)) => world.count("operation refused"),
         None => {}
@@ -337,8 +337,8 @@ fn ask(world: &mut World, place: usize, operation: Operation) {
 /// Lets the shooter of a random table throw the dice, after a line bet if one is needed, or let the
 /// time run out.
 fn throw(world: &mut World, absences: &Absences, rng: &mut Rng) {
-    let places = world.config.member_places();
-    let looks = rng.below(places as u64) as usize;
+    let nodes = world.config.member_count();
+    let looks = rng.below(nodes as u64) as usize;
     let Some(state) = world.state_seen_by(looks) else { return };
     let waiting = |(id, entry): (TableId, &TableEntry)| {
         let table = &entry.table;
@@ -352,17 +352,17 @@ fn throw(world: &mut World, absences: &Absences, rng: &mut Rng) {
     let tables: Vec<_> = state.tables().filter_map(waiting).collect();
     let nth = rng.below(tables.len().max(1) as u64) as usize;
     let Some((table, round, shooter, needs_line)) = tables.get(nth).copied() else { return };
-    let is_shooter = |place: &usize| world.address(*place).peer.0 == shooter.0;
-    let Some(place) = (0..places).find(is_shooter) else { return };
-    let is_missing = world.roles.byzantine.contains(&place) || absences.has_vanished(world, place);
+    let is_shooter = |node: &usize| world.address(*node).peer.0 == shooter.0;
+    let Some(node) = (0..nodes).find(is_shooter) else { return };
+    let is_missing = world.roles.byzantine.contains(&node) || absences.has_vanished(world, node);
     if is_missing || rng.below(8) == 0 {
         return world.count("shooter let the time pass");
     }
     if needs_line {
         let bet = if rng.below(3) == 0 { Bet::DontPass } else { Bet::Pass };
-        ask(world, place, Operation::Bet { table, round, bet, amount: Chips(10) });
+        ask(world, node, Operation::Bet { table, round, bet, amount: Chips(10) });
     }
-    ask(world, place, Operation::Roll { table, round });
+    ask(world, node, Operation::Roll { table, round });
 }
 
 /// Chooses an operation at a table.
@@ -411,6 +411,6 @@ fn draw_kind(workload: &Workload, rng: &mut Rng) -> Kind {
 
 /// Returns the heights of all running nodes.
 pub fn heights(world: &World) -> impl Iterator<Item = (usize, Height)> + '_ {
-    let up = |place: &usize| world.node(*place).is_some();
-    (0..world.places.len()).filter(up).map(|place| (place, world.places[place].height))
+    let up = |node: &usize| world.node(*node).is_some();
+    (0..world.places.len()).filter(up).map(|node| (node, world.places[node].height))
 }

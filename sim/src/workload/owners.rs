@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::block::{Closing, Height};
-use bitcraps_protocol::chain::{Change, Council, JOINING, Operation, State, ValidatorCard, rules};
+use bitcraps_protocol::chain::{
+    Change, JOINING, Operation, Reconfiguration, State, ValidatorCard, rules,
+};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
@@ -92,9 +94,12 @@ pub struct Changed {
 impl Owners {
     pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
         let mut rng = rng.fork("owners");
-        let has_council = config.changes > 0 && rng.below(2) == 0;
-        let first_rules =
-            config.rules.unwrap_or(if has_council { rules::COUNCIL } else { rules::FIRST });
+        let has_reconfiguration = config.changes > 0 && rng.below(2) == 0;
+        let first_rules = config.rules.unwrap_or(if has_reconfiguration {
+            rules::RECONFIGURATION
+        } else {
+            rules::FIRST
+        });
         let final_rules = config.final_rules();
         let (wanted, whims) = (usize::from(config.changes), config.changes.div_ceil(2));
         Self { rng: Some(rng), wanted, whims, first_rules, final_rules, ..Self::default() }
@@ -132,7 +137,7 @@ impl Owners {
 
     /// Returns a value that grows with every upgrade from later rules than 1, and every change.
     pub(crate) fn progress(&self) -> (usize, u32) {
-        (self.changed.len(), self.rules.max(rules::COUNCIL))
+        (self.changed.len(), self.rules.max(rules::RECONFIGURATION))
     }
 
     /// Whether an upgrade or changes remain to be made.
@@ -144,7 +149,9 @@ impl Owners {
 
     /// Records the changes that a new final state of a sound node shows.
     pub(crate) fn observe(&mut self, checks: &Checks, state: &State) {
-        let (Some(council), epoch) = (state.council(), state.meta().epoch) else { return };
+        let (Some(reconfiguration), epoch) = (state.reconfiguration(), state.meta().epoch) else {
+            return;
+        };
         let is_new = |end: &Closing| end.epoch > self.epoch;
         let ends = state.ends().filter(|_| epoch > self.epoch).filter_map(Decided::as_end);
         for end in ends.filter(is_new).collect::<Vec<_>>() {
@@ -163,7 +170,7 @@ impl Owners {
         }
         self.epoch = self.epoch.max(epoch);
         if epoch == self.epoch {
-            self.since = self.since.max(council.preparing.as_ref().map(|it| it.since));
+            self.since = self.since.max(reconfiguration.preparing.as_ref().map(|it| it.since));
         }
     }
 
@@ -174,9 +181,9 @@ impl Owners {
             return format!("the network has not reached rules {}", self.final_rules);
         };
         let state = world.node(chief).expect("it runs").state();
-        let place = |peer: &PeerId| place_of(world, peer);
+        let node = |peer: &PeerId| node_of(world, peer);
         if let Some(next) = state.next_generation() {
-            let members: Vec<_> = next.members.iter().map(|member| place(&member.peer)).collect();
+            let members: Vec<_> = next.members.iter().map(|member| node(&member.peer)).collect();
             let (stage, attested, deals) = (&next.stage, &next.attested, next.deals.keys());
             let dealt: Vec<_> = deals.map(|index| members[usize::from(index.0)]).collect();
             return format!(
@@ -187,7 +194,7 @@ impl Owners {
         let proposal = state.proposals().find(|(_, proposal)| proposal.change == wish.change);
         match proposal {
             Some((_, proposal)) => {
-                let by: Vec<_> = proposal.approvals.iter().map(place).collect();
+                let by: Vec<_> = proposal.approvals.iter().map(node).collect();
                 format!("approved by nodes {by:?}")
             }
             None => "not proposed".to_owned(),
@@ -216,16 +223,16 @@ impl Owners {
         if state.rules() < due {
             return self.upgrade(world, due);
         }
-        let Some(council) = state.council().cloned() else { return };
+        let Some(reconfiguration) = state.reconfiguration().cloned() else { return };
         let epoch = state.meta().epoch;
         if epoch < self.epoch {
             return;
         }
-        let preparing = council.preparing.as_ref().map(|it| it.change);
+        let preparing = reconfiguration.preparing.as_ref().map(|it| it.change);
         let is_finishing = self.is_finishing;
         self.wish.take_if(|wish| {
             let mut joining =
-                wish.change.join.iter().map(|card| place_of(world, &card.address.peer));
+                wish.change.join.iter().map(|card| node_of(world, &card.address.peer));
             let is_stuck =
                 is_finishing && !joining.all(|it| it.is_some_and(|it| is_there(world, it)));
             wish.epoch < epoch || is_stuck
@@ -239,14 +246,14 @@ impl Owners {
         let wants_change = self.changed.len() < self.wanted && !is_early;
         if self.wish.is_none() && (wants_change || must_redraw) {
             let change = if wants_change {
-                draw(world, &council, is_finishing, rng)
+                draw(world, &reconfiguration, is_finishing, rng)
             } else {
                 empty_change()
             };
             let hash = change.hash();
             self.wish = Some(Wish { epoch, change, hash, has_begun: false });
         }
-        if council.rules >= rules::HOSTED && !is_finishing && rng.below(8) == 0 {
+        if reconfiguration.rules >= rules::HOSTED && !is_finishing && rng.below(8) == 0 {
             return withdraw(world, chief, rng);
         }
         let Some(wish) = &mut self.wish else { return };
@@ -255,11 +262,11 @@ impl Owners {
             return;
         }
         let wish = wish.clone();
-        let asks = asks(world, &council, &wish, chief);
-        for (place, operation) in asks {
+        let asks = asks(world, &reconfiguration, &wish, chief);
+        for (node, operation) in asks {
             // Not all owners act at every poll.
             if rng.below(2) == 0 {
-                world.submit(place, Command::Operate(operation));
+                world.submit(node, Command::Operate(operation));
             }
         }
     }
@@ -282,17 +289,19 @@ impl Owners {
         // Configurations without these fields keep their meaning, for saved runs.
         let repeats =
             world.config.rules.is_some() || world.config.upgrade_ms.is_some() || self.redraws;
-        for place in world.checks.validating().to_vec() {
-            let Some(state) = world.node(place).map(|node| node.state()) else { continue };
-            let attempt = match state.council() {
-                Some(council) if council.preparing.is_some() && !self.redraws => continue,
-                Some(council) => council.next_version.into(),
+        for index in world.checks.validating().to_vec() {
+            let Some(state) = world.node(index).map(|node| node.state()) else { continue };
+            let attempt = match state.reconfiguration() {
+                Some(reconfiguration) if reconfiguration.preparing.is_some() && !self.redraws => {
+                    continue;
+                }
+                Some(reconfiguration) => reconfiguration.next_version.into(),
                 None if repeats => world.now.as_micros() / REPEAT_US,
                 None => 0,
             };
-            let (life, epoch) = (world.places[place].life, state.meta().epoch);
-            if self.asked.insert((place, life, version, (epoch, attempt))) {
-                world.upgrade(place, version);
+            let (life, epoch) = (world.places[index].life, state.meta().epoch);
+            if self.asked.insert((index, life, version, (epoch, attempt))) {
+                world.upgrade(index, version);
             }
         }
     }
@@ -308,67 +317,76 @@ fn withdraw(world: &mut World, chief: usize, rng: &mut Rng) {
     let operation =
         Operation::WithdrawApproval { proposer: *proposer, change: proposal.change.hash() };
     let validators = world.checks.validating();
-    let place = validators[rng.below(validators.len() as u64) as usize];
-    world.submit(place, Command::Operate(operation));
+    let node = validators[rng.below(validators.len() as u64) as usize];
+    world.submit(node, Command::Operate(operation));
 }
 
 /// The running sound node that is furthest ahead.
 pub(crate) fn chief(world: &World) -> Option<usize> {
-    let runs = |place: &usize| world.is_sound(*place) && world.node(*place).is_some();
-    (0..world.places.len()).filter(runs).max_by_key(|place| world.places[*place].height)
+    let runs = |node: &usize| world.is_sound(*node) && world.node(*node).is_some();
+    (0..world.places.len()).filter(runs).max_by_key(|node| world.places[*node].height)
 }
 
-fn place_of(world: &World, peer: &PeerId) -> Option<usize> {
-    world.place_of_peer(peer)
+fn node_of(world: &World, peer: &PeerId) -> Option<usize> {
+    world.node_of_peer(peer)
 }
 
 /// Whether a node runs and is not faulty.
-fn is_there(world: &World, place: usize) -> bool {
-    world.node(place).is_some() && !world.roles.faulty().contains(&place)
+fn is_there(world: &World, node: usize) -> bool {
+    world.node(node).is_some() && !world.roles.faulty().contains(&node)
 }
 
 /// Returns the commands that a change still needs, with their senders.
-fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usize, Operation)> {
+fn asks(
+    world: &World,
+    reconfiguration: &Reconfiguration,
+    wish: &Wish,
+    chief: usize,
+) -> Vec<(usize, Operation)> {
     let state = world.node(chief).expect("it runs").state();
     let joining = wish.change.join.iter().map(|card| card.address.peer);
-    let places = council.peers().chain(joining).filter_map(|peer| place_of(world, &peer));
-    let places: Vec<usize> = places.filter(|place| world.node(*place).is_some()).collect();
+    let nodes = reconfiguration.peers().chain(joining).filter_map(|peer| node_of(world, &peer));
+    let nodes: Vec<usize> = nodes.filter(|node| world.node(*node).is_some()).collect();
     let proposal = state.proposals().find(|(_, proposal)| proposal.change == wish.change);
     let Some((proposer, proposal)) = proposal else {
-        let sound = places.into_iter().find(|place| {
-            world.is_sound(*place) && council.has(&world.places[*place].keypair.peer())
+        let sound = nodes.into_iter().find(|node| {
+            world.is_sound(*node) && reconfiguration.has(&world.places[*node].keypair.peer())
         });
-        let propose = |place| (place, Operation::Propose { change: Box::new(wish.change.clone()) });
+        let propose = |node| (node, Operation::Propose { change: Box::new(wish.change.clone()) });
         return sound.map(propose).into_iter().collect();
     };
-    let said = |place: usize| {
-        let peer = world.places[place].keypair.peer();
+    let said = |node: usize| {
+        let peer = world.places[node].keypair.peer();
         if state.account(&peer).is_none() {
-            let to = world.address(place);
+            let to = world.address(node);
             return Some((chief, Operation::Transfer { to, amount: WELCOME }));
         }
         // After a failed preparation, another approval restarts it.
-        let again = wish.has_begun && world.is_sound(place);
+        let again = wish.has_begun && world.is_sound(node);
         (again || !proposal.approvals.contains(&peer))
-            .then(|| (place, Operation::Approve { proposer, change: wish.hash }))
+            .then(|| (node, Operation::Approve { proposer, change: wish.hash }))
     };
-    places.into_iter().filter_map(said).collect()
+    nodes.into_iter().filter_map(said).collect()
 }
 
 /// Draws a change after which at most f validators are faulty.
-fn draw(world: &World, council: &Council, is_finishing: bool, rng: &mut Rng) -> Change {
+fn draw(
+    world: &World,
+    reconfiguration: &Reconfiguration,
+    is_finishing: bool,
+    rng: &mut Rng,
+) -> Change {
     let faulty = world.roles.faulty();
-    let present: Vec<PeerId> = council.peers().collect();
-    let places: Vec<usize> = (0..world.config.full_places()).collect();
-    let (inside, mut outside): (Vec<usize>, Vec<usize>) = places
-        .into_iter()
-        .partition(|place| present.contains(&world.places[*place].keypair.peer()));
+    let present: Vec<PeerId> = reconfiguration.peers().collect();
+    let nodes: Vec<usize> = (0..world.config.full_node_count()).collect();
+    let (inside, mut outside): (Vec<usize>, Vec<usize>) =
+        nodes.into_iter().partition(|node| present.contains(&world.places[*node].keypair.peer()));
     let outcasts = plan::outcasts(&world.config, &world.roles);
     let absentee = plan::absentee(&world.config, &world.roles);
-    outside.retain(|place| {
+    outside.retain(|node| {
         let is_available =
-            if is_finishing { is_there(world, *place) } else { Some(*place) != absentee };
-        is_available && !outcasts.contains(place)
+            if is_finishing { is_there(world, *node) } else { Some(*node) != absentee };
+        is_available && !outcasts.contains(node)
     });
     for _ in 0..TRIES {
         let (mut leave, mut join) = (inside.clone(), outside.clone());
@@ -376,16 +394,16 @@ fn draw(world: &World, council: &Council, is_finishing: bool, rng: &mut Rng) -> 
         shuffle(&mut join, rng);
         leave.truncate(rng.below(leave.len() as u64 + 1) as usize);
         join.truncate(rng.below(join.len() as u64 + 1) as usize);
-        let stay = inside.iter().filter(|place| !leave.contains(place));
+        let stay = inside.iter().filter(|node| !leave.contains(node));
         let next: Vec<usize> = stay.chain(&join).copied().collect();
-        let bad = next.iter().filter(|place| faulty.contains(place)).count();
+        let bad = next.iter().filter(|node| faulty.contains(node)).count();
         if next.is_empty() || leave.len() + join.len() == 0 || bad > (next.len() - 1) / 3 {
             continue;
         }
-        let peer = |place: usize| world.places[place].keypair.peer();
-        let card = |place: usize| {
-            let place = &world.places[place];
-            ValidatorCard::new(&place.keypair, place.proof)
+        let peer = |node: usize| world.places[node].keypair.peer();
+        let card = |node: usize| {
+            let node = &world.places[node];
+            ValidatorCard::new(&node.keypair, node.proof)
         };
         return Change {
             leave: List::new(leave.into_iter().map(peer).collect()).expect("at most all"),

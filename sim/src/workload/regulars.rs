@@ -25,15 +25,15 @@ const READY_SEATS: usize = 8;
 #[derive(Debug)]
 pub(super) struct Regulars {
     /// The places of the honest players. The first ones open the tables.
-    places: Vec<usize>,
+    nodes: Vec<usize>,
     acted: BTreeMap<usize, (TableId, Round)>,
 }
 
 impl Regulars {
     pub(super) fn new(world: &World) -> Self {
-        let honest = |place: &usize| !world.roles.byzantine.contains(place);
-        let players = world.config.member_places();
-        Self { places: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
+        let honest = |node: &usize| !world.roles.byzantine.contains(node);
+        let players = world.config.member_count();
+        Self { nodes: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
     }
 
     /// Lets every player act that is not waiting for a command.
@@ -46,13 +46,13 @@ impl Regulars {
         rng: &Rng,
     ) {
         let mut rng = rng.fork("regulars");
-        for nth in 0..self.places.len() {
-            let place = self.places[nth];
-            if world.is_waiting(place) || absences.has_vanished(world, place) {
+        for nth in 0..self.nodes.len() {
+            let node = self.nodes[nth];
+            if world.is_waiting(node) || absences.has_vanished(world, node) {
                 continue;
             }
             for operation in self.turn(world, nth, bets, workload, &mut rng) {
-                ask(world, place, operation);
+                ask(world, node, operation);
             }
         }
     }
@@ -66,15 +66,15 @@ impl Regulars {
         workload: &Workload,
         rng: &mut Rng,
     ) -> Vec<Operation> {
-        let place = self.places[nth];
-        let me = world.address(place).peer;
-        let Some(state) = world.state_seen_by(place) else { return Vec::new() };
+        let node = self.nodes[nth];
+        let me = world.address(node).peer;
+        let Some(state) = world.state_seen_by(node) else { return Vec::new() };
         let Some(account) = state.account(&me) else { return Vec::new() };
         let wanted = usize::from(workload.tables);
-        let hosts = (nth..wanted).step_by(self.places.len()).count();
+        let hosts = (nth..wanted).step_by(self.nodes.len()).count();
         let usable = state.tables().filter(|(_, entry)| is_usable(&entry.table, me)).count();
         if usize::from(account.tables) < hosts && usable < wanted {
-            return vec![open(account.balance, workload.varied, self.places.len() / wanted, rng)];
+            return vec![open(account.balance, workload.varied, self.nodes.len() / wanted, rng)];
         }
         let Some((id, table)) = table_of(state, me, nth, wanted) else { return Vec::new() };
         let player = craps::Player(me.0);
@@ -97,7 +97,7 @@ impl Regulars {
             }
             return operations;
         }
-        let is_new_round = self.acted.insert(place, (id, round)) != Some((id, round));
+        let is_new_round = self.acted.insert(node, (id, round)) != Some((id, round));
         let is_shooter = table.shooter() == Some(player);
         let mut operations = Vec::new();
         if is_new_round && rng.below(table.seats().len() as u64) < BETTORS {

@@ -14,8 +14,8 @@ const NAME: &str = "rush";
 
 /// Lets the first honest player open the tables or, once most have no bets, bet at those.
 pub(super) fn play(world: &mut World) {
-    let place = (0..world.places.len()).find(|it| !world.roles.is_faulty(*it)).unwrap_or(0);
-    let Some(state) = world.state_seen_by(place).filter(|it| it.rules() >= rules::HOSTED) else {
+    let node = (0..world.places.len()).find(|it| !world.roles.is_faulty(*it)).unwrap_or(0);
+    let Some(state) = world.state_seen_by(node).filter(|it| it.rules() >= rules::HOSTED) else {
         return;
     };
     let name = Text::new(NAME).expect("a short name");
@@ -36,5 +36,5 @@ pub(super) fn play(world: &mut World) {
             operations.extend([Operation::Sit { table }, bet]);
         }
     }
-    operations.into_iter().for_each(|operation| ask(world, place, operation));
+    operations.into_iter().for_each(|operation| ask(world, node, operation));
 }

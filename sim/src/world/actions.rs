@@ -21,35 +21,35 @@ pub(super) const fn most(links: usize) -> usize {
 
 impl World {
     /// Executes the actions of a process, and checks it.
-    pub(super) fn carry_out(&mut self, place: usize) {
-        if self.light_node(place).is_some() {
-            self.carry_out_light(place);
-            return self.rearm(place);
+    pub(super) fn drain_actions(&mut self, index: usize) {
+        if self.light_node(index).is_some() {
+            self.drain_light_outputs(index);
+            return self.rearm(index);
         }
         let mut actions = 0;
-        let before = self.places[place].height;
-        self.release_packets(place);
-        while let Some(action) = self.places[place].process.as_mut().and_then(Process::poll) {
+        let before = self.places[index].height;
+        self.release_packets(index);
+        while let Some(action) = self.places[index].process.as_mut().and_then(Process::poll) {
             actions += 1;
-            self.execute(place, action);
-            self.release_packets(place);
+            self.execute(index, action);
+            self.release_packets(index);
         }
-        self.observe(place);
-        self.check_relaying(place);
-        self.check_withheld(place);
-        self.count_exceeded_budgets(place);
-        self.start_jobs(place);
-        if self.places[place].process.is_some() {
-            self.checks.came_to_rest(self.now, place);
+        self.observe(index);
+        self.check_relaying(index);
+        self.check_withheld(index);
+        self.count_exceeded_budgets(index);
+        self.start_jobs(index);
+        if self.places[index].process.is_some() {
+            self.checks.came_to_rest(self.now, index);
         }
-        if actions > most(self.network.pairs_of(place).len()) {
-            self.violate(Check::Bounds, place, format!("one event caused {actions} actions"));
+        if actions > most(self.network.pairs_of(index).len()) {
+            self.violate(Check::Bounds, index, format!("one event caused {actions} actions"));
         }
-        if self.places[place].height > before
-            && self.is_sound(place)
-            && let Some(node) = self.places[place].process.as_ref().and_then(Process::node)
+        if self.places[index].height > before
+            && self.is_sound(index)
+            && let Some(node) = self.places[index].process.as_ref().and_then(Process::node)
         {
-            self.checks.state(self.now, place, self.places[place].height, node.state());
+            self.checks.state(self.now, index, self.places[index].height, node.state());
             self.owners.observe(&self.checks, node.state());
             // A withdrawn transaction is not pending, and has a result once its nonce is used.
             let is_lost = |id: &&CommandId| {
@@ -58,26 +58,26 @@ impl World {
                 };
                 !node.is_waiting(id) && self.contested.get(*id).is_none_or(is_used)
             };
-            if let Some(id) = self.places[place].commands.keys().find(is_lost) {
+            if let Some(id) = self.places[index].commands.keys().find(is_lost) {
                 let message = format!("it has dropped command {} without a result", id.short());
-                self.checks.violate(self.now, Check::Client, place, message);
+                self.checks.violate(self.now, Check::Client, index, message);
             }
             if self.config.light > 0 {
-                self.beliefs.executed(self.places[place].height, node.state());
+                self.beliefs.executed(self.places[index].height, node.state());
                 self.check_beliefs();
             }
-            self.check_duties(place);
-            self.note_withheld(place);
-            self.check_policies(place);
+            self.check_duties(index);
+            self.note_withheld(index);
+            self.check_policies(index);
         }
-        self.try_restart(place);
-        self.rearm(place);
+        self.try_restart(index);
+        self.rearm(index);
     }
 
     /// Passes what a process did internally to the checks and the recorder.
-    fn observe(&mut self, place: usize) {
+    fn observe(&mut self, index: usize) {
         let has_branches = self.has_branches();
-        match &mut self.places[place].process {
+        match &mut self.places[index].process {
             Some(Process::Hostile(hostile)) => {
                 for ((strategy, what), times) in hostile.take_followed() {
                     *self.counters.entry(what).or_default() += times;
@@ -85,43 +85,43 @@ impl World {
                 }
                 while let Some(observation) = hostile.observation() {
                     if let Observation::Vote(vote) = observation {
-                        let leads = self.checks.leader(place, vote.view()) == Some(place);
-                        self.recorder.vote(self.now, place, &vote, leads);
+                        let leads = self.checks.leader(index, vote.view()) == Some(index);
+                        self.recorder.vote(self.now, index, &vote, leads);
                     }
                 }
             }
             Some(Process::Honest(node)) => {
-                let faulty = self.roles.is_faulty(place) || has_branches;
-                let liar = self.roles.liars.contains(&place) || has_branches;
+                let faulty = self.roles.is_faulty(index) || has_branches;
+                let liar = self.roles.liars.contains(&index) || has_branches;
                 while let Some(observation) = node.observation() {
                     match observation {
                         Observation::Share { view, with, .. } if !faulty => {
                             let waits = |roll: &PendingRoll| roll.view == view;
                             if node.state().meta().pending.iter().any(waits) {
-                                self.checks.rolls_in_state(place, view);
+                                self.checks.rolls_in_state(index, view);
                             }
-                            self.checks.shared(self.now, place, view, with);
+                            self.checks.shared(self.now, index, view, with);
                         }
                         Observation::Heard { vote, justification, window } if !liar => {
                             let heard = Heard { vote, justification, window };
-                            self.checks.heard(self.now, place, heard);
+                            self.checks.heard(self.now, index, heard);
                         }
                         Observation::Vote(vote) => {
-                            let leads = self.checks.leader(place, vote.view()) == Some(place);
-                            self.recorder.vote(self.now, place, &vote, leads);
+                            let leads = self.checks.leader(index, vote.view()) == Some(index);
+                            self.recorder.vote(self.now, index, &vote, leads);
                             if !faulty && matches!(vote.statement, Statement::Nullify { .. }) {
                                 if node.awaits_attestations() {
                                     // Drifting clocks disagree about the end of a short wait.
                                     self.checks.excuse_view(vote.view());
                                 }
-                                self.checks.gave_up(self.now, place, vote.view());
+                                self.checks.gave_up(self.now, index, vote.view());
                             }
                         }
                         Observation::Nullification(_) => {
-                            self.trials.note(place, Milestone::Nullification);
+                            self.trials.note(index, Milestone::Nullification);
                         }
                         Observation::Finalization(_) => {
-                            self.trials.note(place, Milestone::Finalization);
+                            self.trials.note(index, Milestone::Finalization);
                         }
                         Observation::Notarization(_)
                         | Observation::Share { .. }
@@ -133,78 +133,78 @@ impl World {
         }
     }
 
-    pub(super) fn execute(&mut self, place: usize, action: Action) {
+    pub(super) fn execute(&mut self, node: usize, action: Action) {
         match action {
-            Action::Send { link, frame } => self.send(place, link, frame),
-            Action::Persist { position, record } => self.persist(place, position, record),
+            Action::Send { link, frame } => self.send(node, link, frame),
+            Action::Persist { position, record } => self.persist(node, position, record),
             Action::Load { key } => {
                 self.digest.word(6);
-                let Ok(bytes) = self.places[place].disk.load(&key) else {
+                let Ok(bytes) = self.places[node].disk.load(&key) else {
                     // A driver stops if it cannot read its journal.
                     self.count("read error");
-                    self.lose_unsynced(place, Crash::default());
-                    return self.stop(place);
+                    self.lose_unsynced(node, Crash::default());
+                    return self.stop(node);
                 };
-                let now = self.places[place].clock.local(self.now);
-                if let Some(process) = &mut self.places[place].process {
+                let now = self.places[node].clock.local(self.now);
+                if let Some(process) = &mut self.places[node].process {
                     process.handle(now, Event::Loaded { key, bytes }, &mut self.decisions);
                 }
             }
-            Action::Dial { endpoint } => self.dials(place, endpoint),
+            Action::Dial { endpoint } => self.dials(node, endpoint),
             Action::Close { link, reason } => {
                 self.count(choice::what_closes(reason));
-                self.note(Kind::Close, place, link.0);
-                self.recorder.say(self.now, place, || format!("closes a link: {reason:?}"));
+                self.note(Kind::Close, node, link.0);
+                self.recorder.say(self.now, node, || format!("closes a link: {reason:?}"));
                 let pair = links::edge_of(link) / 2;
                 if self.network.is_up(links::edge_of(link), links::generation_of(link)) {
-                    self.disconnect(pair, Some(place));
+                    self.disconnect(pair, Some(node));
                     self.dial_after_close(pair, reason);
                 }
             }
             Action::KeepKeys(keys) => {
                 if let Ok(keys) = StoredKeys::decode(&keys) {
-                    self.places[place].keys = keys;
+                    self.places[node].keys = keys;
                 }
             }
-            Action::Notify(notice) => self.on_notice(place, notice),
+            Action::Notify(notice) => self.on_notice(node, notice),
         }
     }
 
     /// A sound leader never builds an invalid block. Its fallback to an empty one would hide that
     /// from the other checks.
-    fn check_built_blocks(&mut self, place: usize) {
-        if let Some(failure) = self.node(place).and_then(|node| node.last_build_failure()) {
-            self.violate(Check::Liveness, place, failure.to_owned());
+    fn check_built_blocks(&mut self, index: usize) {
+        if let Some(failure) = self.node(index).and_then(|node| node.last_build_failure()) {
+            self.violate(Check::Liveness, index, failure.to_owned());
         }
     }
 
-    pub(super) fn on_notice(&mut self, place: usize, notice: Notice) {
-        self.recorder.notified(self.now, place, &notice);
-        let sound = self.is_sound(place);
-        let is_light = self.config.node_kind(place) == NodeKind::Light;
+    pub(super) fn on_notice(&mut self, node: usize, notice: Notice) {
+        self.recorder.notified(self.now, node, &notice);
+        let sound = self.is_sound(node);
+        let is_light = self.config.node_kind(node) == NodeKind::Light;
         if self.has_branches() {
-            self.note_on_branch(place, &notice);
+            self.note_on_branch(node, &notice);
         } else if is_light {
-            self.believe_notice(place, &notice);
+            self.believe_notice(node, &notice);
         } else if sound {
-            self.checks.notified(self.now, place, &notice);
+            self.checks.notified(self.now, node, &notice);
         }
         if sound {
-            self.stopwatch.notified(self.now, place, &notice);
-            crate::extension::notified(self, place, &notice);
+            self.stopwatch.notified(self.now, node, &notice);
+            crate::extension::notified(self, node, &notice);
         }
         match notice {
             Notice::Finalized { view, .. } if is_light => {
-                self.note(Kind::Finalized, place, view.0);
+                self.note(Kind::Finalized, node, view.0);
                 self.count("light node followed the chain");
             }
             Notice::Settled { .. } if is_light => self.count("light node saw its dice"),
             Notice::Finalized { height, view, hash, transactions, .. } => {
-                self.note(Kind::Finalized, place, view.0);
+                self.note(Kind::Finalized, node, view.0);
                 self.digest.bytes(&hash.0);
-                self.places[place].height = height;
+                self.places[node].height = height;
                 if sound {
-                    self.checks.finalized(self.now, place, height, view, hash);
+                    self.checks.finalized(self.now, node, height, view, hash);
                     self.checks.tally.transactions += u64::from(transactions);
                     if self.config.light > 0 {
                         self.beliefs.finalized(height, hash);
@@ -212,81 +212,81 @@ impl World {
                 }
             }
             Notice::Entered { view } => {
-                self.note(Kind::Entered, place, view.0);
+                self.note(Kind::Entered, node, view.0);
                 if sound {
                     self.checks.entered(view);
                     self.checks.began_view(self.now, view);
-                    self.check_built_blocks(place);
+                    self.check_built_blocks(node);
                 }
             }
             Notice::Evidence { validator, what } => {
                 self.count("evidence found");
-                self.recorder.say(self.now, place, || format!("accuses {validator}: it {what}"));
+                self.recorder.say(self.now, node, || format!("accuses {validator}: it {what}"));
                 if sound {
-                    self.checks.accused(self.now, place, validator, what);
+                    self.checks.accused(self.now, node, validator, what);
                 }
             }
             Notice::Misbehaved { peer, fault, .. } => {
                 self.count("peer blamed");
-                self.recorder.say(self.now, place, || format!("blames {peer:?}: {fault:?}"));
+                self.recorder.say(self.now, node, || format!("blames {peer:?}: {fault:?}"));
                 let culprit = peer
                     .and_then(|peer| self.places.iter().position(|it| it.keypair.peer() == peer));
                 if sound && let Some(culprit) = culprit {
-                    self.checks.blamed(self.now, place, culprit, fault);
+                    self.checks.blamed(self.now, node, culprit, fault);
                 }
             }
             Notice::Suspicious { suspicion, peer, response, .. } => {
                 self.count("suspicion");
                 self.recorder
-                    .say(self.now, place, || format!("{suspicion} by {peer:?}: {response}"));
+                    .say(self.now, node, || format!("{suspicion} by {peer:?}: {response}"));
                 let suspect = peer
                     .and_then(|peer| self.places.iter().position(|it| it.keypair.peer() == peer));
                 if sound && let Some(suspect) = suspect {
-                    self.checks.suspected(self.now, place, suspect, suspicion);
+                    self.checks.suspected(self.now, node, suspect, suspicion);
                 }
             }
             Notice::Done { id, .. } => {
                 self.count("command done");
-                self.places[place].commands.remove(&id);
+                self.places[node].commands.remove(&id);
             }
             Notice::Failed { id, rejection } => {
                 self.count("command failed");
-                self.recorder.say(self.now, place, || format!("command fails: {rejection}"));
-                self.places[place].commands.remove(&id);
+                self.recorder.say(self.now, node, || format!("command fails: {rejection}"));
+                self.places[node].commands.remove(&id);
             }
             Notice::Rolled { table, round, dice, view } => {
-                self.note(Kind::Rolled, place, view.0);
+                self.note(Kind::Rolled, node, view.0);
                 if sound {
-                    self.note_rolled(place, table, view);
+                    self.note_rolled(node, table, view);
                     self.checks.rolled_in(table, round, view);
-                    self.checks.rolled(self.now, place, table, round, dice);
+                    self.checks.rolled(self.now, node, table, round, dice);
                 }
             }
             Notice::Settled { table, round, dice } => {
                 if sound {
-                    self.checks.settled(self.now, place, table, round, dice);
-                    self.note_settled(place);
-                    self.check_released(place, table, round);
-                    self.check_receipt(place, table, round, dice);
+                    self.checks.settled(self.now, node, table, round, dice);
+                    self.note_settled(node);
+                    self.check_released(node, table, round);
+                    self.check_receipt(node, table, round, dice);
                 }
             }
             Notice::Halted { reason } => {
                 self.count("halted");
                 if sound {
-                    self.violate(Check::Halted, place, reason);
+                    self.violate(Check::Halted, node, reason);
                 }
             }
-            Notice::Said { line, .. } => self.check_chat(place, &line),
+            Notice::Said { line, .. } => self.check_chat(node, &line),
             Notice::Delivered { .. } => self.count("letter delivered"),
             Notice::Undelivered { .. } => self.count("letter not delivered"),
             Notice::RotationProposed { .. } => self.count("new key proposed"),
             Notice::KeyChanged { .. } => {
                 self.count("network key changed");
-                self.trials.note(place, Milestone::NetworkKey);
+                self.trials.note(node, Milestone::NetworkKey);
             }
             Notice::LeftOut => {
-                if sound && !self.excluded.contains(&place) {
-                    self.violate(Check::Bounds, place, "got no new network key".to_owned());
+                if sound && !self.excluded.contains(&node) {
+                    self.violate(Check::Bounds, node, "got no new network key".to_owned());
                 }
             }
             Notice::Abstains { .. } => self.count("validator abstained"),

@@ -26,14 +26,14 @@ type Nanos = u64;
 
 impl Air {
     /// Creates an idle medium for `places` radios; those with `links` are in range of each other.
-    pub fn new(places: usize, links: &Links, channels: u16) -> Self {
-        let mut near: Vec<Vec<usize>> = (0..places).map(|place| vec![place]).collect();
+    pub fn new(nodes: usize, links: &Links, channels: u16) -> Self {
+        let mut near: Vec<Vec<usize>> = (0..nodes).map(|node| vec![node]).collect();
         for (one, other) in links {
             near[*one].push(*other);
             near[*other].push(*one);
         }
         let channels = u64::from(channels.max(1));
-        Self { channels, near, radios: vec![0; places], around: vec![0; places] }
+        Self { channels, near, radios: vec![0; nodes], around: vec![0; nodes] }
     }
 
     /// Sends a frame that takes `airtime` microseconds. Returns the time at which it ends.
@@ -44,8 +44,8 @@ impl Air {
         for radio in [from, to] {
             self.radios[radio] = self.radios[radio].max(now) + airtime;
         }
-        for &place in &self.near[from] {
-            self.around[place] = self.around[place].max(now) + airtime / self.channels;
+        for &node in &self.near[from] {
+            self.around[node] = self.around[node].max(now) + airtime / self.channels;
         }
         Time::from_micros((begins + airtime).div_ceil(1_000))
     }

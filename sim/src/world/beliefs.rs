@@ -87,19 +87,19 @@ impl Beliefs {
 
 impl World {
     /// Checks a belief of a light node, now or when the final chain reaches its height.
-    pub(super) fn believe(&mut self, place: usize, height: Height, belief: Belief) {
+    pub(super) fn believe(&mut self, node: usize, height: Height, belief: Belief) {
         if self.has_branches() {
             return;
         }
         if height > self.beliefs.height() {
-            return self.beliefs.ahead.entry(height).or_default().push((place, belief));
+            return self.beliefs.ahead.entry(height).or_default().push((node, belief));
         }
         match belief {
             Belief::Block(hash) => {
                 if self.beliefs.blocks.get(&height).is_some_and(|known| *known != hash) {
                     let message =
                         format!("a light node believes a wrong header of height {height}");
-                    self.violate(Check::Agreement, place, message);
+                    self.violate(Check::Agreement, node, message);
                 }
             }
             Belief::Entry(key, believed) => {
@@ -110,7 +110,7 @@ impl World {
                         "a light node believes a wrong state entry: {key:?} at height {height} is \
                          {real:?}, not {believed:?}"
                     );
-                    self.violate(Check::StateRoot, place, message);
+                    self.violate(Check::StateRoot, node, message);
                 }
                 self.count(match believed {
                     Some(_) => "light node verified an entry",
@@ -118,9 +118,9 @@ impl World {
                 });
             }
             Belief::Dice(table, round, dice) => {
-                self.checks.rolled(self.now, place, table, round, dice);
+                self.checks.rolled(self.now, node, table, round, dice);
             }
-            Belief::Notice(notice) => self.checks.notified(self.now, place, &notice),
+            Belief::Notice(notice) => self.checks.notified(self.now, node, &notice),
         }
     }
 
@@ -129,7 +129,7 @@ impl World {
         let reached = self.beliefs.height();
         while let Some(first) = self.beliefs.ahead.first_entry().filter(|it| *it.key() <= reached) {
             let (height, beliefs) = first.remove_entry();
-            beliefs.into_iter().for_each(|(place, belief)| self.believe(place, height, belief));
+            beliefs.into_iter().for_each(|(node, belief)| self.believe(node, height, belief));
         }
     }
 }

@@ -71,9 +71,9 @@ pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
 
 impl World {
     /// Holds a frame if its receiver asks for backpressure. Otherwise returns it.
-    pub(super) fn hold_frame(&mut self, place: usize, link: LinkId, frame: Bytes) -> Option<Bytes> {
+    pub(super) fn hold_frame(&mut self, node: usize, link: LinkId, frame: Bytes) -> Option<Bytes> {
         if !self.budgets.held.contains_key(&link) {
-            if !self.config.is_scaled(Scaled::Budgets) || !self.should_hold(place, link) {
+            if !self.config.is_scaled(Scaled::Budgets) || !self.should_hold(node, link) {
                 return Some(frame);
             }
             self.count("light node's frames held");
@@ -86,22 +86,22 @@ impl World {
     /// Delivers a link's held frames while its receiver has room.
     pub(super) fn release_frames(&mut self, link: LinkId) {
         let edge = links::edge_of(link);
-        let place = self.network.sender(edge);
+        let node = self.network.sender(edge);
         let mut frames = self.budgets.held.remove(&link).unwrap_or_default();
         while self.network.is_up(edge, links::generation_of(link))
             && let Some((since, frame)) = frames.pop_front()
         {
-            if self.now < since + MAX_HOLD && self.should_hold(place, link) {
+            if self.now < since + MAX_HOLD && self.should_hold(node, link) {
                 frames.push_front((since, frame));
                 self.budgets.held.insert(link, frames);
                 return self.queue.push(self.now + RETRY_INTERVAL, Step::Release { link });
             }
-            self.give(place, Event::Received { link, frame });
+            self.give(node, Event::Received { link, frame });
         }
     }
 
-    fn should_hold(&mut self, place: usize, link: LinkId) -> bool {
-        let Some(Process::Honest(node)) = &mut self.places[place].process else { return false };
+    fn should_hold(&mut self, index: usize, link: LinkId) -> bool {
+        let Some(Process::Honest(node)) = &mut self.places[index].process else { return false };
         node.should_hold_frames(link)
     }
 
@@ -111,34 +111,34 @@ impl World {
     }
 
     /// Checks that an honest node has not relayed a transaction again while it was pending there.
-    pub(super) fn check_relaying(&mut self, place: usize) {
+    pub(super) fn check_relaying(&mut self, index: usize) {
         if !self.config.is_scaled(Scaled::Budgets) {
             return;
         }
-        let Some(Process::Honest(node)) = &mut self.places[place].process else { return };
+        let Some(Process::Honest(node)) = &mut self.places[index].process else { return };
         let watched = &mut self.budgets.re_signed;
         for id in node.take_gossiped_transactions() {
-            if watched.get_mut(&id).is_some_and(|relayers| !relayers.insert(place)) {
+            if watched.get_mut(&id).is_some_and(|relayers| !relayers.insert(index)) {
                 let message = format!("it relays the pending transaction {} again", id.short());
-                self.checks.violate(self.now, Check::Bounds, place, message);
+                self.checks.violate(self.now, Check::Bounds, index, message);
             }
         }
         for (_, relayers) in watched.iter_mut().filter(|(id, _)| !node.is_waiting(id)) {
-            relayers.remove(&place);
+            relayers.remove(&index);
         }
     }
 
     /// Counts the budgets that a link of an honest node has just exceeded.
-    pub(super) fn count_exceeded_budgets(&mut self, place: usize) {
+    pub(super) fn count_exceeded_budgets(&mut self, index: usize) {
         if !self.config.is_scaled(Scaled::Budgets) && !self.config.has_script(Script::Overload) {
             return;
         }
-        let Some(Process::Honest(node)) = &self.places[place].process else { return };
+        let Some(Process::Honest(node)) = &self.places[index].process else { return };
         let exceeded: Vec<_> = node.exceeded_budgets().collect();
-        let before = self.budgets.exceeded.insert(place, exceeded.clone()).unwrap_or_default();
+        let before = self.budgets.exceeded.insert(index, exceeded.clone()).unwrap_or_default();
         for (peer, budget) in exceeded.into_iter().filter(|it| !before.contains(it)) {
             let is_hostile =
-                self.place_of_peer(&peer).is_some_and(|it| self.roles.byzantine.contains(&it));
+                self.node_of_peer(&peer).is_some_and(|it| self.roles.byzantine.contains(&it));
             self.count(counters(budget)[usize::from(is_hostile)]);
         }
     }

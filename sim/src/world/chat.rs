@@ -12,20 +12,20 @@ pub(super) type Written = Vec<(PeerId, Words)>;
 
 impl World {
     /// Notes a command if it is a chat line.
-    pub(super) fn note_chat(&mut self, place: usize, command: &Command) {
+    pub(super) fn note_chat(&mut self, node: usize, command: &Command) {
         if let Command::Say { words, .. } = command {
-            self.chat.push((self.places[place].keypair.peer(), words.clone()));
+            self.chat.push((self.places[node].keypair.peer(), words.clone()));
         }
     }
 
     /// Checks a line that a node shows.
-    pub(super) fn check_chat(&mut self, place: usize, line: &Line) {
+    pub(super) fn check_chat(&mut self, node: usize, line: &Line) {
         self.count("line of chat");
         let is_written =
             self.chat.iter().any(|(from, words)| (from, words) == (&line.from, &line.words));
         let author = self.places.iter().position(|it| it.keypair.peer() == line.from);
-        if !is_written && self.is_sound(place) && author.is_some_and(|it| self.is_sound(it)) {
-            self.violate(Check::Client, place, "it shows a forged chat line".to_owned());
+        if !is_written && self.is_sound(node) && author.is_some_and(|it| self.is_sound(it)) {
+            self.violate(Check::Client, node, "it shows a forged chat line".to_owned());
         }
     }
 }

@@ -20,13 +20,13 @@ const BOOTSTRAP: usize = 4;
 const DIAL_MICROS: u64 = 50_000;
 
 /// Returns the endpoint of a node.
-pub(super) fn endpoint(place: usize) -> Endpoint {
-    let bytes = Bytes::copy_from_slice(&(place as u64).to_le_bytes());
+pub(super) fn endpoint(node: usize) -> Endpoint {
+    let bytes = Bytes::copy_from_slice(&(node as u64).to_le_bytes());
     Endpoint { transport: u8::MAX, bytes }
 }
 
 /// Returns the node with this endpoint.
-fn place_at(endpoint: &Endpoint) -> Option<usize> {
+fn node_at(endpoint: &Endpoint) -> Option<usize> {
     let bytes = <[u8; 8]>::try_from(&endpoint.bytes[..]).ok()?;
     usize::try_from(u64::from_le_bytes(bytes)).ok()
 }
@@ -51,20 +51,20 @@ impl World {
 
     /// Advertises to a newly started node its own address and the nodes that it can reach: all in
     /// range for radios, otherwise a few.
-    pub(super) fn advertise(&mut self, place: usize) {
-        self.give(place, Event::Reachable { endpoint: endpoint(place) });
-        let pairs = self.network.pairs_of(place);
+    pub(super) fn advertise(&mut self, node: usize) {
+        self.give(node, Event::Reachable { endpoint: endpoint(node) });
+        let pairs = self.network.pairs_of(node);
         let ends = pairs.iter().map(|pair| self.network.pair(*pair).ends);
-        let mut others: Vec<usize> = ends.map(|[one, other]| one + other - place).collect();
+        let mut others: Vec<usize> = ends.map(|[one, other]| one + other - node).collect();
         others.retain(|other| self.config.node_kind(*other) != NodeKind::Light);
         if !matches!(self.config.topology, Topology::Radio { .. }) {
-            let mut rng = self.seeds.fork(&format!("bootstrap {place}"));
+            let mut rng = self.seeds.fork(&format!("bootstrap {node}"));
             while others.len() > BOOTSTRAP {
                 others.swap_remove(rng.below(others.len() as u64) as usize);
             }
         }
         for other in others {
-            self.give(place, Event::Discovered { endpoint: endpoint(other) });
+            self.give(node, Event::Discovered { endpoint: endpoint(other) });
         }
     }
 
@@ -78,8 +78,8 @@ impl World {
             .filter(|it| self.places[*it].process.is_some() && !self.roles.byzantine.contains(it))
             .filter(|it| self.config.node_kind(*it) != NodeKind::Light)
             .collect();
-        let count = |place: &usize| {
-            let of_it = links.iter().filter(|(one, other)| one == place || other == place);
+        let count = |node: &usize| {
+            let of_it = links.iter().filter(|(one, other)| one == node || other == node);
             u32::try_from(of_it.count()).unwrap_or(u32::MAX)
         };
         Some(Views {
@@ -91,28 +91,28 @@ impl World {
     }
 
     /// Starts a dial, which ends after a while.
-    pub(super) fn dials(&mut self, place: usize, endpoint: Endpoint) {
+    pub(super) fn dials(&mut self, node: usize, endpoint: Endpoint) {
         if self.nodes_choose() {
             let at = Time::from_micros(self.now.as_micros() + DIAL_MICROS);
-            let life = self.places[place].life;
-            self.queue.push(at, Step::Dialled { place: place as u32, life, endpoint });
+            let life = self.places[node].life;
+            self.queue.push(at, Step::Dialled { node: node as u32, life, endpoint });
         }
     }
 
     /// Ends a dial with a link, or with a failure if the other node is down, out of reach or
     /// already linked.
-    pub(super) fn dialled(&mut self, place: usize, life: u32, endpoint: Endpoint) {
-        if self.places[place].life != life {
+    pub(super) fn dialled(&mut self, node: usize, life: u32, endpoint: Endpoint) {
+        if self.places[node].life != life {
             return;
         }
-        let there = place_at(&endpoint).filter(|there| *there < self.places.len());
+        let there = node_at(&endpoint).filter(|there| *there < self.places.len());
         let joins = |pair: &&usize| there.is_some_and(|it| self.network.pair(**pair).joins(it));
-        let pair = self.network.pairs_of(place).iter().find(joins).copied();
-        if pair.is_some_and(|pair| self.link(pair, place)) {
+        let pair = self.network.pairs_of(node).iter().find(joins).copied();
+        if pair.is_some_and(|pair| self.link(pair, node)) {
             self.count("dial led to a link");
         } else {
             self.count("dial failed");
-            self.give(place, Event::DialFailed { endpoint });
+            self.give(node, Event::DialFailed { endpoint });
         }
     }
 }

@@ -132,7 +132,7 @@ impl Deadline {
     }
 
     fn extend(&mut self, world: &World, core: &BTreeSet<usize>) {
-        let nodes = || core.iter().filter_map(|place| world.node(*place));
+        let nodes = || core.iter().filter_map(|index| world.node(*index));
         let position = |node: &Node| (node.validators().1.epoch, node.current_view());
         let Some(front) = nodes().max_by_key(|node| position(node)) else { return };
         if self.view.replace(position(front)) != self.view {
@@ -158,8 +158,8 @@ fn depends_on_faulty(world: &World, node: &Node) -> bool {
     let faulty = world.roles.faulty();
     (view.saturating_sub(1)..=view + u64::from(gathers)).any(|view| {
         let leader = validators.peer(validators.leader(View(view)));
-        let place = leader.and_then(|peer| world.place_of_peer(&peer));
-        place.is_none_or(|place| faulty.contains(&place) || world.node(place).is_none())
+        let index = leader.and_then(|peer| world.node_of_peer(&peer));
+        index.is_none_or(|index| faulty.contains(&index) || world.node(index).is_none())
     })
 }
 
@@ -170,13 +170,13 @@ impl World {
     }
 
     /// Returns a violation at the current time.
-    pub(super) fn failure(&self, check: Check, place: Option<usize>, message: String) -> Violation {
-        Violation { at: self.now.as_micros(), check, place: place.map(|it| it as u16), message }
+    pub(super) fn failure(&self, check: Check, node: Option<usize>, message: String) -> Violation {
+        Violation { at: self.now.as_micros(), check, place: node.map(|it| it as u16), message }
     }
 
     /// Returns the greatest distance between two of `places` that forward gossip, in links.
-    pub(super) fn diameter(&self, places: &BTreeSet<usize>) -> u32 {
-        topology::diameter(&self.links, &layout::backbone(&self.config, places))
+    pub(super) fn diameter(&self, nodes: &BTreeSet<usize>) -> u32 {
+        topology::diameter(&self.links, &layout::backbone(&self.config, nodes))
     }
 
     /// Returns how long a leader with nothing to order waits, in microseconds.

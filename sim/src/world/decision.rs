@@ -126,21 +126,21 @@ pub enum TimedFault {
 impl Decision {
     /// Whether the decision still applies in a network of only `places` nodes. Removes other nodes
     /// from partitions.
-    pub fn is_among(&mut self, places: u16) -> bool {
+    pub fn is_among(&mut self, nodes: u16) -> bool {
         match self {
-            Self::Frame { from, to, .. } => *from < places && *to < places,
-            Self::Choice { place, .. } => *place < places,
+            Self::Frame { from, to, .. } => *from < nodes && *to < nodes,
+            Self::Choice { place: node, .. } => *node < nodes,
             Self::Timed { fault, .. } => match fault {
-                TimedFault::Crash { place, .. }
-                | TimedFault::Wipe { place }
-                | TimedFault::Full { place }
-                | TimedFault::Unreadable { place }
-                | TimedFault::Rot { place, .. }
-                | TimedFault::Restart { place }
-                | TimedFault::Jump { place, .. } => *place < places,
+                TimedFault::Crash { place: node, .. }
+                | TimedFault::Wipe { place: node }
+                | TimedFault::Full { place: node }
+                | TimedFault::Unreadable { place: node }
+                | TimedFault::Rot { place: node, .. }
+                | TimedFault::Restart { place: node }
+                | TimedFault::Jump { place: node, .. } => *node < nodes,
                 TimedFault::Cut { left, right, .. } => {
-                    left.retain(|place| *place < places);
-                    right.retain(|place| *place < places);
+                    left.retain(|node| *node < nodes);
+                    right.retain(|node| *node < nodes);
                     true
                 }
                 TimedFault::Heal { .. } => true,
@@ -186,8 +186,8 @@ impl Decisions {
                     frames.entry((*from, *to, *nth)).or_default().push(*fault);
                 }
                 Decision::Timed { at, fault } => timed.push((*at, fault.clone())),
-                Decision::Choice { place, nth, choice } => {
-                    choices.insert((*place, *nth), *choice);
+                Decision::Choice { place: node, nth, choice } => {
+                    choices.insert((*node, *nth), *choice);
                 }
             }
         }
@@ -215,15 +215,15 @@ impl Decisions {
 
     /// Returns a hostile node's choice: drawn with `draw`, or as listed. It behaves honestly (0)
     /// if the list does not contain the choice.
-    pub fn choose(&mut self, place: u16, rng: &mut Rng, draw: impl FnOnce(&mut Rng) -> u32) -> u32 {
-        let nth = self.chances.entry(place).or_default();
-        let key = (place, *nth);
+    pub fn choose(&mut self, node: u16, rng: &mut Rng, draw: impl FnOnce(&mut Rng) -> u32) -> u32 {
+        let nth = self.chances.entry(node).or_default();
+        let key = (node, *nth);
         *nth += 1;
         match &self.source {
             Source::Drawn => {
                 let choice = draw(rng);
                 if choice != 0 {
-                    self.made.push(Decision::Choice { place, nth: key.1, choice });
+                    self.made.push(Decision::Choice { place: node, nth: key.1, choice });
                 }
                 choice
             }
@@ -250,7 +250,7 @@ mod tests {
         let (left, right) = (vec![0], vec![1]);
         let smaller = TimedFault::Cut { id: 0, left, right, one_way: false, breaks: false };
         assert_eq!(cut, Decision::Timed { at: 1, fault: smaller });
-        let wipe = |place| Decision::Timed { at: 1, fault: TimedFault::Wipe { place } };
+        let wipe = |node| Decision::Timed { at: 1, fault: TimedFault::Wipe { place: node } };
         assert!(wipe(3).is_among(4) && !wipe(4).is_among(4));
         let mut frame = Decision::Frame { from: 0, to: 4, nth: 2, fault: FrameFault::Lost };
         assert!(!frame.is_among(4));

@@ -90,17 +90,17 @@ impl Disk {
     /// If the record cannot be read.
     pub fn load(&self, key: &RecordKey) -> Result<Option<Bytes>, Damaged> {
         match self.index.get(key) {
-            Some(place) if self.unreadable || self.damaged.contains(place) => Err(Damaged),
-            Some(place) => Ok(Some(self.records[*place - self.pruned].bytes.clone())),
+            Some(node) if self.unreadable || self.damaged.contains(node) => Err(Damaged),
+            Some(node) => Ok(Some(self.records[*node - self.pruned].bytes.clone())),
             None => Ok(None),
         }
     }
 
     /// Corrupts a durable record, if there is one. `permille` is the share of older records.
     pub fn rot(&mut self, permille: u32) {
-        let place = self.pruned + (self.durable - self.pruned) * permille.min(999) as usize / 1_000;
-        if place < self.durable {
-            self.damaged.insert(place);
+        let node = self.pruned + (self.durable - self.pruned) * permille.min(999) as usize / 1_000;
+        if node < self.durable {
+            self.damaged.insert(node);
         }
     }
 
@@ -166,15 +166,15 @@ impl Disk {
         let Some(Position(first)) = self.newest_beginning(old) else { return };
         self.records.drain(..first as usize - self.pruned);
         self.pruned = first as usize;
-        self.index.retain(|_, place| *place >= self.pruned);
-        self.damaged.retain(|place| *place >= self.pruned);
+        self.index.retain(|_, node| *node >= self.pruned);
+        self.damaged.retain(|node| *node >= self.pruned);
     }
 
     fn truncate(&mut self, length: usize) {
         self.records.truncate(length - self.pruned);
         self.durable = length;
-        self.index.retain(|_, place| *place < length);
-        self.damaged.retain(|place| *place < length);
+        self.index.retain(|_, node| *node < length);
+        self.damaged.retain(|node| *node < length);
     }
 }
 
@@ -184,9 +184,9 @@ mod tests {
 
     fn disk(records: usize, durable: usize) -> Disk {
         let mut disk = Disk::default();
-        for place in 0..records {
-            let record = Record { label: Label::Plain, bytes: Bytes::from(vec![place as u8]) };
-            assert_eq!(disk.append(Position(place as u64), record), Some(place + 1));
+        for node in 0..records {
+            let record = Record { label: Label::Plain, bytes: Bytes::from(vec![node as u8]) };
+            assert_eq!(disk.append(Position(node as u64), record), Some(node + 1));
         }
         assert_eq!(disk.synced(durable), Some(Position(durable as u64 - 1)));
         disk

@@ -8,7 +8,7 @@ use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::time::Time;
 
 use super::restarts::Milestone;
-use super::{Place, Step, World};
+use super::{SimNode, Step, World};
 use crate::checks::Check;
 use crate::disk::Crash;
 use crate::queue::Queue as _;
@@ -21,26 +21,26 @@ const LOSES_HEADER_PERMILLE: u32 = 250;
 const ROLL_RESTARTS: u64 = 8;
 
 impl World {
-    pub(super) fn persist(&mut self, place: usize, position: Position, mut record: Record) {
+    pub(super) fn persist(&mut self, index: usize, position: Position, mut record: Record) {
         self.digest.word(position.0);
         self.digest.bytes(&record.bytes);
-        self.note_record(place, &record);
+        self.note_record(index, &record);
         let mut vote = None;
         let mut is_milestone = matches!(record.label, Label::Base { follows: false, .. });
         let known = self.written.find(&record.bytes);
         if let Some(known) = known {
             // All disks share one copy in memory.
             record.bytes = known;
-        } else if self.is_sound(place) {
+        } else if self.is_sound(index) {
             match Entry::from_bytes(&record.bytes) {
                 // Votes are checked each time, since one may have been lost before it was durable.
                 Ok(Entry::Vote(written)) => vote = Some(written),
                 Ok(entry) => {
-                    self.checks.written(self.now, place, &entry);
+                    self.checks.written(self.now, index, &entry);
                     if matches!(entry, Entry::Ended(_)) {
                         is_milestone = true;
-                        self.trials.note(place, Milestone::EpochEnd);
-                        if self.places[place].snapshot.end_epoch(self.events) {
+                        self.trials.note(index, Milestone::EpochEnd);
+                        if self.places[index].snapshot.end_epoch(self.events) {
                             self.count("snapshot interrupted by an epoch");
                         }
                     }
@@ -50,13 +50,13 @@ impl World {
                     }
                 }
                 Err(_) => {
-                    self.violate(Check::Recovery, place, "a record cannot be read back".into());
+                    self.violate(Check::Recovery, index, "a record cannot be read back".into());
                 }
             }
         }
-        if let Some(height) = self.places[place].snapshot.note(record.label, self.events) {
+        if let Some(height) = self.places[index].snapshot.note(record.label, self.events) {
             let message = format!("the interrupted snapshot of height {height} is not made again");
-            self.violate(Check::Recovery, place, message);
+            self.violate(Check::Recovery, index, message);
         }
         if let Label::Block(height) = record.label {
             // The roll has no coin on the chain yet.
@@ -65,21 +65,21 @@ impl World {
             is_milestone |= header.is_some_and(|header| header.commitments.has_rolls);
         }
         if let Label::Base { height, follows: false } = record.label {
-            self.checks.fetched(place, height);
-            self.trials.note(place, Milestone::FetchedSnapshot);
+            self.checks.fetched(index, height);
+            self.trials.note(index, Milestone::FetchedSnapshot);
         }
         if matches!(record.label, Label::Whole(_)) {
-            let is_barred = self.node(place).is_some_and(|node| node.status().abstains.is_some());
+            let is_barred = self.node(index).is_some_and(|node| node.status().abstains.is_some());
             let kind =
                 if is_barred { Milestone::CheckpointWhileBarred } else { Milestone::Checkpoint };
-            self.trials.note(place, kind);
+            self.trials.note(index, kind);
         }
-        let it = &mut self.places[place];
+        let it = &mut self.places[index];
         let Some(count) = it.disk.append(position, record) else {
             // A driver stops if it cannot write its journal.
             self.count("disk full");
-            self.lose_unsynced(place, Crash::default());
-            return self.stop(place);
+            self.lose_unsynced(index, Crash::default());
+            return self.stop(index);
         };
         it.promises.extend(vote.map(|vote| (count, vote)));
         let delay = self.config.disk.draw(&mut it.syncs);
@@ -89,51 +89,51 @@ impl World {
         if is_milestone && self.config.faults.restarts_at_milestones {
             // A few milliseconds later, so that the others have what they need for this step.
             let at = Time::from_micros(at.as_micros() + self.config.link.latency.typical());
-            self.queue.push(at, Step::Restart { place: place as u32, life });
+            self.queue.push(at, Step::Restart { place: index as u32, life });
         }
-        self.queue.push(at, Step::Synced { place: place as u32, life, count });
+        self.queue.push(at, Step::Synced { node: index as u32, life, count });
     }
 
     /// Kills a process and starts the next one at once, unless the faults are over.
-    pub(super) fn restart(&mut self, place: usize, life: u32) {
-        let it = &self.places[place];
+    pub(super) fn restart(&mut self, node: usize, life: u32) {
+        let it = &self.places[node];
         if self.network.faulty && it.life == life && it.process.is_some() {
             self.count("restarted at a milestone");
-            self.crash(place, 1_000, 0);
-            self.start(place);
+            self.crash(node, 1_000, 0);
+            self.start(node);
         }
     }
 
-    pub(super) fn synced(&mut self, place: usize, life: u32, count: u32) {
-        let it = &mut self.places[place];
+    pub(super) fn synced(&mut self, node: usize, life: u32, count: u32) {
+        let it = &mut self.places[node];
         if it.life != life || it.process.is_none() {
             return;
         }
         let Some(position) = it.disk.synced(count as usize) else { return };
-        self.note(Kind::Persisted, place, position.0);
-        self.promise(place);
-        self.give(place, Event::Persisted { position });
+        self.note(Kind::Persisted, node, position.0);
+        self.promise(node);
+        self.give(node, Event::Persisted { position });
     }
 
     /// Reports the votes that have become durable to the checks.
-    fn promise(&mut self, place: usize) {
-        let durable = self.places[place].disk.durable();
-        let next = |it: &Place| it.promises.front().copied().filter(|(at, _)| *at <= durable);
-        while let Some((_, vote)) = next(&self.places[place]) {
-            self.places[place].promises.pop_front();
-            self.checks.promised(self.now, place, vote);
+    fn promise(&mut self, node: usize) {
+        let durable = self.places[node].disk.durable();
+        let next = |it: &SimNode| it.promises.front().copied().filter(|(at, _)| *at <= durable);
+        while let Some((_, vote)) = next(&self.places[node]) {
+            self.places[node].promises.pop_front();
+            self.checks.promised(self.now, node, vote);
         }
     }
 
-    pub(super) fn crash(&mut self, place: usize, kept_permille: u32, lied: u32) {
-        if self.places[place].process.is_none() {
+    pub(super) fn crash(&mut self, node: usize, kept_permille: u32, lied: u32) {
+        if self.places[node].process.is_none() {
             return;
         }
         self.count("crash");
         if kept_permille < LOSES_HEADER_PERMILLE {
-            self.places[place].client.kept = None;
+            self.places[node].client.kept = None;
         }
-        let (lost, broken) = self.lose_unsynced(place, Crash { kept_permille, lied });
+        let (lost, broken) = self.lose_unsynced(node, Crash { kept_permille, lied });
         if lost > 0 {
             self.count("records lost in a crash");
         }
@@ -143,16 +143,16 @@ impl World {
         if broken > 0 {
             self.count("disk lied");
         }
-        self.stop(place);
+        self.stop(node);
     }
 
     /// Applies a crash to a disk. Returns how many records are lost that were not durable, and that
     /// were.
-    pub(super) fn lose_unsynced(&mut self, place: usize, crash: Crash) -> (usize, usize) {
-        let lost = self.places[place].disk.crash(crash);
+    pub(super) fn lose_unsynced(&mut self, node: usize, crash: Crash) -> (usize, usize) {
+        let lost = self.places[node].disk.crash(crash);
         // Records that survived without a sync are durable now.
-        self.promise(place);
-        self.places[place].promises.clear();
+        self.promise(node);
+        self.places[node].promises.clear();
         lost
     }
 
@@ -161,28 +161,28 @@ impl World {
     ///
     /// The recovery phase does not call this: members must get the key from their peers.
     pub fn invite_again(&mut self, members: &BTreeSet<usize>) {
-        let newest = |place: &usize| self.places[*place].keys.keys.first().cloned();
+        let newest = |node: &usize| self.places[*node].keys.keys.first().cloned();
         let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);
         let Some(newest) = newest.filter(|_| self.config.changes > 0) else { return };
-        for place in members.range(..self.config.member_places()) {
-            let keys = self.places[*place].keys.clone();
+        for node in members.range(..self.config.member_count()) {
+            let keys = self.places[*node].keys.clone();
             let version = keys.keys.first().map(NetworkKey::version);
             if version < Some(newest.version()) {
-                self.stop(*place);
-                self.places[*place].keys = keys.with(newest.clone());
+                self.stop(*node);
+                self.places[*node].keys = keys.with(newest.clone());
             }
         }
     }
 
-    pub(super) fn wipe(&mut self, place: usize) {
+    pub(super) fn wipe(&mut self, node: usize) {
         self.count("disk wiped");
-        self.stop(place);
-        self.places[place].disk.wipe();
+        self.stop(node);
+        self.places[node].disk.wipe();
         // The member still has its invitation.
-        self.places[place].keys = super::keys(&self.config);
-        self.places[place].client.kept = None;
-        self.places[place].promises.clear();
-        self.places[place].lost = true;
-        self.checks.lost_journal(place);
+        self.places[node].keys = super::keys(&self.config);
+        self.places[node].client.kept = None;
+        self.places[node].promises.clear();
+        self.places[node].lost = true;
+        self.checks.lost_journal(node);
     }
 }

@@ -14,16 +14,16 @@ use crate::checks::Check;
 
 impl World {
     /// Checks a node that has executed all actions of an event.
-    pub(super) fn check_duties(&mut self, place: usize) {
-        let Some(node) = self.node(place) else { return };
+    pub(super) fn check_duties(&mut self, index: usize) {
+        let Some(node) = self.node(index) else { return };
         let (share, end) = (missing_share(node), missing_end(node));
         if let Some(message) = share {
-            self.violate(Check::Dice, place, message);
+            self.violate(Check::Dice, index, message);
         }
         if let Some(Epoch(epoch)) = end {
             self.violate(
                 Check::Liveness,
-                place,
+                index,
                 format!("it cannot serve the end of epoch {epoch}"),
             );
         }

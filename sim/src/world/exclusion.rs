@@ -41,13 +41,13 @@ pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), V
             present.remove(&away);
             world.stop(away);
         }
-        let versions = (0..world.places.len()).map(|place| key_version(world, place));
+        let versions = (0..world.places.len()).map(|node| key_version(world, node));
         let version = versions.max().unwrap_or(0) + 1;
         rotate(world, &present, version)?;
         // A hostile node that got the key only now would still be in its own grace period.
-        for place in world.roles.byzantine.clone() {
-            if key_version(world, place) < version {
-                world.stop(place);
+        for node in world.roles.byzantine.clone() {
+            if key_version(world, node) < version {
+                world.stop(node);
             }
         }
         let slowest_clock = 1_000_000 - u64::from(world.config.faults.drift_ppm);
@@ -90,8 +90,8 @@ fn pay(
     to: usize,
     amount: Chips,
 ) -> Result<(), Violation> {
-    let balance = |place: &usize| {
-        Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
+    let balance = |index: &usize| {
+        Some(world.node(*index)?.state().account(&world.address(*index).peer)?.balance)
     };
     let Some(payer) = core.iter().copied().max_by_key(balance) else { return Ok(()) };
     let transfer = Command::Operate(Operation::Transfer { to: world.address(to), amount });
@@ -102,8 +102,8 @@ fn pay(
             return Some(format!("a new transfer of node {payer} is not final"));
         }
         let goal = *goal.get_or_insert(world.places[payer].height);
-        let mut full = core.range(..world.config.full_places());
-        let behind = full.find(|place| world.places[**place].height < goal)?;
+        let mut full = core.range(..world.config.full_node_count());
+        let behind = full.find(|index| world.places[**index].height < goal)?;
         let why = world.node(*behind).map(|node| node.waiting_for()).unwrap_or_default();
         Some(format!("member {behind} does not reach height {goal}: {why}"))
     })
@@ -111,9 +111,9 @@ fn pay(
 
 /// Returns a member that neither validates nor connects others.
 fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
-    core.range(..world.config.member_places()).copied().find(|place| {
-        let rest = core - &BTreeSet::from([*place]);
-        !world.checks.validating().contains(place)
+    core.range(..world.config.member_count()).copied().find(|node| {
+        let rest = core - &BTreeSet::from([*node]);
+        !world.checks.validating().contains(node)
             && layout::is_connected(&world.config, &world.links, &rest)
     })
 }
@@ -158,7 +158,7 @@ fn require_shut_out(
     if !sent.is_empty() && table.is_some() {
         world.count("excluded member kept sending");
     }
-    let nodes = || members.iter().filter_map(|place| world.node(*place));
+    let nodes = || members.iter().filter_map(|index| world.node(*index));
     let lines =
         nodes().flat_map(|node| table.into_iter().flat_map(|it| node.lines(Room::Table(it))));
     let broken = [
@@ -193,10 +193,10 @@ fn require_members(
 ) -> Result<(), Violation> {
     let goal = world.checks.tally.height;
     Deadline::new(world, core, GRACE.as_micros() as u64).wait(world, core, |world| {
-        let is_out = |place: &&usize| {
-            key_version(world, **place) < version || world.places[**place].height.0 < goal
+        let is_out = |node: &&usize| {
+            key_version(world, **node) < version || world.places[**node].height.0 < goal
         };
-        let place = core.range(..world.config.member_places()).find(is_out)?;
-        Some(format!("member {place} does not follow the chain after an exclusion"))
+        let node = core.range(..world.config.member_count()).find(is_out)?;
+        Some(format!("member {node} does not follow the chain after an exclusion"))
     })
 }

@@ -66,7 +66,7 @@ fn found_anew(config: &Config, too_low: bool, rng: &Rng) -> Founded {
         let proof = ProofOfWork::mine(keypair.peer(), PROOF_OF_WORK_BITS);
         (keypair, proof)
     };
-    let identities: Vec<_> = (0..config.places()).map(identity).collect();
+    let identities: Vec<_> = (0..config.node_count()).map(identity).collect();
     let of = |(keypair, proof): &(Keypair, ProofOfWork)| {
         (Address { peer: keypair.peer(), proof: *proof }, Chips(CHIPS))
     };
@@ -76,9 +76,9 @@ fn found_anew(config: &Config, too_low: bool, rng: &Rng) -> Founded {
     let name = Text::new("simulated").expect("a short name");
     let time = BlockTime(START_UNIX_MS);
     // Every other lively player starts without chips, and joins when it is paid.
-    let owners = identities.iter().enumerate().filter(|(place, _)| {
-        let newcomer = config.workload.lively && *place >= members.len() && place % 2 == 1;
-        !newcomer && *place < config.member_places()
+    let owners = identities.iter().enumerate().filter(|(node, _)| {
+        let newcomer = config.workload.lively && *node >= members.len() && node % 2 == 1;
+        !newcomer && *node < config.member_count()
     });
     let allocations = owners.map(|(_, identity)| of(identity)).collect();
     let genesis = match config.dice_key {

@@ -39,27 +39,27 @@ impl Jobs {
 
 impl World {
     /// Starts the new jobs of a node.
-    pub(super) fn start_jobs(&mut self, place: usize) {
-        let it = &mut self.places[place];
+    pub(super) fn start_jobs(&mut self, index: usize) {
+        let it = &mut self.places[index];
         let Some(Process::Honest(node)) = &mut it.process else { return };
         while let Some(job) = node.poll_signature_job().or_else(|| node.poll_snapshot_job()) {
             let longest = if job.signatures() > 0 { SIGNATURES_MICROS } else { SNAPSHOT_MICROS };
             let at = Time::from_micros(self.now.as_micros() + 1 + self.jobs.rng.below(longest));
             self.jobs.started += 1;
-            self.jobs.running.insert(self.jobs.started, (place, it.life, job));
+            self.jobs.running.insert(self.jobs.started, (index, it.life, job));
             self.queue.push(at, Step::JobDone { number: self.jobs.started });
         }
     }
 
     pub(super) fn finish_job(&mut self, number: u64) {
-        let (place, life, job) = self.jobs.running.remove(&number).expect("a job finishes once");
-        let it = &mut self.places[place];
+        let (index, life, job) = self.jobs.running.remove(&number).expect("a job finishes once");
+        let it = &mut self.places[index];
         let (true, Some(Process::Honest(node))) = (it.life == life, &mut it.process) else {
             return self.count("job lost in a crash");
         };
         let is_snapshot = job.signatures() == 0;
         node.finish_job(it.clock.local(self.now), job.run(&mut KeyCache::default()));
         self.count(if is_snapshot { "snapshot job finished" } else { "signature job finished" });
-        self.carry_out(place);
+        self.drain_actions(index);
     }
 }

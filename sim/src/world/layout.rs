@@ -27,20 +27,20 @@ pub enum NodeKind {
 
 impl Config {
     /// Returns the number of full nodes. They have the lowest indexes.
-    pub fn full_places(&self) -> usize {
+    pub fn full_node_count(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players.saturating_sub(self.light))
     }
 
     /// Returns the number of validators and players. Only relays have higher indexes.
-    pub fn member_places(&self) -> usize {
+    pub fn member_count(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players)
     }
 
     /// Returns the kind of the node with this index.
-    pub fn node_kind(&self, place: usize) -> NodeKind {
-        if place < self.full_places() {
+    pub fn node_kind(&self, node: usize) -> NodeKind {
+        if node < self.full_node_count() {
             NodeKind::Full
-        } else if place < self.member_places() {
+        } else if node < self.member_count() {
             NodeKind::Light
         } else {
             NodeKind::Relay
@@ -52,23 +52,24 @@ impl Config {
 /// that will be excluded.
 pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
     let outcasts = plan::outcasts(config, roles);
-    let is_honest = |place: &usize| !roles.byzantine.contains(place) && !outcasts.contains(place);
-    let honest: BTreeSet<usize> = (0..config.full_places()).filter(is_honest).collect();
-    let mut links = config.topology.links(config.full_places(), &honest, &mut rng.fork("topology"));
+    let is_honest = |node: &usize| !roles.byzantine.contains(node) && !outcasts.contains(node);
+    let honest: BTreeSet<usize> = (0..config.full_node_count()).filter(is_honest).collect();
+    let mut links =
+        config.topology.links(config.full_node_count(), &honest, &mut rng.fork("topology"));
     let anchors: Vec<usize> = honest.difference(&roles.faulty()).copied().collect();
     let mut rng = rng.fork("layout");
     for outcast in outcasts {
         let anchor = plan::pick(&anchors, &mut rng);
         links.insert((anchor.min(outcast), anchor.max(outcast)));
     }
-    for relay in config.member_places()..config.places() {
+    for relay in config.member_count()..config.node_count() {
         let behind = behind_relay(config, roles, &mut rng);
         insert_relay(config, &mut links, relay, &behind);
     }
-    for light in config.full_places()..config.member_places() {
+    for light in config.full_node_count()..config.member_count() {
         let mut neighbours = BTreeSet::from([plan::pick(&anchors, &mut rng)]);
-        while neighbours.len() < LIGHT_LINKS.min(config.full_places()) {
-            neighbours.insert(rng.below(config.full_places() as u64) as usize);
+        while neighbours.len() < LIGHT_LINKS.min(config.full_node_count()) {
+            neighbours.insert(rng.below(config.full_node_count() as u64) as usize);
         }
         links.extend(neighbours.into_iter().map(|full| (full, light)));
     }
@@ -77,7 +78,7 @@ pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
 
 /// Splits the full nodes in two groups, at random unless a script needs certain ones. Returns one.
 fn behind_relay(config: &Config, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
-    let full = config.full_places();
+    let full = config.full_node_count();
     if config.has_script(Script::KeyFork) {
         return (full / 2..full).collect();
     }
@@ -96,7 +97,7 @@ fn behind_relay(config: &Config, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
 /// private network the relay replaces those links. In an open one they stay, because a relay
 /// forwards only sealed gossip.
 fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usize]) {
-    let full = config.full_places();
+    let full = config.full_node_count();
     let crosses = |(one, other): &(usize, usize)| {
         *other < full && behind.contains(one) != behind.contains(other)
     };
@@ -109,22 +110,22 @@ fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usiz
 }
 
 /// Returns those of `places` that forward gossip.
-pub(super) fn backbone(config: &Config, places: &BTreeSet<usize>) -> BTreeSet<usize> {
-    let forwards = |place: &usize| match config.node_kind(*place) {
+pub(super) fn backbone(config: &Config, nodes: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let forwards = |node: &usize| match config.node_kind(*node) {
         NodeKind::Full => true,
         NodeKind::Light => false,
         NodeKind::Relay => config.private,
     };
-    places.iter().copied().filter(forwards).collect()
+    nodes.iter().copied().filter(forwards).collect()
 }
 
 /// Whether the full nodes among `places` are connected, and each light node is linked to one of them.
-pub(super) fn is_connected(config: &Config, links: &Links, places: &BTreeSet<usize>) -> bool {
-    let mut backbone = backbone(config, places);
+pub(super) fn is_connected(config: &Config, links: &Links, nodes: &BTreeSet<usize>) -> bool {
+    let mut backbone = backbone(config, nodes);
     let served: BTreeSet<usize> =
         links.iter().filter(|(one, _)| backbone.contains(one)).map(|(_, other)| *other).collect();
-    backbone.retain(|place| config.node_kind(*place) == NodeKind::Full || served.contains(place));
-    let mut lights = places.iter().filter(|place| config.node_kind(**place) == NodeKind::Light);
+    backbone.retain(|node| config.node_kind(*node) == NodeKind::Full || served.contains(node));
+    let mut lights = nodes.iter().filter(|node| config.node_kind(**node) == NodeKind::Light);
     lights.all(|light| served.contains(light)) && topology::connected(links, &backbone)
 }
 
@@ -141,9 +142,9 @@ mod tests {
             let config = Config { private: true, byzantine: 1, ..config };
             let roles = Roles::drawn(&config, &root(seed));
             let links = links(&config, &roles, &root(seed));
-            let sound = |places: usize| (0..places).filter(|it| !roles.is_faulty(*it)).collect();
-            assert!(is_connected(&config, &links, &sound(config.places())), "seed {seed}");
-            let members = (0..config.member_places()).collect();
+            let sound = |nodes: usize| (0..nodes).filter(|it| !roles.is_faulty(*it)).collect();
+            assert!(is_connected(&config, &links, &sound(config.node_count())), "seed {seed}");
+            let members = (0..config.member_count()).collect();
             assert!(!is_connected(&config, &links, &members), "seed {seed}");
         }
     }

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, StateKey, TableId};
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
+use bitcraps_protocol::event::{Command, CommandError, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{LightNode, LightOutput, RequestId, SubmissionId, SubmitError};
 use bitcraps_protocol::receipt::Trust;
 use bitcraps_protocol::wire::List;
 use bytes::Bytes;
@@ -36,7 +36,7 @@ pub(super) struct Client {
     /// Commands of the current process that are neither accepted nor refused yet.
     pub(super) submissions: BTreeMap<SubmissionId, Command>,
     /// Unanswered queries of the current process.
-    pub(super) questions: BTreeMap<QuestionId, Subject>,
+    pub(super) requests: BTreeMap<RequestId, Query>,
     /// The height of the newest pushed entries, if the current process has subscribed.
     pub(super) pushed: Option<Height>,
     pub(super) receipts: Receipts,
@@ -44,51 +44,51 @@ pub(super) struct Client {
 
 impl World {
     /// Returns the running light node with this index.
-    pub fn light_node(&self, place: usize) -> Option<&LightNode> {
-        self.places[place].process.as_ref().and_then(Process::light)
+    pub fn light_node(&self, node: usize) -> Option<&LightNode> {
+        self.places[node].process.as_ref().and_then(Process::light)
     }
 
     /// Whether a node's player is waiting for the result of a command.
-    pub(crate) fn is_waiting(&self, place: usize) -> bool {
-        let it = &self.places[place];
+    pub(crate) fn is_waiting(&self, node: usize) -> bool {
+        let it = &self.places[node];
         !(it.commands.is_empty() && it.client.submissions.is_empty())
     }
 
     /// Submits a command at a light node. Returns the refusal, if it is refused at once.
-    pub(super) fn submit_light(&mut self, place: usize, command: Command) -> Option<Refusal> {
-        self.subscribe(place);
-        let subject = self.subject_for(place, &command);
-        let it = &mut self.places[place];
+    pub(super) fn submit_light(&mut self, index: usize, command: Command) -> Option<CommandError> {
+        self.subscribe(index);
+        let query = self.query_for(index, &command);
+        let it = &mut self.places[index];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return None };
         let outcome = node.submit(now, command.clone());
         if let Ok(submission) = outcome {
             it.client.submissions.insert(submission, command);
         }
-        if let Some(subject) = subject
-            && let Ok(question) = node.ask(now, subject)
+        if let Some(query) = query
+            && let Ok(request) = node.ask(now, query)
         {
-            it.client.questions.insert(question, subject);
+            it.client.requests.insert(request, query);
         }
-        self.note(Kind::Submit, place, u64::from(outcome.is_ok()));
-        self.carry_out(place);
+        self.note(Kind::Submit, index, u64::from(outcome.is_ok()));
+        self.drain_actions(index);
         outcome.err()
     }
 
     /// Starts a query at a light node, if it is running.
-    pub(super) fn query(&mut self, place: usize, subject: Subject) {
-        let it = &mut self.places[place];
+    pub(super) fn query(&mut self, index: usize, query: Query) {
+        let it = &mut self.places[index];
         let Some(Process::Light(node)) = &mut it.process else { return };
-        if let Ok(question) = node.ask(it.clock.local(self.now), subject) {
-            it.client.questions.insert(question, subject);
+        if let Ok(request) = node.ask(it.clock.local(self.now), query) {
+            it.client.requests.insert(request, query);
         }
-        self.carry_out(place);
+        self.drain_actions(index);
     }
 
     /// Subscribes to a light node's account, and to a table with its game and rolls. A third of the
     /// processes never subscribe.
-    pub(super) fn subscribe(&mut self, place: usize) {
-        let (number, it) = (place - self.config.full_places(), &mut self.places[place]);
+    pub(super) fn subscribe(&mut self, index: usize) {
+        let (number, it) = (index - self.config.full_node_count(), &mut self.places[index]);
         if number >= SUBSCRIBERS || (number + it.life as usize).is_multiple_of(3) {
             return;
         }
@@ -109,79 +109,79 @@ impl World {
     }
 
     /// Checks what a light node was pushed.
-    fn believe_pushes(&mut self, place: usize) {
-        while let Some(Process::Light(node)) = &mut self.places[place].process
-            && let Some((subject, proven)) = node.poll_update()
+    fn believe_pushes(&mut self, index: usize) {
+        while let Some(Process::Light(node)) = &mut self.places[index].process
+            && let Some((query, proven)) = node.poll_update()
         {
             if let Proven::Entry(header, _) = &proven {
                 self.count("light node was pushed an entry");
-                if self.places[place].client.pushed.replace(header.height) > Some(header.height) {
+                if self.places[index].client.pushed.replace(header.height) > Some(header.height) {
                     let message = format!("a light node went back to height {}", header.height);
-                    self.violate(crate::checks::Check::Agreement, place, message);
+                    self.violate(crate::checks::Check::Agreement, index, message);
                 }
-            } else if let Subject::Receipt { table, round, .. } = subject {
+            } else if let Query::Receipt { table, round, .. } = query {
                 self.count("light node was pushed a receipt");
-                self.check_pushed_roll(place, table, round);
+                self.check_pushed_roll(index, table, round);
             }
-            self.on_proven(place, subject, proven);
+            self.on_proven(index, query, proven);
         }
     }
 
     /// Subscribes a light node to a table, which makes it a spectator.
-    pub(super) fn watch_table(&mut self, place: usize, table: TableId) {
-        let it = &mut self.places[place];
+    pub(super) fn watch_table(&mut self, index: usize, table: TableId) {
+        let it = &mut self.places[index];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return };
         let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
         node.subscribe(now, keys, Some(table));
         it.client.receipts.follow(Some(table));
-        self.carry_out(place);
+        self.drain_actions(index);
     }
 
     /// Chooses what a client looks up along with a command.
-    fn subject_for(&mut self, place: usize, command: &Command) -> Option<Subject> {
+    fn query_for(&mut self, node: usize, command: &Command) -> Option<Query> {
         let rng = &mut self.curiosity;
         if rng.below(u64::from(self.config.light)) >= CURIOUS {
             return None;
         }
-        let own = self.places[place].keypair.peer();
+        let own = self.places[node].keypair.peer();
         let tables: Vec<_> = self.beliefs.newest_state()?.tables().collect();
         let table = tables.get(rng.below(tables.len() as u64) as usize);
         Some(match (rng.below(8), table, command) {
-            (0, ..) => Subject::Entry(StateKey::Account(PeerId(rng.bytes32()))),
+            (0, ..) => Query::Entry(StateKey::Account(PeerId(rng.bytes32()))),
             (1, _, Command::Operate(Operation::Transfer { to, .. })) => {
-                Subject::Entry(StateKey::Account(to.peer))
+                Query::Entry(StateKey::Account(to.peer))
             }
             (1..5, Some((_, entry)), Command::Operate(Operation::Game(_))) => {
-                Subject::Entry(StateKey::Game(entry.owner))
+                Query::Entry(StateKey::Game(entry.owner))
             }
             // Receipts are verified with real signatures only.
             (2, Some((table, entry)), _) if !self.config.stand_in => {
                 let round = Round(entry.table.round().0.saturating_sub(1));
-                Subject::Receipt { table: *table, round, player: None }
+                Query::Receipt { table: *table, round, player: None }
             }
-            (2..6, Some((table, _)), _) => Subject::Entry(StateKey::Table(*table)),
-            _ => Subject::Entry(StateKey::Account(own)),
+            (2..6, Some((table, _)), _) => Query::Entry(StateKey::Table(*table)),
+            _ => Query::Entry(StateKey::Account(own)),
         })
     }
 
     /// Executes the outputs of a light node.
-    pub(super) fn carry_out_light(&mut self, place: usize) {
-        self.believe_headers(place);
-        self.believe_pushes(place);
-        while let Some(Process::Light(node)) = &mut self.places[place].process
+    pub(super) fn drain_light_outputs(&mut self, index: usize) {
+        self.believe_headers(index);
+        self.believe_pushes(index);
+        while let Some(Process::Light(node)) = &mut self.places[index].process
             && let Some(output) = node.poll_output()
         {
             match output {
-                LightOutput::Action(action) => self.execute(place, action),
-                LightOutput::Keep(bytes) => self.places[place].client.kept = Some(bytes),
+                LightOutput::Action(action) => self.execute(index, action),
+                LightOutput::Keep(bytes) => self.places[index].client.kept = Some(bytes),
                 LightOutput::Submitted { submission, answer } => {
-                    self.on_submitted(place, submission, answer);
+                    self.on_submitted(index, submission, answer);
                 }
-                LightOutput::Answer { question, answer } => {
-                    let subject = self.places[place].client.questions.remove(&question);
-                    match subject.zip(answer.ok()) {
-                        Some((subject, proven)) => self.on_proven(place, subject, proven),
+                LightOutput::Answer { question: request, answer } => {
+                    let query = self.places[index].client.requests.remove(&request);
+                    match query.zip(answer.ok()) {
+                        Some((query, proven)) => self.on_proven(index, query, proven),
                         None => self.count("light node got no proof"),
                     }
                 }
@@ -190,24 +190,24 @@ impl World {
     }
 
     /// Checks the headers that a light node has accepted since the last call.
-    fn believe_headers(&mut self, place: usize) {
-        let Some(follower) = self.light_node(place).map(LightNode::follower) else { return };
-        let (before, height) = (self.places[place].height, follower.height());
+    fn believe_headers(&mut self, node: usize) {
+        let Some(follower) = self.light_node(node).map(LightNode::follower) else { return };
+        let (before, height) = (self.places[node].height, follower.height());
         let new = (before.0.saturating_add(1)..=height.0).rev().map(Height);
         let headers: Vec<_> = new.map_while(|height| follower.header(height).copied()).collect();
-        self.places[place].height = height;
+        self.places[node].height = height;
         for header in headers {
-            self.believe(place, header.height, Belief::Block(header.hash()));
+            self.believe(node, header.height, Belief::Block(header.hash()));
         }
     }
 
     fn on_submitted(
         &mut self,
-        place: usize,
+        node: usize,
         submission: SubmissionId,
-        answer: Result<CommandId, NotTaken>,
+        answer: Result<CommandId, SubmitError>,
     ) {
-        let command = self.places[place].client.submissions.remove(&submission);
+        let command = self.places[node].client.submissions.remove(&submission);
         match command.zip(answer.ok()) {
             Some((command, id)) => {
                 self.count("operation accepted");
@@ -215,41 +215,41 @@ impl World {
                 if matches!(&command, Command::Operate(it) if it.as_claim().is_some()) {
                     self.count("light node claimed an invitation");
                 }
-                self.accepted(place, id, &command);
+                self.accepted(node, id, &command);
             }
             None => self.count("operation refused"),
         }
     }
 
-    fn on_proven(&mut self, place: usize, subject: Subject, proven: Proven) {
-        match (proven, subject) {
-            (Proven::Entry(header, entry), Subject::Entry(key)) => {
-                self.believe(place, header.height, Belief::Block(header.hash()));
-                self.believe(place, header.height, Belief::Entry(key, entry));
+    fn on_proven(&mut self, node: usize, query: Query, proven: Proven) {
+        match (proven, query) {
+            (Proven::Entry(header, entry), Query::Entry(key)) => {
+                self.believe(node, header.height, Belief::Block(header.hash()));
+                self.believe(node, header.height, Belief::Entry(key, entry));
             }
-            (Proven::Receipt(receipt, proven), Subject::Receipt { table, round, .. }) => {
+            (Proven::Receipt(receipt, proven), Query::Receipt { table, round, .. }) => {
                 let (header, dice) = (proven.header, proven.settlement.dice);
                 self.count("light node verified a receipt");
                 let trusted = [Trust::Genesis(&self.genesis), Trust::Header(&header)];
-                self.checks.receipt(self.now, place, &receipt, &trusted);
-                self.believe(place, header.height, Belief::Block(header.hash()));
-                self.believe(place, header.height, Belief::Dice(table, round, dice));
+                self.checks.receipt(self.now, node, &receipt, &trusted);
+                self.believe(node, header.height, Belief::Block(header.hash()));
+                self.believe(node, header.height, Belief::Dice(table, round, dice));
             }
-            (proven, subject) => {
-                let message = format!("a light node answers {subject:?} with {proven:?}");
-                self.violate(crate::checks::Check::Agreement, place, message);
+            (proven, query) => {
+                let message = format!("a light node answers {query:?} with {proven:?}");
+                self.violate(crate::checks::Check::Agreement, node, message);
             }
         }
     }
 
     /// Passes a light node's notice to the checks, once they know the blocks that it knows.
-    pub(super) fn believe_notice(&mut self, place: usize, notice: &Notice) {
-        let height = self.places[place].height;
-        self.believe(place, height, Belief::Notice(notice.clone()));
+    pub(super) fn believe_notice(&mut self, node: usize, notice: &Notice) {
+        let height = self.places[node].height;
+        self.believe(node, height, Belief::Notice(notice.clone()));
         if let Notice::Settled { table, round, dice } | Notice::Rolled { table, round, dice, .. } =
             *notice
         {
-            self.believe(place, height, Belief::Dice(table, round, dice));
+            self.believe(node, height, Belief::Dice(table, round, dice));
         }
     }
 }

@@ -24,8 +24,8 @@ pub struct Pair {
 
 impl Pair {
     /// Whether a node is one of the two.
-    pub const fn joins(&self, place: usize) -> bool {
-        self.ends[0] == place || self.ends[1] == place
+    pub const fn joins(&self, node: usize) -> bool {
+        self.ends[0] == node || self.ends[1] == node
     }
 }
 
@@ -184,7 +184,7 @@ const RETRANSMIT_MICROS: u64 = 200_000;
 impl Network {
     /// Creates the links of a configuration, all of them down.
     pub fn new(config: &Config, links: &Links, rng: &Rng) -> Self {
-        let mut of = vec![Vec::new(); config.places()];
+        let mut of = vec![Vec::new(); config.node_count()];
         let (mut pairs, mut edges) = (Vec::new(), Vec::new());
         for (one, other) in links {
             of[*one].push(pairs.len());
@@ -207,7 +207,10 @@ impl Network {
             datagram: config.link.datagram,
             bits_per_second: config.link.kilobits_per_second * 1_000,
             queue_bytes: config.link.queue_bytes,
-            air: config.link.channels.map(|channels| Air::new(config.places(), links, channels)),
+            air: config
+                .link
+                .channels
+                .map(|channels| Air::new(config.node_count(), links, channels)),
             latency: config.link.latency.clone(),
             rates: config.faults,
             stable: Time::from_micros(config.stabilises_ms * 1_000),
@@ -231,8 +234,8 @@ impl Network {
     }
 
     /// Returns the indexes of a node's pairs.
-    pub fn pairs_of(&self, place: usize) -> &[usize] {
-        &self.of[place]
+    pub fn pairs_of(&self, node: usize) -> &[usize] {
+        &self.of[node]
     }
 
     /// Returns the sender of an edge.

@@ -40,15 +40,15 @@ impl World {
         self.phase.first_roll
     }
 
-    pub(super) fn note_settled(&mut self, place: usize) {
-        let (height, simulated_us) = (self.places[place].height.0, self.now.as_micros());
+    pub(super) fn note_settled(&mut self, node: usize) {
+        let (height, simulated_us) = (self.places[node].height.0, self.now.as_micros());
         self.phase.first_roll.get_or_insert(FirstRoll { height, simulated_us });
     }
 
     /// Returns why nobody can roll, if the dice key is being generated or lacks attestations.
     pub(crate) fn dice_wait(&self) -> Option<String> {
-        let sound = (0..self.config.full_places()).filter(|place| self.is_sound(*place));
-        let front = sound.filter_map(|place| self.node(place)).max_by_key(|it| it.header().height);
+        let sound = (0..self.config.full_node_count()).filter(|node| self.is_sound(*node));
+        let front = sound.filter_map(|node| self.node(node)).max_by_key(|it| it.header().height);
         let key = front.map(Node::state)?.generation()?;
         let members = key.members.len();
         let attestations = || format!("{}/{members} attestations", key.attested.len());

@@ -32,8 +32,8 @@ pub(super) struct KeyAge {
 
 impl World {
     /// Checks the final state of a sound node, if no other has reached it yet.
-    pub(super) fn check_policies(&mut self, place: usize) {
-        let Some(header) = self.node(place).map(|node| *node.header()) else { return };
+    pub(super) fn check_policies(&mut self, index: usize) {
+        let Some(header) = self.node(index).map(|node| *node.header()) else { return };
         let before = self.key_age.header;
         if before.is_some_and(|it| header.height <= it.height) {
             return;
@@ -43,12 +43,12 @@ impl World {
             self.key_age = KeyAge { since, ..KeyAge::default() };
         }
         self.key_age.header = Some(header);
-        self.check_key_wait(place);
-        self.check_table_slots(place);
+        self.check_key_wait(index);
+        self.check_table_slots(index);
     }
 
-    fn check_key_wait(&mut self, place: usize) {
-        let has_rolls = self.node(place).map(Node::state).is_some_and(has_unconfirmed_rolls);
+    fn check_key_wait(&mut self, node: usize) {
+        let has_rolls = self.node(node).map(Node::state).is_some_and(has_unconfirmed_rolls);
         if !has_rolls || std::mem::replace(&mut self.key_age.has_rolled, true) {
             return;
         }
@@ -68,15 +68,15 @@ impl World {
         if age_ms < key_wait_us(self) / 1_000 * 5 / 6 {
             let message =
                 format!("a roll is final under an unconfirmed key that is {age_ms} ms old");
-            self.violate(Check::Dice, place, message);
+            self.violate(Check::Dice, node, message);
         }
     }
 
-    fn check_table_slots(&mut self, place: usize) {
+    fn check_table_slots(&mut self, node: usize) {
         // Hostile leaders ignore the reserve, and former validators keep their tables.
         let applies = self.config.is_scaled(Scaled::TableSlots)
             && self.config.byzantine + self.config.changes == 0;
-        let Some(state) = self.node(place).map(Node::state).filter(|_| applies) else { return };
+        let Some(state) = self.node(node).map(Node::state).filter(|_| applies) else { return };
         let validators = &self.genesis.validators;
         let is_unprivileged = |owner| {
             validators.iter().all(|it| it.address.peer != owner) && state.game(&owner).is_none()
@@ -85,7 +85,7 @@ impl World {
         if count > UNRESERVED_TABLES {
             self.violate(
                 Check::Bounds,
-                place,
+                node,
                 format!("players own {count} tables, in reserved slots"),
             );
         } else if state.tables().count() > UNRESERVED_TABLES {
@@ -101,8 +101,8 @@ pub(super) fn require_end_of_key_wait(
 ) -> Result<(), Violation> {
     // A clock that is behind agreed time runs up to a sixth slower.
     Deadline::new(world, core, key_wait_us(world) * 6 / 5).wait(world, core, |world| {
-        let waits = |place: &&usize| world.node(**place).is_some_and(Node::awaits_attestations);
-        core.iter().find(waits).map(|place| format!("node {place} still waits for attestations"))
+        let waits = |node: &&usize| world.node(**node).is_some_and(Node::awaits_attestations);
+        core.iter().find(waits).map(|node| format!("node {node} still waits for attestations"))
     })
 }
 

@@ -18,7 +18,7 @@ use crate::config::{Scaled, Script};
 use crate::workload::quick_rules;
 
 /// Largest number of full nodes for which the probes are worth their CPU time.
-const PROBED_PLACES: usize = 64;
+const PROBED_NODES: usize = 64;
 
 /// Number of transfers of which one must be final in time. Faulty leaders delay some of them.
 const TRANSFERS: u32 = 32;
@@ -47,7 +47,7 @@ const LINES: u32 = 3;
 /// Runs all probes.
 pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     // Radios share the air, so their delays depend on all other traffic.
-    if world.config.full_places() > PROBED_PLACES || world.config.link.channels.is_some() {
+    if world.config.full_node_count() > PROBED_NODES || world.config.link.channels.is_some() {
         return Ok(());
     }
     require_gossip(world, core)?;
@@ -62,12 +62,12 @@ pub(super) fn require_first_roll(
     core: &BTreeSet<usize>,
 ) -> Result<(), Violation> {
     let has_rolled = |world: &World| world.checks.tally.rolls.iter().any(|count| *count > 0);
-    let balance = |place: &usize| {
-        Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
+    let balance = |index: &usize| {
+        Some(world.node(*index)?.state().account(&world.address(*index).peer)?.balance)
     };
     let is_due = world.config.has_script(Script::FirstRoll) && !has_rolled(world);
-    let has_slot = |place: &usize| {
-        !world.config.is_scaled(Scaled::TableSlots) || world.checks.validating().contains(place)
+    let has_slot = |index: &usize| {
+        !world.config.is_scaled(Scaled::TableSlots) || world.checks.validating().contains(index)
     };
     let richest = core.iter().copied().filter(has_slot).max_by_key(balance);
     let Some(player) = richest.filter(|_| is_due) else {
@@ -118,9 +118,9 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
     for attempt in 0..LINES {
         let words = Words::new(format!("probe {attempt}")).expect("a short line");
         let mut lines = speakers(world, core);
-        lines.retain(|(place, table)| {
+        lines.retain(|(index, table)| {
             let say = Command::Say { room: Room::Table(*table), words: words.clone() };
-            matches!(world.submit(*place, say), Some(Ok(_)))
+            matches!(world.submit(*index, say), Some(Ok(_)))
         });
         if lines.is_empty() {
             world.count("gossip probe skipped");
@@ -166,9 +166,9 @@ fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vi
     for attempt in 0..LINES {
         let Some(&(from, table)) = speakers(world, core).first() else { return Ok(()) };
         let entry = world.node(from).and_then(|node| node.state().table(table));
-        let is_spectator = |place: &usize| {
-            let peer = world.address(*place).peer;
-            world.light_node(*place).is_some() && entry.is_some_and(|it| !may_chat(it, peer))
+        let is_spectator = |index: &usize| {
+            let peer = world.address(*index).peer;
+            world.light_node(*index).is_some() && entry.is_some_and(|it| !may_chat(it, peer))
         };
         let Some(spectator) = core.iter().copied().find(is_spectator) else { return Ok(()) };
         world.watch_table(spectator, table);
@@ -194,21 +194,21 @@ fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vi
 
 /// Returns full nodes with a table at which all nodes let them chat.
 fn speakers(world: &World, core: &BTreeSet<usize>) -> Vec<(usize, TableId)> {
-    let states = || core.iter().filter_map(|place| world.node(*place)).map(Node::state);
-    let table_of = |place: &usize| {
-        let peer = world.address(*place).peer;
-        let mut tables = world.node(*place)?.state().tables().map(|(id, _)| id);
+    let states = || core.iter().filter_map(|node| world.node(*node)).map(Node::state);
+    let table_of = |node: &usize| {
+        let peer = world.address(*node).peer;
+        let mut tables = world.node(*node)?.state().tables().map(|(id, _)| id);
         let allows = |entry: &TableEntry| may_chat(entry, peer) && is_stable(world, entry);
         let is_open = |id: &TableId| states().all(|state| state.table(*id).is_some_and(allows));
-        Some((*place, tables.find(is_open)?))
+        Some((*node, tables.find(is_open)?))
     };
     core.iter().filter_map(table_of).take(SPEAKERS).collect()
 }
 
 /// Whether a table is not about to close, and has no hostile owner who can mute its players.
 fn is_stable(world: &World, entry: &TableEntry) -> bool {
-    let (table, owner) = (&entry.table, world.place_of_peer(&entry.owner));
-    let is_honest = owner.is_some_and(|place| !world.roles.byzantine.contains(&place));
+    let (table, owner) = (&entry.table, world.node_of_peer(&entry.owner));
+    let is_honest = owner.is_some_and(|node| !world.roles.byzantine.contains(&node));
     // Play has ended, so short timers are about to close every hosted table.
     let is_ending =
         table.is_closing() || table.is_last_hand() || world.config.is_scaled(Scaled::Timers);
@@ -226,21 +226,21 @@ pub(super) fn may_chat(entry: &TableEntry, peer: PeerId) -> bool {
 fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let allowed_us = finality_us(world, core);
     for attempt in 0..TRANSFERS as usize {
-        let can_pay = |place: &usize| {
-            let own = world.address(*place).peer;
-            let account = world.node(*place).and_then(|node| node.state().account(&own));
-            let is_free = world.places[*place].commands.is_empty();
+        let can_pay = |index: &usize| {
+            let own = world.address(*index).peer;
+            let account = world.node(*index).and_then(|node| node.state().account(&own));
+            let is_free = world.places[*index].commands.is_empty();
             is_free && account.is_some_and(|account| account.balance.0 >= PROBING_CHIPS)
         };
         let payers: Vec<usize> = core.iter().copied().filter(can_pay).collect();
-        let Some(&place) = payers.get(attempt % payers.len().max(1)) else {
+        let Some(&index) = payers.get(attempt % payers.len().max(1)) else {
             world.count("finality probe skipped");
             return Ok(());
         };
-        let to = world.address((place + 1) % usize::from(world.config.nodes));
+        let to = world.address((index + 1) % usize::from(world.config.nodes));
         let transfer = Command::Operate(Operation::Transfer { to, amount: Chips(1) });
-        let Some(Ok(id)) = world.submit(place, transfer) else { continue };
-        let is_open = |world: &World| world.places[place].commands.contains_key(&id);
+        let Some(Ok(id)) = world.submit(index, transfer) else { continue };
+        let is_open = |world: &World| world.places[index].commands.contains_key(&id);
         let end_us = world.now.as_micros() + allowed_us;
         while is_open(world) && world.now.as_micros() < end_us {
             world.run_for(LOOK_EVERY_US.min(end_us - world.now.as_micros()))?;
@@ -251,7 +251,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
         }
         world.count("finality probe repeated");
         Deadline::new(world, core, 0).wait(world, core, |world| {
-            is_open(world).then(|| format!("a new transfer of node {place} is not final"))
+            is_open(world).then(|| format!("a new transfer of node {index} is not final"))
         })?;
     }
     let message = format!(
@@ -305,7 +305,7 @@ mod tests {
             let mut world = World::new(Config { players: 6, light: 6, ..Config::default() }, None);
             assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
             world.is_playing = false;
-            let (full, all) = (world.config.full_places(), world.config.member_places());
+            let (full, all) = (world.config.full_node_count(), world.config.member_count());
             if is_cut_off {
                 let (left, right) =
                     ((0..full as u16).collect(), (full as u16..all as u16).collect());

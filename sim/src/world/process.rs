@@ -1,6 +1,6 @@
 //! A common interface to the processes of all node kinds.
 
-use bitcraps_protocol::event::{Action, Command, CommandId, Event, Refusal};
+use bitcraps_protocol::event::{Action, Command, CommandError, CommandId, Event};
 use bitcraps_protocol::node::{LightNode, LightOutput, Node, Relay};
 use bitcraps_protocol::time::Time;
 
@@ -61,7 +61,7 @@ impl Process {
         now: Time,
         command: Command,
         decisions: &mut Decisions,
-    ) -> Result<CommandId, Refusal> {
+    ) -> Result<CommandId, CommandError> {
         match self {
             Self::Honest(node) => node.submit(now, command),
             Self::Hostile(hostile) => hostile.submit(now, command, decisions),

@@ -5,7 +5,7 @@ use bitcraps_protocol::event::{Position, Record};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::{
-    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
+    JournalState, LightNode, LightSetup, Node, Relay, RelaySetup, Setup, StartError,
 };
 
 use super::{NodeKind, Step, World};
@@ -20,8 +20,8 @@ use crate::recorder::Kind;
 
 impl World {
     /// Repairs the disk of a node, and starts a process from its journal unless one is running.
-    pub fn start(&mut self, place: usize) {
-        let it = &mut self.places[place];
+    pub fn start(&mut self, node: usize) {
+        let it = &mut self.places[node];
         (it.disk.full, it.disk.unreadable) = (false, false);
         if it.process.is_some() || it.gone {
             return;
@@ -29,16 +29,16 @@ impl World {
         it.life += 1;
         (it.height, it.synced_at) = (Height(0), self.now);
         (it.snapshot, it.client.receipts) = Default::default();
-        let (life, kind) = (it.life, self.config.node_kind(place));
-        let seed = self.seeds.fork(&format!("{place} {life}")).bytes32();
+        let (life, kind) = (it.life, self.config.node_kind(node));
+        let seed = self.seeds.fork(&format!("{node} {life}")).bytes32();
         let process = match kind {
-            NodeKind::Full => self.new_full_node(place, seed),
-            NodeKind::Light => Ok(self.new_light_node(place, seed)),
-            NodeKind::Relay => Ok(self.new_relay(place, seed)),
+            NodeKind::Full => self.new_full_node(node, seed),
+            NodeKind::Light => Ok(self.new_light_node(node, seed)),
+            NodeKind::Relay => Ok(self.new_relay(node, seed)),
         };
         match process {
-            Ok(process) => self.places[place].process = Some(process),
-            Err(reason) => return self.violate(Check::Recovery, place, reason.to_string()),
+            Ok(process) => self.places[node].process = Some(process),
+            Err(reason) => return self.violate(Check::Recovery, node, reason.to_string()),
         }
         if life > 1 {
             self.count("restarted");
@@ -48,39 +48,39 @@ impl World {
                 NodeKind::Relay => self.count("relay restarted"),
             }
         }
-        self.note(Kind::Start, place, u64::from(life));
+        self.note(Kind::Start, node, u64::from(life));
         if kind == NodeKind::Light {
-            self.subscribe(place);
+            self.subscribe(node);
         }
-        self.carry_out(place);
-        self.queue.push(self.now, Step::WallClock { place: place as u32, life });
+        self.drain_actions(node);
+        self.queue.push(self.now, Step::WallClock { node: node as u32, life });
         if self.nodes_choose() && kind != NodeKind::Light {
-            self.advertise(place);
+            self.advertise(node);
         }
-        for pair in self.network.pairs_of(place).to_vec() {
+        for pair in self.network.pairs_of(node).to_vec() {
             self.dial(pair);
         }
     }
 
-    fn new_full_node(&mut self, place: usize, seed: [u8; 32]) -> Result<Process, CannotStart> {
+    fn new_full_node(&mut self, index: usize, seed: [u8; 32]) -> Result<Process, StartError> {
         // A driver syncs the journal when it opens it.
-        self.lose_unsynced(place, Crash { kept_permille: 1_000, lied: 0 });
-        let it = &mut self.places[place];
+        self.lose_unsynced(index, Crash { kept_permille: 1_000, lied: 0 });
+        let it = &mut self.places[index];
         let (begins, records) = it.disk.image().unwrap_or_else(|_| {
             // A driver refuses the journal. An operator then removes it and declares it lost.
             *self.counters.entry("damaged journal refused").or_default() += 1;
             it.disk.wipe();
             it.lost = true;
-            self.checks.lost_journal(place);
+            self.checks.lost_journal(index);
             (Position(0), Vec::new())
         });
         let (life, local) = (it.life, it.clock.local(self.now));
         let journal_epoch = last_epoch(&records);
-        let setup = || self.setup(place, seed, begins);
-        let process = if self.roles.byzantine.contains(&place) {
-            let nth = self.roles.byzantine.range(..place).count();
-            let part = Part::of(&self.config, place, nth);
-            let rng = self.seeds.fork(&format!("hostile {place} {life}"));
+        let setup = || self.setup(index, seed, begins);
+        let process = if self.roles.byzantine.contains(&index) {
+            let nth = self.roles.byzantine.range(..index).count();
+            let part = Part::of(&self.config, index, nth);
+            let rng = self.seeds.fork(&format!("hostile {index} {life}"));
             let mut hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
             hostile.extend(&self.extensions);
             let victim = self.places.get(plan::first_honest(&self.roles));
@@ -98,26 +98,26 @@ impl World {
             Process::Honest(Box::new(node))
         };
         let height = process.node().map(|node| node.status().height).unwrap_or_default();
-        self.places[place].height = height;
-        self.places[place].overrides = false;
+        self.places[index].height = height;
+        self.places[index].overrides = false;
         let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
         if begins > Position(0) {
             self.count("restarted from a base");
         }
         let newest = self.owners.epoch();
-        if life > 1 && self.is_sound(place) && epoch.0 + 2 <= newest.0 {
+        if life > 1 && self.is_sound(index) && epoch.0 + 2 <= newest.0 {
             self.count("restarted several epochs behind");
         }
-        self.checks.restarted(place, height, begins > Position(0));
+        self.checks.restarted(index, height, begins > Position(0));
         // A sole validator can end an epoch while it starts, and has yet to write those records.
         // Conversely, a node ignores an incomplete snapshot of a later epoch.
-        self.checks.began_in(place, epoch.min(journal_epoch));
+        self.checks.began_in(index, epoch.min(journal_epoch));
         Ok(process)
     }
 
     /// Returns the setup of a full node whose journal is read from position `begins`.
-    pub(super) fn setup(&self, place: usize, seed: [u8; 32], begins: Position) -> Setup {
-        let it = &self.places[place];
+    pub(super) fn setup(&self, node: usize, seed: [u8; 32], begins: Position) -> Setup {
+        let it = &self.places[node];
         Setup {
             genesis: self.genesis.clone(),
             keypair: it.keypair.clone(),
@@ -125,18 +125,18 @@ impl World {
             seed,
             config: self.settings.clone(),
             past: match (it.lost, it.overrides) {
-                (false, false) => Past::Known,
-                (false, true) => Past::Accepted,
-                (true, false) => Past::Lost,
-                (true, true) => Past::Overridden,
+                (false, false) => JournalState::Known,
+                (false, true) => JournalState::Accepted,
+                (true, false) => JournalState::Lost,
+                (true, true) => JournalState::Overridden,
             },
             begins,
             keys: it.keys.clone(),
         }
     }
 
-    fn new_light_node(&self, place: usize, seed: [u8; 32]) -> Process {
-        let it = &self.places[place];
+    fn new_light_node(&self, index: usize, seed: [u8; 32]) -> Process {
+        let it = &self.places[index];
         let setup = LightSetup {
             mesh: self.settings.mesh.clone(),
             kept: it.client.kept.clone(),
@@ -147,8 +147,8 @@ impl World {
         Process::Light(Box::new(node))
     }
 
-    fn new_relay(&self, place: usize, seed: [u8; 32]) -> Process {
-        let it = &self.places[place];
+    fn new_relay(&self, node: usize, seed: [u8; 32]) -> Process {
+        let it = &self.places[node];
         let setup = RelaySetup {
             network: self.genesis.network(),
             work_bits: self.genesis.proof_of_work_bits,
@@ -165,19 +165,19 @@ impl World {
     }
 
     /// Stops the process of a node. Its links go down.
-    pub fn stop(&mut self, place: usize) {
-        self.count_relayed_by(place);
-        let it = &mut self.places[place];
+    pub fn stop(&mut self, node: usize) {
+        self.count_relayed_by(node);
+        let it = &mut self.places[node];
         if it.process.take().is_none() {
             return;
         }
         it.commands.clear();
         it.client.submissions.clear();
-        it.client.questions.clear();
+        it.client.requests.clear();
         it.client.pushed = None;
-        self.note(Kind::Stop, place, 0);
-        for pair in self.network.pairs_of(place).to_vec() {
-            self.disconnect(pair, Some(place));
+        self.note(Kind::Stop, node, 0);
+        for pair in self.network.pairs_of(node).to_vec() {
+            self.disconnect(pair, Some(node));
         }
     }
 }

@@ -135,8 +135,8 @@ impl<T> Queue<T> for Calendar<T> {
         let bucket = at / BUCKET_MICROS;
         if bucket == self.bucket {
             // Later ones go towards the front.
-            let place = self.current.partition_point(|other| (other.at, other.order) > (at, order));
-            self.current.insert(place, entry);
+            let node = self.current.partition_point(|other| (other.at, other.order) > (at, order));
+            self.current.insert(node, entry);
         } else if bucket < self.bucket + BUCKETS as u64 {
             self.ring[(bucket % BUCKETS as u64) as usize].push(entry);
             self.in_ring += 1;

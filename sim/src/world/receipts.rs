@@ -6,7 +6,7 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::receipt::{Asked, MAGIC_4, NoReceipt, Receipt, Trust};
+use bitcraps_protocol::receipt::{Asked, BuildReceiptError, MAGIC_4, Receipt, Trust};
 
 use super::World;
 use crate::checks::Check;
@@ -21,11 +21,11 @@ pub(super) type Checked = BTreeMap<(TableId, Round), Epoch>;
 
 impl World {
     /// Checks a roll at the first sound full node that settles it.
-    pub(super) fn check_receipt(&mut self, place: usize, table: TableId, round: Round, dice: Dice) {
+    pub(super) fn check_receipt(&mut self, index: usize, table: TableId, round: Round, dice: Dice) {
         // A canary must be caught by the check that it was made for.
         let is_redrawn = self.unconfirmed.redrawn.contains(&(table, round));
         let is_due = (is_redrawn || self.receipts.len() < ROLLS) && !self.config.is_flawed();
-        let Some(node) = self.node(place) else { return };
+        let Some(node) = self.node(index) else { return };
         if !is_due || self.receipts.contains_key(&(table, round)) {
             return;
         }
@@ -43,7 +43,7 @@ impl World {
             Ok(false) => {}
             Err(why) => {
                 let message = format!("roll {round} at table {} is settled, but {why}", table.0);
-                self.violate(Check::Client, place, message);
+                self.violate(Check::Client, index, message);
             }
         }
         self.receipts.insert((table, round), epoch);
@@ -61,7 +61,7 @@ fn check(
     let recomputed = match node.rolls().thrown(table, round) {
         Ok(thrown) => thrown.settle().0.dice,
         // The dice were thrown before the snapshot that the node began with.
-        Err(NoReceipt::Unknown) => return Ok(None),
+        Err(BuildReceiptError::Unknown) => return Ok(None),
         Err(why) => return Err(format!("its history says: {why}")),
     };
     if recomputed != dice {

@@ -14,7 +14,7 @@ use bitcraps_protocol::node::Node;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
-use super::{MANY_PLACES, World, exclusion, policies, probes, rollback};
+use super::{MANY_NODES, World, exclusion, policies, probes, rollback};
 use crate::checks::{Check, Violation};
 use crate::config::Config;
 use crate::plan::{self, Roles};
@@ -69,17 +69,17 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
 /// nodes go on.
 fn heal(world: &mut World) -> BTreeSet<usize> {
     let core = choose_core(&world.config, &world.roles, &world.links);
-    for place in 0..world.places.len() {
-        if !core.contains(&place) && !world.roles.byzantine.contains(&place) {
-            world.stop(place);
-            world.places[place].gone = true;
+    for node in 0..world.places.len() {
+        if !core.contains(&node) && !world.roles.byzantine.contains(&node) {
+            world.stop(node);
+            world.places[node].gone = true;
         }
     }
     // The views of stopped validators are skipped.
     world.checks.require_timeouts(Duration::ZERO);
     world.heal_links();
     world.owners.finish();
-    core.iter().for_each(|place| world.start(*place));
+    core.iter().for_each(|node| world.start(*node));
     core
 }
 
@@ -96,11 +96,11 @@ fn choose_core(config: &Config, roles: &Roles, links: &Links) -> BTreeSet<usize>
             && (outcasts.is_empty() || layout::is_connected(config, links, &(core - &outcasts)))
     };
     let mut core: BTreeSet<usize> =
-        (0..config.places()).filter(|place| !faulty.contains(place)).collect();
+        (0..config.node_count()).filter(|node| !faulty.contains(node)).collect();
     let nodes = usize::from(config.nodes);
     let quorum = nodes - usize::from(config.tolerated());
     if !is_connected(&core) {
-        core.extend((0..config.places()).filter(|it| !roles.byzantine.contains(it)));
+        core.extend((0..config.node_count()).filter(|it| !roles.byzantine.contains(it)));
     }
     if config.changes > 0 {
         // Any node may be needed in some epoch.
@@ -125,7 +125,7 @@ fn require_progress(
     world: &mut World,
     core: &BTreeSet<usize>,
 ) -> (Liveness, Result<(), Violation>) {
-    let full: BTreeSet<usize> = core.range(..world.config.full_places()).copied().collect();
+    let full: BTreeSet<usize> = core.range(..world.config.full_node_count()).copied().collect();
     let goal = world.checks.tally.height + world.config.blocks;
     let pending = transfers(world, &full);
     let mut deadline = Deadline::new(world, core, 0);
@@ -214,8 +214,8 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
     let f = n.saturating_sub(1) / 3;
     let blocks = (f + 2) * 2 * (KEY_PATIENCE_BLOCKS + n + 1);
     let missing = |world: &World| {
-        let full = core.range(..world.config.full_places()).copied();
-        let lacking: Vec<usize> = full.filter(|place| !has_share(world, *place)).collect();
+        let full = core.range(..world.config.full_node_count()).copied();
+        let lacking: Vec<usize> = full.filter(|index| !has_share(world, *index)).collect();
         let node = world.node(*lacking.first()?);
         let stage = node.and_then(|node| node.state().generation()).map(|it| it.stage);
         Some(format!("nodes {lacking:?} have no share of a dice key; stage {stage:?}"))
@@ -236,10 +236,10 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
 
 /// Whether a node knows an active dice key and, if it is a validator, the chain says that it has a
 /// share.
-fn has_share(world: &World, place: usize) -> bool {
-    let Some(state) = world.node(place).map(Node::state) else { return false };
+fn has_share(world: &World, node: usize) -> bool {
+    let Some(state) = world.node(node).map(Node::state) else { return false };
     let Some(generation) = state.generation() else { return true };
-    let own = world.places[place].keypair.peer();
+    let own = world.places[node].keypair.peer();
     let index = generation.members.iter().position(|member| member.peer == own);
     let has_share = |index: usize| generation.attested.contains(&ValidatorIndex(index as u16));
     state.meta().dice_key.is_some() && index.is_none_or(has_share)
@@ -247,11 +247,11 @@ fn has_share(world: &World, place: usize) -> bool {
 
 /// Requires that no node of the core is left with a crowded mempool.
 fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let pending = |place: &usize| Some((world.node(*place)?.status().waiting_transactions, *place));
+    let pending = |node: &usize| Some((world.node(*node)?.status().waiting_transactions, *node));
     match core.iter().filter_map(pending).max() {
-        Some((count, place)) if count > MOST_PENDING => {
+        Some((count, node)) if count > MOST_PENDING => {
             let message = format!("{count} transactions stay pending");
-            Err(world.failure(Check::Bounds, Some(place), message))
+            Err(world.failure(Check::Bounds, Some(node), message))
         }
         Some(_) | None => Ok(()),
     }
@@ -260,10 +260,10 @@ fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> 
 /// Requires that the rolls that are due are settled in time: those that wait for their dice, and those
 /// that the house has to throw within [`DUE_SOON_MS`].
 fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let nodes = core.iter().filter_map(|place| world.node(*place));
+    let nodes = core.iter().filter_map(|index| world.node(*index));
     let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Ok(()) };
     // Hostile nodes keep a network busy, and among hundreds each simulated second costs a CPU minute.
-    let horizon_ms = if usize::from(world.config.nodes) > MANY_PLACES { 0 } else { DUE_SOON_MS };
+    let horizon_ms = if usize::from(world.config.nodes) > MANY_NODES { 0 } else { DUE_SOON_MS };
     let (height, soon) = (front.header().height, front.header().time.plus_millis(horizon_ms));
     let is_rolling = |table: &Table| matches!(table.phase(), Phase::Rolling { .. });
     let tables = front.state().tables().map(|(id, entry)| (id, &entry.table));
@@ -279,8 +279,8 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
     let wait_ms = entries.map(|entry| entry.table.rules().shooter_ms).fold(DUE_SOON_MS, u64::max);
     world.count("roll due after recovery");
     Deadline::new(world, core, wait_ms * 1_000).wait(world, core, |world| {
-        core.iter().find_map(|place| {
-            let node = world.node(*place)?;
+        core.iter().find_map(|index| {
+            let node = world.node(*index)?;
             let (table, round, _) = due.iter().find(|(id, round, deadline)| {
                 // Players may still move the deadline, or take their bets down.
                 let waits = |table: &Table| {
@@ -289,7 +289,7 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
                 node.header().height < height
                     || node.state().table(*id).is_some_and(|entry| waits(&entry.table))
             })?;
-            Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
+            Some(format!("node {index} has not settled round {} at table {}", round.0, table.0))
         })
     })
 }
@@ -298,11 +298,11 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
 /// time. The checks limit the number of those rolls.
 fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     // As for other rolls, waiting costs too much CPU time.
-    if usize::from(world.config.nodes) > MANY_PLACES {
+    if usize::from(world.config.nodes) > MANY_NODES {
         return Ok(());
     }
     let closing = |world: &World| {
-        let nodes = core.iter().filter_map(|place| world.node(*place));
+        let nodes = core.iter().filter_map(|index| world.node(*index));
         let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Vec::new() };
         let tables = front.state().tables().filter(|(_, entry)| entry.table.is_closing());
         tables.map(|(id, entry)| (id, entry.table.round())).collect()
@@ -322,7 +322,7 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 /// Requires that every light node catches up, also by pushes, and answers its commands and questions in time.
 fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let lights: BTreeSet<usize> =
-        core.range(world.config.full_places()..world.config.member_places()).copied().collect();
+        core.range(world.config.full_node_count()..world.config.member_count()).copied().collect();
     if lights.is_empty() {
         return Ok(());
     }
@@ -331,51 +331,51 @@ fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), 
     let ahead = world.beliefs.first_ahead();
     let deadline = Deadline::new(world, core, LIGHT_LINKS as u64 * LIGHT_POLL_US);
     deadline.wait(world, core, |world| {
-        let behind = lights.iter().find_map(|place| light_node_lacks(world, *place, goal));
-        let open = pending.iter().find(|(place, id)| must_end(world, *place, id));
-        let open = open.map(|(place, id)| format!("light node {place} waits for {}", id.short()));
+        let behind = lights.iter().find_map(|node| light_node_lacks(world, *node, goal));
+        let open = pending.iter().find(|(node, id)| must_end(world, *node, id));
+        let open = open.map(|(node, id)| format!("light node {node} waits for {}", id.short()));
         behind.or(open)
     })?;
-    let Some((height, place)) = ahead else { return Ok(()) };
+    let Some((height, node)) = ahead else { return Ok(()) };
     let message = format!("a light node believes a header of height {height} that is not final");
     let result = Deadline::new(world, core, 0)
         .wait(world, core, |world| (world.checks.tally.height < height.0).then(|| message.clone()));
     result.map_err(|violation| match violation.message.ends_with(&message) {
-        true => world.failure(Check::Agreement, Some(place), message),
+        true => world.failure(Check::Agreement, Some(node), message),
         false => violation,
     })
 }
 
-fn light_node_lacks(world: &World, place: usize, goal: u64) -> Option<String> {
-    let (height, client) = (world.places[place].height.0, &world.places[place].client);
+fn light_node_lacks(world: &World, index: usize, goal: u64) -> Option<String> {
+    let (height, client) = (world.places[index].height.0, &world.places[index].client);
     if height < goal {
-        let why = world.light_node(place).map(|node| node.status().waiting_for).unwrap_or_default();
-        return Some(format!("light node {place} is at height {height} of {goal}: {why}"));
+        let why = world.light_node(index).map(|node| node.status().waiting_for).unwrap_or_default();
+        return Some(format!("light node {index} is at height {height} of {goal}: {why}"));
     }
     if let Some(pushed) = client.pushed.filter(|pushed| pushed.0 < goal) {
-        return Some(format!("light node {place} was pushed height {pushed} of {goal}"));
+        return Some(format!("light node {index} was pushed height {pushed} of {goal}"));
     }
-    let open = client.submissions.len() + client.questions.len();
-    (open > 0).then(|| format!("light node {place} has not answered {open} commands and questions"))
+    let open = client.submissions.len() + client.requests.len();
+    (open > 0).then(|| format!("light node {index} has not answered {open} commands and questions"))
 }
 
 /// Whether a light node's transaction is open and must end. A hostile neighbour can claim to hold one
 /// that all others refuse, and the light node cannot tell before it expires.
-fn must_end(world: &World, place: usize, id: &CommandId) -> bool {
-    let pairs = world.network.pairs_of(place).iter();
+fn must_end(world: &World, index: usize, id: &CommandId) -> bool {
+    let pairs = world.network.pairs_of(index).iter();
     let neighbours = pairs.map(|pair| world.network.pair(*pair).ends[0]);
     let (sound, others): (Vec<_>, Vec<_>) = neighbours.partition(|it| world.is_sound(*it));
     let is_held = sound.iter().filter_map(|it| world.node(*it)).any(|node| node.is_waiting(id));
-    world.places[place].commands.contains_key(id) && (others.is_empty() || is_held)
+    world.places[index].commands.contains_key(id) && (others.is_empty() || is_held)
 }
 
 /// Returns the transfers that these nodes have accepted and not yet finalized.
-fn transfers(world: &World, places: &BTreeSet<usize>) -> Vec<(usize, CommandId)> {
-    let of = |place: &usize| {
-        let pending = world.places[*place].commands.iter().filter(|(_, transfer)| **transfer);
-        pending.map(|(id, _)| (*place, *id)).collect::<Vec<_>>()
+fn transfers(world: &World, nodes: &BTreeSet<usize>) -> Vec<(usize, CommandId)> {
+    let of = |node: &usize| {
+        let pending = world.places[*node].commands.iter().filter(|(_, transfer)| **transfer);
+        pending.map(|(id, _)| (*node, *id)).collect::<Vec<_>>()
     };
-    places.iter().flat_map(of).collect()
+    nodes.iter().flat_map(of).collect()
 }
 
 /// Whether every node of the core has finalized enough blocks, and no transfer is pending.
@@ -385,8 +385,8 @@ fn is_done(
     goal: u64,
     pending: &[(usize, CommandId)],
 ) -> bool {
-    core.iter().all(|place| world.places[*place].height.0 >= goal)
-        && pending.iter().all(|(place, id)| !world.places[*place].commands.contains_key(id))
+    core.iter().all(|node| world.places[*node].height.0 >= goal)
+        && pending.iter().all(|(node, id)| !world.places[*node].commands.contains_key(id))
 }
 
 /// Describes what is missing.
@@ -397,24 +397,24 @@ fn missing(
     pending: &[(usize, CommandId)],
 ) -> Vec<String> {
     let mut missing = Vec::new();
-    for place in core {
-        let height = world.places[*place].height.0;
+    for index in core {
+        let height = world.places[*index].height.0;
         if height < goal {
-            let why = world.node(*place).map(|node| node.waiting_for()).unwrap_or_default();
-            missing.push(format!("node {place} is at height {height} of {goal}: {why}"));
+            let why = world.node(*index).map(|node| node.waiting_for()).unwrap_or_default();
+            missing.push(format!("node {index} is at height {height} of {goal}: {why}"));
         }
     }
-    let open = pending.iter().filter(|(place, id)| world.places[*place].commands.contains_key(id));
-    missing.extend(open.map(|(place, id)| format!("node {place} waits for {}", id.short())));
+    let open = pending.iter().filter(|(index, id)| world.places[*index].commands.contains_key(id));
+    missing.extend(open.map(|(index, id)| format!("node {index} waits for {}", id.short())));
     missing
 }
 
 /// Returns a digest of the states of the core, without view numbers.
 fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
     let mut digest = crate::digest::Digest::default();
-    for place in core {
-        digest.word(world.places[*place].height.0);
-        let why = world.node(*place).map(|node| node.waiting_for()).unwrap_or_default();
+    for index in core {
+        digest.word(world.places[*index].height.0);
+        let why = world.node(*index).map(|node| node.waiting_for()).unwrap_or_default();
         let words: String = why.chars().filter(|letter| !letter.is_ascii_digit()).collect();
         digest.bytes(words.as_bytes());
     }
@@ -466,16 +466,16 @@ mod tests {
         };
         run_until(world, |table| table.point().is_some());
         world.is_playing = false;
-        let owner = world.place_of_peer(&table(world).unwrap().owner).unwrap();
+        let owner = world.node_of_peer(&table(world).unwrap().owner).unwrap();
         world.submit(owner, Command::Operate(Operation::CloseTable { table: id }));
         run_until(world, Table::is_closing);
 
         // As in `heal`: the views of stopped validators are skipped.
         world.checks.require_timeouts(Duration::ZERO);
-        (1..4).for_each(|place| world.stop(place));
+        (1..4).for_each(|node| world.stop(node));
         let violation = require_closed(world, &[0].into()).unwrap_err();
         assert!(violation.message.contains("closing table 1 is still in round"), "{violation}");
-        (1..4).for_each(|place| world.start(place));
+        (1..4).for_each(|node| world.start(node));
         assert_eq!(require_closed(world, &(0..4).collect()), Ok(()));
         assert_eq!(table(world), None);
     }

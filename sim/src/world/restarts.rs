@@ -47,32 +47,32 @@ pub(super) struct Trials {
 
 impl Trials {
     /// Counts a milestone of the node at `place`.
-    pub(super) fn note(&mut self, place: usize, milestone: Milestone) {
+    pub(super) fn note(&mut self, node: usize, milestone: Milestone) {
         let count = self.counts.entry(milestone).or_default();
         *count += 1;
         if TRIED.contains(count) {
-            self.due = Some(place);
+            self.due = Some(node);
         }
     }
 }
 
 impl World {
     /// Runs a trial if one is due at this node, all of whose actions have been executed.
-    pub(super) fn try_restart(&mut self, place: usize) {
-        if self.trials.due.take_if(|due| *due == place).is_none()
-            || self.roles.byzantine.contains(&place)
+    pub(super) fn try_restart(&mut self, node: usize) {
+        if self.trials.due.take_if(|due| *due == node).is_none()
+            || self.roles.byzantine.contains(&node)
         {
             return;
         }
-        let it = &self.places[place];
-        let (Some(running), Ok((begins, records))) = (self.node(place), it.disk.image()) else {
+        let it = &self.places[node];
+        let (Some(running), Ok((begins, records))) = (self.node(node), it.disk.image()) else {
             return;
         };
         if records.len() > MOST_RECORDS {
             return;
         }
         let simulation = Simulation { coverage: Coverage::default(), ..self.simulation.clone() };
-        let (setup, now) = (self.setup(place, [0; 32], begins), it.clock.local(self.now));
+        let (setup, now) = (self.setup(node, [0; 32], begins), it.clock.local(self.now));
         let lost_block = lost_block(running, it.disk.records(), &records);
         let problem = match Node::simulated(setup, &simulation, now, records) {
             Ok(restarted) => forgotten(running, &restarted).or(lost_block),
@@ -80,7 +80,7 @@ impl World {
         };
         self.count("trial restart");
         if let Some(problem) = problem {
-            self.violate(Check::Recovery, place, format!("a restart would {problem}"));
+            self.violate(Check::Recovery, node, format!("a restart would {problem}"));
         }
     }
 }

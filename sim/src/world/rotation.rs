@@ -40,8 +40,9 @@ impl<'a> Rotation<'a> {
 
     /// Proposes and approves the key, as far as that is due. Returns a full node that lacks it.
     pub(super) fn advance(&mut self, world: &mut World) -> Option<usize> {
-        let has_key = |place: &usize| key_version(world, *place) >= self.version;
-        let lacking = *self.present.range(..world.config.full_places()).find(|it| !has_key(it))?;
+        let has_key = |node: &usize| key_version(world, *node) >= self.version;
+        let lacking =
+            *self.present.range(..world.config.full_node_count()).find(|it| !has_key(it))?;
         if !self.validators.iter().any(has_key) && world.now.as_micros() >= self.retry_us {
             let proposer = *self.validators.get(self.proposals % self.validators.len().max(1))?;
             self.proposal = world.submit(proposer, command(world, proposer)).and_then(Result::ok);
@@ -49,11 +50,11 @@ impl<'a> Rotation<'a> {
             self.proposals += 1;
             self.approved = BTreeSet::from([proposer]);
         }
-        for place in &self.validators {
-            if let Some(rotation) = self.proposal.filter(|_| !self.approved.contains(place))
-                && let Some(Ok(_)) = world.submit(*place, Command::Endorse { rotation })
+        for node in &self.validators {
+            if let Some(rotation) = self.proposal.filter(|_| !self.approved.contains(node))
+                && let Some(Ok(_)) = world.submit(*node, Command::Endorse { rotation })
             {
-                self.approved.insert(*place);
+                self.approved.insert(*node);
             }
         }
         Some(lacking)
@@ -63,15 +64,15 @@ impl<'a> Rotation<'a> {
 /// Returns the command for a key that all members get except the excluded ones. It decides on every
 /// account, because a node that started from a snapshot cannot tell who is a member.
 fn command(world: &World, proposer: usize) -> Command {
-    let members = (0..world.config.member_places()).filter(|it| !world.excluded.contains(it));
-    let with: Vec<PeerId> = members.map(|place| world.address(place).peer).collect();
+    let members = (0..world.config.member_count()).filter(|it| !world.excluded.contains(it));
+    let with: Vec<PeerId> = members.map(|index| world.address(index).peer).collect();
     let accounts = world.node(proposer).into_iter().flat_map(|node| node.state().accounts());
-    let excluded = world.excluded.iter().map(|place| world.address(*place).peer);
+    let excluded = world.excluded.iter().map(|index| world.address(*index).peer);
     let without = accounts.map(|(peer, _)| peer).chain(excluded).filter(|it| !with.contains(it));
     Command::Rotate { without: without.collect(), with }
 }
 
 /// Returns the version of the newest network key that a node has saved.
-pub(super) fn key_version(world: &World, place: usize) -> u32 {
-    world.places[place].keys.keys.first().map_or(0, NetworkKey::version)
+pub(super) fn key_version(world: &World, node: usize) -> u32 {
+    world.places[node].keys.keys.first().map_or(0, NetworkKey::version)
 }

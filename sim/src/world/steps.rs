@@ -20,12 +20,12 @@ pub(super) enum Step {
     Deliver { edge: u32, generation: u32, frame: Bytes },
     Release { link: LinkId },
     Sent { edge: u32, generation: u32 },
-    Synced { place: u32, life: u32, count: u32 },
+    Synced { node: u32, life: u32, count: u32 },
     Restart { place: u32, life: u32 },
-    Wake { place: u32 },
+    Wake { node: u32 },
     Dial { pair: u32 },
-    Dialled { place: u32, life: u32, endpoint: Endpoint },
-    WallClock { place: u32, life: u32 },
+    Dialled { node: u32, life: u32, endpoint: Endpoint },
+    WallClock { node: u32, life: u32 },
     Timed { index: u32 },
     JobDone { number: u64 },
     Play,
@@ -42,27 +42,27 @@ impl World {
             Step::Release { link } => self.release_frames(link),
             Step::Sent { edge, generation } => {
                 if self.network.is_up(edge as usize, generation) {
-                    let place = self.network.sender(edge as usize);
-                    self.note(Kind::Sent, place, u64::from(edge));
+                    let node = self.network.sender(edge as usize);
+                    self.note(Kind::Sent, node, u64::from(edge));
                     let link = links::link_id(edge as usize, generation);
-                    self.give(place, Event::Sent { link });
+                    self.give(node, Event::Sent { link });
                 }
             }
-            Step::Synced { place, life, count } => self.synced(place as usize, life, count),
-            Step::Restart { place, life } => self.restart(place as usize, life),
-            Step::Wake { place } => self.wake(place as usize),
+            Step::Synced { node, life, count } => self.synced(node as usize, life, count),
+            Step::Restart { place: node, life } => self.restart(node as usize, life),
+            Step::Wake { node } => self.wake(node as usize),
             Step::Dial { pair } => self.dial(pair as usize),
-            Step::Dialled { place, life, endpoint } => {
-                self.dialled(place as usize, life, endpoint);
+            Step::Dialled { node, life, endpoint } => {
+                self.dialled(node as usize, life, endpoint);
             }
-            Step::WallClock { place, life } => {
-                let it = &self.places[place as usize];
+            Step::WallClock { node, life } => {
+                let it = &self.places[node as usize];
                 if it.life == life && it.process.is_some() {
                     let unix_ms = it.clock.unix_ms(self.now);
-                    self.note(Kind::WallClock, place as usize, unix_ms);
-                    self.give(place as usize, Event::WallClock { unix_ms });
+                    self.note(Kind::WallClock, node as usize, unix_ms);
+                    self.give(node as usize, Event::WallClock { unix_ms });
                     let at = Time::from_micros(self.now.as_micros() + WALL_CLOCK_MICROS);
-                    self.queue.push(at, Step::WallClock { place, life });
+                    self.queue.push(at, Step::WallClock { node, life });
                 }
             }
             Step::Timed { index } => {
@@ -86,8 +86,8 @@ impl World {
         }
     }
 
-    fn wake(&mut self, place: usize) {
-        let it = &mut self.places[place];
+    fn wake(&mut self, node: usize) {
+        let it = &mut self.places[node];
         if it.wake != Some(self.now) {
             return;
         }
@@ -95,16 +95,16 @@ impl World {
         let local = it.clock.local(self.now);
         let due = it.process.as_ref().and_then(Process::deadline).is_some_and(|at| at <= local);
         if due {
-            self.note(Kind::Tick, place, 0);
-            self.give(place, Event::Tick);
+            self.note(Kind::Tick, node, 0);
+            self.give(node, Event::Tick);
         } else {
-            self.rearm(place);
+            self.rearm(node);
         }
     }
 
     /// Schedules the next call of a node at its deadline.
-    pub(super) fn rearm(&mut self, place: usize) {
-        let it = &mut self.places[place];
+    pub(super) fn rearm(&mut self, node: usize) {
+        let it = &mut self.places[node];
         let Some(deadline) = it.process.as_ref().and_then(Process::deadline) else { return };
         let local = it.clock.local(self.now);
         // After a refused command the deadline may be now, and its event is in the queue already.
@@ -113,12 +113,12 @@ impl World {
         }
         if deadline <= local {
             let message = format!("its deadline {deadline:?} is not later than {local:?}");
-            return self.violate(Check::Deadline, place, message);
+            return self.violate(Check::Deadline, node, message);
         }
         let at = it.clock.simulated(deadline);
         if it.wake.is_none_or(|wake| at < wake) {
             it.wake = Some(at);
-            self.queue.push(at, Step::Wake { place: place as u32 });
+            self.queue.push(at, Step::Wake { node: node as u32 });
         }
     }
 
@@ -144,35 +144,35 @@ impl World {
         self.digest.bytes(format!("{fault:?}").as_bytes());
         self.recorder.inflict(self.now, &fault);
         match fault {
-            TimedFault::Crash { place, kept_permille, lied } => {
-                self.crash(usize::from(place), kept_permille, lied);
+            TimedFault::Crash { place: node, kept_permille, lied } => {
+                self.crash(usize::from(node), kept_permille, lied);
             }
-            TimedFault::Wipe { place } => self.wipe(usize::from(place)),
-            TimedFault::Full { place } => {
-                self.places[usize::from(place)].disk.full = true;
+            TimedFault::Wipe { place: node } => self.wipe(usize::from(node)),
+            TimedFault::Full { place: node } => {
+                self.places[usize::from(node)].disk.full = true;
             }
-            TimedFault::Unreadable { place } => {
-                self.places[usize::from(place)].disk.unreadable = true;
+            TimedFault::Unreadable { place: node } => {
+                self.places[usize::from(node)].disk.unreadable = true;
             }
-            TimedFault::Rot { place, permille } => {
+            TimedFault::Rot { place: node, permille } => {
                 self.count("sector rotted");
-                self.places[usize::from(place)].disk.rot(permille);
+                self.places[usize::from(node)].disk.rot(permille);
             }
-            TimedFault::Restart { place } => self.start(usize::from(place)),
+            TimedFault::Restart { place: node } => self.start(usize::from(node)),
             TimedFault::Cut { id, left, right, one_way, breaks } => {
                 self.cut(id, crate::network::Cut { left, right, one_way, breaks });
             }
             TimedFault::Heal { id } => self.heal(id),
-            TimedFault::Jump { place, by_ms } => {
+            TimedFault::Jump { place: node, by_ms } => {
                 self.count("wall clock jumped");
-                self.jump_wall_clock(usize::from(place), by_ms);
+                self.jump_wall_clock(usize::from(node), by_ms);
             }
         }
     }
 
-    pub(super) fn jump_wall_clock(&mut self, place: usize, by_ms: i64) {
-        self.places[place].clock.wall_error_ms += by_ms;
-        let unix_ms = self.places[place].clock.unix_ms(self.now);
-        self.give(place, Event::WallClock { unix_ms });
+    pub(super) fn jump_wall_clock(&mut self, node: usize, by_ms: i64) {
+        self.places[node].clock.wall_error_ms += by_ms;
+        let unix_ms = self.places[node].clock.unix_ms(self.now);
+        self.give(node, Event::WallClock { unix_ms });
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::chain::{Operation, State, rules};
 use bitcraps_protocol::event::Command;
-use bitcraps_protocol::light::Subject;
+use bitcraps_protocol::light::Query;
 
 use super::World;
 use super::deadline::Deadline;
@@ -26,8 +26,8 @@ pub(super) fn require_containment(
     let Some(state) = newest(world).filter(|_| has_stranded_rolls(world)) else { return Ok(()) };
     let epoch = state.meta().epoch;
     let is_calm = !world.owners.waits(world) && state.next_generation().is_none();
-    for place in world.roles.byzantine.clone().into_iter().filter(|_| is_calm) {
-        world.submit(place, Command::Operate(Operation::Propose { change: empty_change().into() }));
+    for node in world.roles.byzantine.clone().into_iter().filter(|_| is_calm) {
+        world.submit(node, Command::Operate(Operation::Propose { change: empty_change().into() }));
     }
     world.query_stranded_receipts();
     while is_freezing(world) {
@@ -37,7 +37,8 @@ pub(super) fn require_containment(
             is_stuck.then(|| "no block is made while a roll is stranded".to_owned())
         })?;
         let stops_dice = newest(world).is_some_and(|state| {
-            let is_ready = state.council().is_some_and(|it| it.is_ready(state.next_generation()));
+            let is_ready =
+                state.reconfiguration().is_some_and(|it| it.is_ready(state.next_generation()));
             is_ready && state.meta().epoch == epoch
         });
         let is_removal_due = is_removal_automatic(world) && !is_freezing(world);
@@ -95,9 +96,9 @@ impl World {
         let stranded = newest(self).into_iter().flat_map(State::stranded_rolls);
         let mut rolls = self.unconfirmed.redrawn.clone();
         rolls.extend(stranded.map(|roll| (roll.table, roll.round)));
-        for place in self.config.full_places()..self.config.member_places() {
+        for node in self.config.full_node_count()..self.config.member_count() {
             for (table, round) in rolls.iter().copied() {
-                self.query(place, Subject::Receipt { table, round, player: None });
+                self.query(node, Query::Receipt { table, round, player: None });
             }
         }
     }
@@ -110,7 +111,7 @@ pub(crate) fn has_stranded_rolls(world: &World) -> bool {
 
 /// Whether a stranded roll is not frozen yet.
 pub(super) fn is_freezing(world: &World) -> bool {
-    chief(world).and_then(|place| world.node(place)).is_some_and(|node| {
+    chief(world).and_then(|index| world.node(index)).is_some_and(|node| {
         node.state().stranded_rolls().any(|it| node.header().view.0 < it.view.0 + FREEZE_VIEWS)
     })
 }

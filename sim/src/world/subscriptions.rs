@@ -28,50 +28,50 @@ impl Receipts {
 
 impl World {
     /// Notes that a node has lost a link.
-    pub(super) fn note_lost_link(&mut self, place: usize) {
+    pub(super) fn note_lost_link(&mut self, node: usize) {
         let is_down = |pair: &usize| !self.network.pair(*pair).up;
-        let receipts = &mut self.places[place].client.receipts;
+        let receipts = &mut self.places[node].client.receipts;
         receipts.has_returned |=
-            receipts.newest.is_some() && self.network.pairs_of(place).iter().all(is_down);
+            receipts.newest.is_some() && self.network.pairs_of(node).iter().all(is_down);
     }
 
     /// Checks a receipt that a light node was pushed.
-    pub(super) fn check_pushed_roll(&mut self, place: usize, table: TableId, round: Round) {
-        let receipts = &mut self.places[place].client.receipts;
+    pub(super) fn check_pushed_roll(&mut self, node: usize, table: TableId, round: Round) {
+        let receipts = &mut self.places[node].client.receipts;
         let before = receipts.newest.filter(|_| receipts.has_returned);
         receipts.newest = receipts.newest.max(Some(round));
-        let Some(before) = before.filter(|_| self.has_reliable_pushes(place, table, round)) else {
+        let Some(before) = before.filter(|_| self.has_reliable_pushes(node, table, round)) else {
             return;
         };
-        if self.neighbours_hold(place, table, round.next()) {
+        if self.neighbours_hold(node, table, round.next()) {
             self.count("subscriber caught up on rolls");
         }
         let mut skipped = (before.next().0..round.0).map(Round);
-        if let Some(Round(missed)) = skipped.find(|it| self.neighbours_hold(place, table, *it)) {
+        if let Some(Round(missed)) = skipped.find(|it| self.neighbours_hold(node, table, *it)) {
             let message = format!(
                 "a subscriber was pushed round {} of table {}, but not round {missed}",
                 round.0, table.0
             );
-            self.violate(Check::Client, place, message);
+            self.violate(Check::Client, node, message);
         }
     }
 
     /// Whether nothing excuses a gap before `round`. Peers push only the newest rolls, and a node
     /// drops the receipts of an epoch that it is not in.
-    fn has_reliable_pushes(&self, place: usize, table: TableId, round: Round) -> bool {
+    fn has_reliable_pushes(&self, node: usize, table: TableId, round: Round) -> bool {
         let entry = self.beliefs.newest_state().and_then(|state| state.table(table));
         entry.is_some_and(|it| it.table.round().0 + 1 < round.0 + Table::HISTORY as u64)
             && self.owners.epoch() == Epoch(0)
-            && self.neighbours(place).all(|it| self.is_sound(it))
+            && self.neighbours(node).all(|it| self.is_sound(it))
     }
 
-    fn neighbours_hold(&self, place: usize, table: TableId, round: Round) -> bool {
+    fn neighbours_hold(&self, node: usize, table: TableId, round: Round) -> bool {
         let holds = |it| self.node(it).is_some_and(|it| it.rolls().material(table, round).is_ok());
-        self.neighbours(place).all(holds)
+        self.neighbours(node).all(holds)
     }
 
-    fn neighbours(&self, place: usize) -> impl Iterator<Item = usize> {
-        let pairs = self.network.pairs_of(place).iter();
-        pairs.flat_map(|pair| self.network.pair(*pair).ends).filter(move |end| *end != place)
+    fn neighbours(&self, node: usize) -> impl Iterator<Item = usize> {
+        let pairs = self.network.pairs_of(node).iter();
+        pairs.flat_map(|pair| self.network.pair(*pair).ends).filter(move |end| *end != node)
     }
 }

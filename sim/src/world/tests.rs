@@ -46,7 +46,7 @@ fn one_event_leads_to_so_many_actions_and_no_more() {
         let process = world.places[0].process.as_mut().expect("it runs");
         let events = links.by_ref().take(count);
         events.for_each(|event| process.handle(now, event, &mut world.decisions));
-        world.carry_out(0);
+        world.drain_actions(0);
         caught(world)
     };
     let most = actions::most(world.network.pairs_of(0).len());
@@ -84,9 +84,9 @@ fn a_journal_that_its_node_does_not_understand_is_noticed() {
 fn a_record_that_cannot_be_read_back_is_noticed_when_it_is_written() {
     let mut world = world();
     let hostile = *world.roles.byzantine.first().expect("somebody is hostile");
-    for (place, expected) in [(hostile, None), (0, Some((Check::Recovery, Some(0))))] {
-        world.places[place].disk = Disk::default();
-        world.persist(place, Position(0), unreadable());
+    for (node, expected) in [(hostile, None), (0, Some((Check::Recovery, Some(0))))] {
+        world.places[node].disk = Disk::default();
+        world.persist(node, Position(0), unreadable());
         assert_eq!(caught(&mut world), expected);
     }
 }
@@ -95,8 +95,8 @@ fn a_record_that_cannot_be_read_back_is_noticed_when_it_is_written() {
 fn a_sound_node_that_gives_up_is_noticed() {
     let mut world = world();
     let hostile = *world.roles.byzantine.first().expect("somebody is hostile");
-    for (place, expected) in [(hostile, None), (0, Some((Check::Halted, Some(0))))] {
-        world.on_notice(place, Notice::Halted { reason: "it knows better".into() });
+    for (node, expected) in [(hostile, None), (0, Some((Check::Halted, Some(0))))] {
+        world.on_notice(node, Notice::Halted { reason: "it knows better".into() });
         assert_eq!(caught(&mut world), expected);
     }
 }

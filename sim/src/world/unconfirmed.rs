@@ -25,27 +25,27 @@ pub(super) struct Unconfirmed {
 
 impl World {
     /// Notes that a sound full node reports dice.
-    pub(super) fn note_rolled(&mut self, place: usize, table: TableId, view: View) {
-        self.unconfirmed.reported.push((place, table, view));
-        self.unconfirmed.withheld.remove(&(place, self.places[place].life, table));
+    pub(super) fn note_rolled(&mut self, node: usize, table: TableId, view: View) {
+        self.unconfirmed.reported.push((node, table, view));
+        self.unconfirmed.withheld.remove(&(node, self.places[node].life, table));
     }
 
     /// Checks that a sound full node has reported the dice that it withheld, now that it settles them.
-    pub(super) fn check_released(&mut self, place: usize, table: TableId, round: Round) {
-        let withheld = self.unconfirmed.withheld.remove(&(place, self.places[place].life, table));
-        let epoch = self.node(place).map(|node| node.state().meta().epoch);
+    pub(super) fn check_released(&mut self, index: usize, table: TableId, round: Round) {
+        let withheld = self.unconfirmed.withheld.remove(&(index, self.places[index].life, table));
+        let epoch = self.node(index).map(|node| node.state().meta().epoch);
         if withheld.is_some_and(|roll| roll.round == round && Some(roll.epoch) == epoch) {
             let message =
                 format!("it settles roll {round} at table {} without reporting its dice", table.0);
-            self.violate(Check::Client, place, message);
+            self.violate(Check::Client, index, message);
         }
     }
 
     /// Checks the dice that a node has reported during an event.
-    pub(super) fn check_withheld(&mut self, place: usize) {
-        let reported = self.unconfirmed.reported.extract_if(.., |(by, ..)| *by == place);
+    pub(super) fn check_withheld(&mut self, index: usize) {
+        let reported = self.unconfirmed.reported.extract_if(.., |(by, ..)| *by == index);
         let reported: Vec<_> = reported.map(|(_, table, view)| (table, view)).collect();
-        let Some(node) = self.node(place).filter(|_| !reported.is_empty()) else { return };
+        let Some(node) = self.node(index).filter(|_| !reported.is_empty()) else { return };
         let early = at_risk(node.state()).find(|roll| reported.contains(&(roll.table, roll.view)));
         if let Some(PendingRoll { table, round, .. }) = early {
             let message = format!(
@@ -53,13 +53,13 @@ impl World {
                  redrawn",
                 table.0
             );
-            self.violate(Check::Dice, place, message);
+            self.violate(Check::Dice, index, message);
         }
     }
 
     /// Notes the rolls that a sound node withholds or has carried over, after a final block.
-    pub(super) fn note_withheld(&mut self, place: usize) {
-        let Some(node) = self.node(place) else { return };
+    pub(super) fn note_withheld(&mut self, index: usize) {
+        let Some(node) = self.node(index) else { return };
         let rolls: Vec<PendingRoll> = at_risk(node.state()).collect();
         if rolls.is_empty() {
             return;
@@ -67,7 +67,7 @@ impl World {
         let epoch = node.state().meta().epoch;
         let known: Vec<View> = node.coin_proofs().iter().map(|proof| proof.view).collect();
         for roll in rolls {
-            let key = (place, self.places[place].life, roll.table);
+            let key = (index, self.places[index].life, roll.table);
             if roll.epoch < epoch {
                 self.unconfirmed.redrawn.insert((roll.table, roll.round));
             } else if known.contains(&roll.view)

@@ -55,7 +55,7 @@ fn fewer_changes_than_asked_for_prove_nothing() {
 
 #[test]
 fn a_drawn_fault_without_effect_does_not_fail_a_run() {
-    let is_suited = |config: &Config| config.faults.liars > 0 && config.places() <= 6;
+    let is_suited = |config: &Config| config.faults.liars > 0 && config.node_count() <= 6;
     let seed = (1..).map(Config::drawn).find(is_suited).unwrap().seed;
     // So early, the disk has no durable record to lose.
     let run = format!("run --draw --seed {seed} --until 0 --blocks 1 --json");

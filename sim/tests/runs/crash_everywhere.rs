@@ -12,7 +12,7 @@ use bitcraps_sim::latency::Latency;
 use bitcraps_sim::run::{Watch, run};
 
 /// The validator that crashes.
-const PLACE: u16 = 1;
+const NODE: u16 = 1;
 
 /// Time until it restarts, in microseconds.
 const AWAY_US: u64 = 40_000;
@@ -48,8 +48,8 @@ fn moments(config: &Config) -> BTreeSet<u64> {
     let outcome = run(config, Some(&[]), watch);
     assert_eq!(outcome.report.violation, None);
     let timeline = outcome.timeline.expect("it was asked for");
-    let sent = timeline.flights.iter().filter(|flight| flight.from == PLACE).map(|it| it.sent);
-    let done = timeline.happenings.iter().filter(|it| it.place == PLACE).map(|it| it.at);
+    let sent = timeline.flights.iter().filter(|flight| flight.from == NODE).map(|it| it.sent);
+    let done = timeline.happenings.iter().filter(|it| it.place == NODE).map(|it| it.at);
     let end = config.faulty_ms * 1_000 - AWAY_US;
     sent.chain(done).filter(|at| *at < end).collect()
 }
@@ -61,27 +61,27 @@ fn one_or_all_may_crash_while_the_validators_change() {
     let watch = Watch::default();
     let calm = run(&config, Some(&[]), watch).report;
     assert_eq!(calm.violation, None);
-    let nodes = config.places() as u64;
+    let nodes = config.node_count() as u64;
     assert_eq!(calm.counters.get("epoch ended"), Some(&(2 * nodes)), "the upgrade and a change");
-    let all: Vec<u16> = (0..config.places() as u16).collect();
+    let all: Vec<u16> = (0..config.node_count() as u16).collect();
     let moments: Vec<u64> = moments(&config).into_iter().collect();
     let moments = moments.iter().step_by(moments.len() / CHANGE_MOMENTS).enumerate();
     for (nth, moment) in sampling::sample(moments, 7) {
         let kept_permille = [0, 500, 1_000][nth % 3];
-        let places = if nth % 2 == 0 { &all[1..2] } else { &all[..] };
+        let indexes = if nth % 2 == 0 { &all[1..2] } else { &all[..] };
         let timed = |at, fault| Decision::Timed { at, fault };
-        let crash = |place: &u16| {
-            let (place, lied) = (*place, 0);
-            timed(moment + 1, TimedFault::Crash { place, kept_permille, lied })
+        let crash = |node: &u16| {
+            let (node, lied) = (*node, 0);
+            timed(moment + 1, TimedFault::Crash { place: node, kept_permille, lied })
         };
-        let restart = |place: &u16| timed(moment + AWAY_US, TimedFault::Restart { place: *place });
+        let restart = |node: &u16| timed(moment + AWAY_US, TimedFault::Restart { place: *node });
         let decisions: Vec<Decision> =
-            places.iter().map(crash).chain(places.iter().map(restart)).collect();
+            indexes.iter().map(crash).chain(indexes.iter().map(restart)).collect();
         let report = run(&config, Some(&decisions), watch).report;
-        assert_eq!(report.violation, None, "{places:?} at {moment} µs");
+        assert_eq!(report.violation, None, "{indexes:?} at {moment} µs");
         assert!(
             report.counters.get("epoch ended") >= Some(&(2 * nodes)),
-            "{places:?} at {moment} µs"
+            "{indexes:?} at {moment} µs"
         );
     }
 }
@@ -96,8 +96,8 @@ fn a_crash_after_any_action_contradicts_nothing_and_loses_nothing() {
         let kept_permille = [0, 500, 1_000][nth % 3];
         let timed = |at, fault| Decision::Timed { at, fault };
         let decisions = [
-            timed(moment + 1, TimedFault::Crash { place: PLACE, kept_permille, lied: 0 }),
-            timed(moment + AWAY_US, TimedFault::Restart { place: PLACE }),
+            timed(moment + 1, TimedFault::Crash { place: NODE, kept_permille, lied: 0 }),
+            timed(moment + AWAY_US, TimedFault::Restart { place: NODE }),
         ];
         let report = run(&config, Some(&decisions), Watch::default()).report;
         assert_eq!(report.violation, None, "crash {nth}, at {moment} µs");

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{
-    Change, Council, JOINING, Operation, PROPOSAL_MS, Proposal, State, ValidatorCard, rules,
+    Change, JOINING, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State, ValidatorCard, rules,
 };
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
@@ -110,7 +110,10 @@ impl<'a> Applications<'a> {
 
     /// Returns whether the change that is being prepared makes `peer` a validator.
     pub fn is_joining(&self, peer: &PeerId) -> bool {
-        let preparing = self.state.council().and_then(|council| council.preparing.as_ref());
+        let preparing = self
+            .state
+            .reconfiguration()
+            .and_then(|reconfiguration| reconfiguration.preparing.as_ref());
         preparing.is_some_and(|it| includes(&it.cards, peer))
     }
 
@@ -120,7 +123,7 @@ impl<'a> Applications<'a> {
         if self.state.account(&self.own).is_none_or(|account| account.balance.0 == 0) {
             return Err(refused("an applicant needs at least one chip: ask a player to send one"));
         }
-        if self.council()?.has(&self.own) {
+        if self.reconfiguration()?.has(&self.own) {
             return Err(refused("this node is already a validator"));
         }
         Ok(())
@@ -132,7 +135,7 @@ impl<'a> Applications<'a> {
         if who.is_empty() {
             return Err(Failure::new(Code::BadRequest, "name at least one applicant"));
         }
-        if self.own_council()?.preparing.is_some() {
+        if self.own_reconfiguration()?.preparing.is_some() {
             let message = "another change is being prepared: confirm once it has taken effect. If a new \
                            validator's node is offline, cancel it with \"bitcraps network change\"";
             return Err(Failure::new(Code::Busy, message));
@@ -166,7 +169,7 @@ impl<'a> Applications<'a> {
 
     /// Returns the goal of declining the applicant `who`.
     pub fn decline(&self, who: &str) -> Result<Goal, Failure> {
-        self.own_council()?;
+        self.own_reconfiguration()?;
         // An applicant who has removed its application can still approve a proposal that adds it.
         let approved = self.open().filter(|(_, it)| it.approvals.contains(&self.own));
         let joiners = approved.flat_map(|(_, it)| it.change.join.iter().map(|it| it.address.peer));
@@ -179,7 +182,7 @@ impl<'a> Applications<'a> {
 
     /// Returns the goal of removing the application of `peer`.
     pub fn remove(&self, peer: PeerId) -> Result<Goal, Failure> {
-        if self.state.council().is_some_and(|it| it.has(&peer)) || self.is_joining(&peer) {
+        if self.state.reconfiguration().is_some_and(|it| it.has(&peer)) || self.is_joining(&peer) {
             return Err(refused(&format!(
                 "too late: the change has been approved. Until it takes effect, the validators can \
                  cancel it with \"bitcraps network change\"; afterwards, add \"--remove {}\"",
@@ -191,13 +194,13 @@ impl<'a> Applications<'a> {
 
     /// Returns the next transaction towards `goal`, or `None` if this node has done its part.
     pub fn next(&self, goal: &Goal) -> Option<Operation> {
-        let council = self.state.council()?;
+        let reconfiguration = self.state.reconfiguration()?;
         match goal {
-            Goal::Apply(card) => (!self.has(&self.own) && !council.has(&self.own))
+            Goal::Apply(card) => (!self.has(&self.own) && !reconfiguration.has(&self.own))
                 .then(|| Operation::Game(GameOperation::Apply { card: card.clone() })),
             Goal::Confirm(cards) => {
-                if council.preparing.is_some()
-                    || cards.iter().any(|it| council.has(&it.address.peer))
+                if reconfiguration.preparing.is_some()
+                    || cards.iter().any(|it| reconfiguration.has(&it.address.peer))
                 {
                     return None;
                 }
@@ -233,10 +236,10 @@ impl<'a> Applications<'a> {
 
     /// Describes what this node's application is waiting for.
     pub fn progress(&self) -> String {
-        let Some(council) = self.state.council() else { return String::new() };
+        let Some(reconfiguration) = self.state.reconfiguration() else { return String::new() };
         let names = Names::of(self.state);
-        let best = self.adding_self().min_by_key(|(_, it)| council.lacks(it).0);
-        let all = council.cards.len();
+        let best = self.adding_self().min_by_key(|(_, it)| reconfiguration.lacks(it).0);
+        let all = reconfiguration.cards.len();
         let (missing, command) = match best {
             None => {
                 let quorum = usize::from(bitcraps_protocol::beacon::threshold(all));
@@ -250,7 +253,7 @@ impl<'a> Applications<'a> {
                     by.short()
                 );
             }
-            Some((by, it)) => match council.lacks(it) {
+            Some((by, it)) => match reconfiguration.lacks(it) {
                 (0, silent) => {
                     let silent: Vec<_> = silent.iter().map(|peer| names.called(peer)).collect();
                     let silent = list(&silent);
@@ -291,7 +294,7 @@ impl<'a> Applications<'a> {
 
     /// Returns the withdrawal of this node's approval of a proposal, or of its own proposal.
     pub fn withdrawal(&self, proposer: Option<&str>) -> Result<Operation, Failure> {
-        self.council()?;
+        self.reconfiguration()?;
         let is_own =
             |by: &PeerId, it: &Proposal| *by == self.own || it.approvals.contains(&self.own);
         let own: Vec<_> = self.state.proposals().filter(|(by, it)| is_own(by, it)).collect();
@@ -310,8 +313,8 @@ impl<'a> Applications<'a> {
         Ok(Operation::WithdrawApproval { proposer: selected, change: proposal.change.hash() })
     }
 
-    fn council(&self) -> Result<&'a Council, Failure> {
-        self.state.council().filter(|it| it.rules >= rules::HOSTED).ok_or_else(|| {
+    fn reconfiguration(&self) -> Result<&'a Reconfiguration, Failure> {
+        self.state.reconfiguration().filter(|it| it.rules >= rules::HOSTED).ok_or_else(|| {
             refused(&format!(
                 "this needs rules {}, and the network has rules {}: its validators must first run \
                  \"bitcraps network upgrade\"",
@@ -321,9 +324,10 @@ impl<'a> Applications<'a> {
         })
     }
 
-    fn own_council(&self) -> Result<&'a Council, Failure> {
-        let council = Some(self.council()?).filter(|it| it.has(&self.own));
-        council.ok_or_else(|| refused("only a validator can confirm or decline an applicant"))
+    fn own_reconfiguration(&self) -> Result<&'a Reconfiguration, Failure> {
+        let reconfiguration = Some(self.reconfiguration()?).filter(|it| it.has(&self.own));
+        reconfiguration
+            .ok_or_else(|| refused("only a validator can confirm or decline an applicant"))
     }
 
     fn peers(&self) -> Result<Vec<PeerId>, Failure> {

@@ -8,7 +8,7 @@ use core::future::Future;
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::light::{Proven, Query};
 
 use super::{TABLE_BATCH, entry, game_entry, table_entry, tables};
 use crate::game::{Source, expect_games, no_game, person};
@@ -22,7 +22,7 @@ struct Entries(BTreeMap<StateKey, StateEntry>);
 /// Fetches the games of `own`, of `candidates` and of the owners of open tables. Proofs cannot
 /// enumerate games, so others are not found.
 pub async fn games<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     own: PeerId,
     candidates: Vec<PeerId>,
 ) -> Result<Vec<GameSummary>, Failure>
@@ -47,16 +47,16 @@ where
 }
 
 /// Fetches a game, with proofs of its table and of each member's account and name.
-pub async fn game<F>(prove: impl Fn(Subject) -> F, host: PeerId) -> Result<GameView, Failure>
+pub async fn game<F>(prove: impl Fn(Query) -> F, host: PeerId) -> Result<GameView, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    let (header, found) = entry(prove(Subject::Entry(StateKey::Game(host)))).await?;
+    let (header, found) = entry(prove(Query::Entry(StateKey::Game(host)))).await?;
     let Some(StateEntry::Game(game)) = found else {
         check_rules(&prove).await?;
         return Err(no_game(host));
     };
-    let table = match entry(prove(Subject::Entry(StateKey::Table(game.table)))).await?.1 {
+    let table = match entry(prove(Query::Entry(StateKey::Table(game.table)))).await?.1 {
         Some(StateEntry::Table(table)) => Some(table),
         _ => None,
     };
@@ -84,7 +84,7 @@ where
 /// Fetches the game that is played at a table, if any, without names. The members' accounts need a
 /// proof each; unless `with_accounts` is set, `chips` counts only the stakes.
 pub async fn standings<F>(
-    prove: impl Fn(Subject) -> F,
+    prove: impl Fn(Query) -> F,
     id: TableId,
     with_accounts: bool,
 ) -> Result<Option<GameView>, Failure>
@@ -114,12 +114,12 @@ where
     Ok(Some(source.view()))
 }
 
-async fn check_rules<F>(prove: impl Fn(Subject) -> F) -> Result<(), Failure>
+async fn check_rules<F>(prove: impl Fn(Query) -> F) -> Result<(), Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
-    match entry(prove(Subject::Entry(StateKey::Council))).await?.1 {
-        Some(StateEntry::Council(council)) => expect_games(council.rules),
+    match entry(prove(Query::Entry(StateKey::Council))).await?.1 {
+        Some(StateEntry::Council(reconfiguration)) => expect_games(reconfiguration.rules),
         _ => expect_games(1),
     }
 }
@@ -127,7 +127,7 @@ where
 impl Entries {
     async fn fetch<F>(
         &mut self,
-        prove: impl Fn(Subject) -> F,
+        prove: impl Fn(Query) -> F,
         keys: Vec<StateKey>,
     ) -> Result<(), Failure>
     where
@@ -135,7 +135,7 @@ impl Entries {
     {
         for batch in keys.chunks(TABLE_BATCH as usize) {
             let responses: Vec<_> =
-                batch.iter().map(|key| (*key, prove(Subject::Entry(*key)))).collect();
+                batch.iter().map(|key| (*key, prove(Query::Entry(*key)))).collect();
             for (key, response) in responses {
                 self.0.extend(entry(response).await?.1.map(|found| (key, found)));
             }

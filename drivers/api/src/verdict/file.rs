@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_protocol::consensus::Decided;
-use bitcraps_protocol::receipt::{MAGIC, NotAReceipt, Receipt};
+use bitcraps_protocol::receipt::{MAGIC, ParseReceiptError, Receipt};
 use bitcraps_protocol::wire::is_cut_short;
 use serde::de::IgnoredAny;
 
@@ -44,13 +44,13 @@ pub(super) fn json(file: &[u8]) -> Result<Option<ReceiptView>, String> {
 }
 
 /// Explains why `bytes` are not a binary receipt.
-pub(super) fn cause(bytes: &[u8], error: NotAReceipt) -> String {
+pub(super) fn cause(bytes: &[u8], error: ParseReceiptError) -> String {
     let is_cut = match (error, bytes.strip_prefix(MAGIC)) {
-        (NotAReceipt::Magic, _) => {
+        (ParseReceiptError::Magic, _) => {
             bytes.len() < MAGIC.len() && bytes.iter().zip(BINARY).all(|(one, other)| one == other)
         }
-        (NotAReceipt::Malformed(_), Some(fields)) => is_cut_short::<Receipt>(fields),
-        (NotAReceipt::Malformed(_), None) => {
+        (ParseReceiptError::Malformed(_), Some(fields)) => is_cut_short::<Receipt>(fields),
+        (ParseReceiptError::Malformed(_), None) => {
             is_cut_short::<(Vec<Decided>, Receipt)>(&bytes[MAGIC.len()..])
         }
     };
@@ -106,7 +106,7 @@ mod tests {
             }
         }
         assert_eq!(why(format!("{}…\n", &json[..12]).as_bytes()), INCOMPLETE);
-        assert_eq!(why(b"pass 10"), NotAReceipt::Magic.to_string());
+        assert_eq!(why(b"pass 10"), ParseReceiptError::Magic.to_string());
         assert!(
             why(&[b"\xef\xbb\xbf", &golden("3.receipt")[..]].concat()).contains("saved as text")
         );

@@ -124,7 +124,7 @@ async fn run(
         tokio::select! {
             _ = look.tick() => running.look().await?,
             command = commands.recv() => match command {
-                Some(command) => running.obey(command).await,
+                Some(command) => running.execute(command).await,
                 None => return running.end().await,
             },
             Some((adapter, news)) = incoming_news.recv() => running.hear(adapter, news).await?,
@@ -272,7 +272,7 @@ impl Running {
         }
     }
 
-    async fn obey(&mut self, command: Command) {
+    async fn execute(&mut self, command: Command) {
         match command {
             Command::Scan { adapter, on } => {
                 if let Some(air) = self.adapters.get(&adapter) {

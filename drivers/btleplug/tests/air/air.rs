@@ -120,7 +120,7 @@ impl Air {
         later
     }
 
-    pub(crate) fn obey(&mut self, now: Time, station: usize, command: Command) -> Vec<Later> {
+    pub(crate) fn execute(&mut self, now: Time, station: usize, command: Command) -> Vec<Later> {
         match command {
             Command::Scan { on, .. } => {
                 if on {

@@ -4,7 +4,7 @@
 use bitcraps_store::history::{Activity, ActivityKind};
 use serde::{Deserialize, Serialize};
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::{Failure, ask};
 use crate::runtime::Handle;
 
@@ -59,7 +59,7 @@ pub(super) async fn find(handle: &Handle, after: u64) -> Result<ActivityView, Fa
     let history = handle.history().ok_or_else(Failure::halted)?;
     let newest = ask::query(handle, |node| node.header().height.0).await?;
     history.catch_up(newest).await;
-    elsewhere(move || {
+    spawn_blocking(move || {
         let page = history.activity(after, PAGE_EVENTS)?;
         let events = page.events.into_iter().map(ActivityEvent::of).collect();
         Ok(ActivityView { events, height: page.height, newest })

@@ -202,8 +202,8 @@ impl Phase {
 
 fn is_validator(node: &Node) -> bool {
     let own = node.address().peer;
-    match node.state().council() {
-        Some(council) => council.has(&own),
+    match node.state().reconfiguration() {
+        Some(reconfiguration) => reconfiguration.has(&own),
         None => node.genesis().validators.iter().any(|card| card.address.peer == own),
     }
 }

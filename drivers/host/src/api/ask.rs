@@ -1,9 +1,9 @@
 //! Queries the node, which runs on its own thread, through runtime-independent futures.
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{Command, CommandId, Refusal};
-use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{LightNode, Node, NotTaken};
+use bitcraps_protocol::event::{Command, CommandError, CommandId};
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{LightNode, Node, SubmitError};
 use bytes::Bytes;
 use futures_channel::oneshot;
 
@@ -40,11 +40,11 @@ pub(crate) async fn blocks(handle: &Handle, from: Height) -> Result<Vec<(Height,
 /// Requests a proof from a light node's neighbours.
 pub(crate) fn prove(
     handle: &Handle,
-    subject: Subject,
+    query: Query,
 ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
     let (reply, result) = callback();
     // Sent before the future is polled, so that several requests can be in flight.
-    handle.prove(subject, reply);
+    handle.prove(query, reply);
     async { result.await?.map_err(Failure::from) }
 }
 
@@ -54,14 +54,17 @@ pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandI
 }
 
 /// Like [`submit`], but returns the exact reason for a refusal.
-pub(super) async fn try_submit(handle: &Handle, command: Command) -> Result<CommandId, NotTaken> {
+pub(super) async fn try_submit(
+    handle: &Handle,
+    command: Command,
+) -> Result<CommandId, SubmitError> {
     let (reply, result) = callback();
     if handle.status().light {
         handle.submit_light(command, reply);
     } else {
-        handle.submit(command, |answer| reply(answer.map_err(NotTaken::Refused)));
+        handle.submit(command, |answer| reply(answer.map_err(SubmitError::Refused)));
     }
-    result.await.unwrap_or(Err(NotTaken::Refused(Refusal::Halted)))
+    result.await.unwrap_or(Err(SubmitError::Refused(CommandError::Halted)))
 }
 
 /// Returns a callback and a future of its argument, which fails if the callback is dropped.

@@ -21,13 +21,13 @@ pub(super) async fn list(handle: &Handle) -> Result<Vec<GameSummary>, Failure> {
         set.indexes().filter_map(|index| set.peer(index)).collect()
     };
     let validators = ask::query_light(handle, validators).await?;
-    proved::games(|subject| ask::prove(handle, subject), own, validators).await
+    proved::games(|query| ask::prove(handle, query), own, validators).await
 }
 
 /// `GET /v1/games/{host}`
 pub(super) async fn find(handle: &Handle, host: PeerId) -> Result<GameView, Failure> {
     if handle.status().light {
-        return proved::game(|subject| ask::prove(handle, subject), host).await;
+        return proved::game(|query| ask::prove(handle, query), host).await;
     }
     let find = move |node: &Node| bitcraps_api::game(node.state(), host, node.header().time);
     ask::query(handle, find).await?

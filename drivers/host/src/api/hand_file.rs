@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::Epoch;
 use bytes::Bytes;
 
 use super::answer::{FailureBody, json_line};
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::{Code, Failure, HandLine, Hands, ask};
 use crate::runtime::Handle;
 
@@ -31,7 +31,8 @@ impl HandFile {
     pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, Failure> {
         let find = ask::query(handle, move |node| {
             let is_known = table > TableId(0) && table < node.state().meta().next_table;
-            let is_hosted = node.state().council().is_some_and(|it| it.rules >= rules::HOSTED);
+            let is_hosted =
+                node.state().reconfiguration().is_some_and(|it| it.rules >= rules::HOSTED);
             (is_known, node.header().height, is_hosted.then(|| node.genesis().clone()))
         });
         let (is_known, end, genesis) = find.await?;
@@ -87,7 +88,7 @@ impl HandFile {
             }
             Ok((Some(hands), height, lines))
         };
-        (self.hands, self.height, self.lines) = elsewhere(apply).await?;
+        (self.hands, self.height, self.lines) = spawn_blocking(apply).await?;
         Ok(())
     }
 }

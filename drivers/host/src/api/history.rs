@@ -5,7 +5,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::history::{self, EntryKind, Owner, Page, Scope};
 use serde::{Deserialize, Serialize};
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::{Code, Failure, ask, peer};
 use crate::runtime::Handle;
 
@@ -246,7 +246,7 @@ pub(super) async fn page(
     let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;
-    elsewhere(move || {
+    spawn_blocking(move || {
         let player = query.player.unwrap_or(own);
         let (owner, table) = match (cursor.bank, query.table) {
             (false, table) => (Owner::Account(player), table),
@@ -280,7 +280,7 @@ pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<History
     let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;
-    elsewhere(move || {
+    spawn_blocking(move || {
         let player = query.player.unwrap_or(own);
         let scope = Scope {
             owner: Owner::Account(player),

@@ -20,7 +20,7 @@ use bitcraps_protocol::wire::{List, Text};
 use bitcraps_store::files;
 use serde::{Deserialize, Serialize};
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::{Code, Failure, InvitationRequest, ask};
 use crate::net::tcp::{TRANSPORT, peer_of, public_address};
 use crate::runtime::Handle;
@@ -89,7 +89,8 @@ impl Inviter {
         let bits = routed.invitation.ticket.work_bits;
         let mut payment = None;
         if chips > 0 {
-            let voucher = elsewhere(move || make_voucher(bits, chips).map_err(internal)).await?;
+            let voucher =
+                spawn_blocking(move || make_voucher(bits, chips).map_err(internal)).await?;
             let to = voucher.address();
             routed.invitation.ticket.voucher = Some(voucher);
             record(&self.record, &routed).map_err(internal)?;
@@ -161,12 +162,12 @@ fn routes(handle: &Handle, validators: &[Vec<Endpoint>]) -> Routes {
     let Some(own) = handle.gateways().keys() else { return Routes::default() };
     let keys = |endpoints: &Vec<Endpoint>| {
         let link = endpoints.iter().find_map(IrohEndpoint::from_endpoint)?.key;
-        let door =
+        let page_key =
             endpoints.iter().filter_map(PageEndpoint::from_endpoint).find_map(|it| match it {
                 PageEndpoint::Door { key, .. } => Some(key),
                 PageEndpoint::Local(_) => None,
             });
-        Some(NodeKeys { link, door })
+        Some(NodeKeys { link, door: page_key })
     };
     let nodes = [own].into_iter().chain(validators.iter().filter_map(keys)).take(TICKET_NODES);
     let gateways = handle.gateways().with_tokens().into_iter().take(TICKET_GATEWAYS);

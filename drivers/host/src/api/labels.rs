@@ -102,7 +102,7 @@ impl Labeller {
         let Route::ByName(route, who) = route else { return Ok(route) };
         let player = match *route {
             Route::Seat(id, _) | Route::Receipt(id, ..) if self.is_light => {
-                let prove = |subject| ask::prove(&self.handle, subject);
+                let prove = |query| ask::prove(&self.handle, query);
                 let players: Vec<_> = players(&proved::table_entry(prove, id).await?.1).collect();
                 self.fetch(&players).await;
                 self.cached().resolve(&who)?
@@ -150,7 +150,7 @@ impl Labeller {
         let due: Vec<PeerId> = peers.iter().copied().filter(is_due).collect();
         for batch in due.chunks(PROOF_BATCH) {
             let request = |peer: &PeerId| {
-                (*peer, proved::name(|subject| ask::prove(&self.handle, subject), *peer))
+                (*peer, proved::name(|query| ask::prove(&self.handle, query), *peer))
             };
             for (peer, response) in batch.iter().map(request).collect::<Vec<_>>() {
                 let name = response.await.ok();

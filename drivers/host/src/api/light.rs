@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::node::Node;
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::labels::Labeller;
 use super::{
     AccountView, ChatView, Code, Failure, HeaderView, HostedSummary, HostedTable, OperationRequest,
@@ -20,7 +20,7 @@ use super::{
 use crate::runtime::Handle;
 
 pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Failure> {
-    proved::account(|subject| ask::prove(handle, subject), id).await
+    proved::account(|query| ask::prove(handle, query), id).await
 }
 
 /// Returns the latest height, and the account of `peer` at that height if it exists. A light node
@@ -33,20 +33,20 @@ pub(crate) async fn latest_account(
         let find = move |node: &Node| (node.header().height, node.state().account(&peer));
         return ask::query(handle, find).await;
     }
-    let (header, account) = proved::balance(|subject| ask::prove(handle, subject), peer).await?;
+    let (header, account) = proved::balance(|query| ask::prove(handle, query), peer).await?;
     Ok((header.height, account))
 }
 
 /// Fetches the open tables, with a proof for each.
 pub(super) async fn tables(handle: &Handle) -> Result<Vec<HostedSummary>, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
-    proved::hosted_tables(|subject| ask::prove(handle, subject), insecure_dealer).await
+    proved::hosted_tables(|query| ask::prove(handle, query), insecure_dealer).await
 }
 
 /// Fetches this player's result of a settled roll, if a neighbour can prove it.
 pub(super) async fn rolled(handle: &Handle, table: TableId, round: Round) -> Option<RolledView> {
     let player = handle.status().peer;
-    proved::rolled(|subject| ask::prove(handle, subject), table, round, player).await.ok()
+    proved::rolled(|query| ask::prove(handle, query), table, round, player).await.ok()
 }
 
 /// Resolves odds without their flat bet against the table's bets.
@@ -55,7 +55,7 @@ pub(super) async fn with_odds_named(
     table: TableId,
     operation: OperationRequest,
 ) -> Result<OperationRequest, Failure> {
-    let (_, entry) = proved::table_entry(|subject| ask::prove(handle, subject), table).await?;
+    let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), table).await?;
     operation.with_odds_named(&entry.table, Player(handle.status().peer.0))
 }
 
@@ -63,7 +63,7 @@ pub(super) async fn with_odds_named(
 /// would drop the message silently.
 pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<ChatView, Failure> {
     if let Room::Table(table) = room {
-        let (_, entry) = proved::table_entry(|subject| ask::prove(handle, subject), table).await?;
+        let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), table).await?;
         proved::may_speak(&entry, handle.status().peer)?;
     }
     let id = ask::submit(handle, Command::Say { room, words }).await?;
@@ -73,7 +73,7 @@ pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<Cha
 /// Fetches a proved table with its seats and bets.
 pub(super) async fn table(handle: &Handle, id: TableId) -> Result<HostedTable, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
-    let (_, entry) = proved::table_entry(|subject| ask::prove(handle, subject), id).await?;
+    let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), id).await?;
     Ok(HostedTable::of(id, &entry, insecure_dealer))
 }
 
@@ -86,11 +86,11 @@ pub(super) async fn seat(
 ) -> Result<PlayerView, Failure> {
     let status = handle.status();
     let (player, insecure_dealer) = (player.unwrap_or(status.peer), status.insecure_dealer);
-    let prove = |subject| ask::prove(handle, subject);
+    let prove = |query| ask::prove(handle, query);
     let (sight, last) = proved::seat(prove, id, player, insecure_dealer).await?;
     let sight = sight.with_clock(crate::sys::clock::unix_ms());
     let labels = labeller.at_table(id, &sight.entry).await?;
-    let mut view = elsewhere(move || Ok(sight.view(last))).await?;
+    let mut view = spawn_blocking(move || Ok(sight.view(last))).await?;
     view.labels = labels;
     Ok(view)
 }
@@ -101,13 +101,13 @@ pub(super) async fn receipt(
     round: Round,
     player: Option<PeerId>,
 ) -> Result<ReceiptView, Failure> {
-    let prove = |subject| ask::prove(handle, subject);
+    let prove = |query| ask::prove(handle, query);
     let (receipt, proven) = proved::receipt(prove, table, round, player).await?;
     Ok(ReceiptView::of(&receipt, &proven))
 }
 
 pub(super) async fn header(handle: &Handle) -> Result<HeaderView, Failure> {
-    proved::header(|subject| ask::prove(handle, subject)).await
+    proved::header(|query| ask::prove(handle, query)).await
 }
 
 /// Returns the error for a request that a light node cannot serve.

@@ -4,10 +4,10 @@ use bitcraps_api::no_receipt;
 use bitcraps_protocol::chain::{Genesis, State, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::receipt::{Material, NoReceipt};
+use bitcraps_protocol::receipt::{BuildReceiptError, Material};
 use bitcraps_store::history::{Coverage, NoBlocks};
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::{Code, Failure, ask};
 use crate::runtime::Handle;
 
@@ -46,12 +46,12 @@ pub(super) async fn find_material(
     let (found, status, genesis, newest) = ask::query(handle, find).await?;
     match (found, status) {
         (Ok(material), _) => return Ok((material, genesis)),
-        (Err(NoReceipt::Unknown), RollStatus::Maybe) => {}
-        (Err(NoReceipt::Unknown), RollStatus::NoTable) => {
+        (Err(BuildReceiptError::Unknown), RollStatus::Maybe) => {}
+        (Err(BuildReceiptError::Unknown), RollStatus::NoTable) => {
             let message = format!("there has never been a table {}", table.0);
             return Err(Failure::new(Code::NotFound, message));
         }
-        (Err(NoReceipt::Unknown), RollStatus::NotYet(next)) => {
+        (Err(BuildReceiptError::Unknown), RollStatus::NotYet(next)) => {
             let (table, round, next) = (table.0, round.0, next.0);
             let message = format!(
                 "roll {round} of table {table} has not been thrown: the next one there is {next}"
@@ -62,7 +62,7 @@ pub(super) async fn find_material(
     }
     let history = handle.history().ok_or_else(Failure::halted)?;
     history.catch_up(newest).await;
-    elsewhere(move || match history.material(table, round)? {
+    spawn_blocking(move || match history.material(table, round)? {
         Ok(material) => Ok((material, genesis)),
         Err(why) => Err(unavailable(table, round, &why, history.facts()?, newest)),
     })

@@ -8,7 +8,7 @@ use bitcraps_api::Names;
 use bitcraps_api::names::Directory;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Chain, Genesis};
-use bitcraps_protocol::event::{Command, Label, Position, Refusal};
+use bitcraps_protocol::event::{Command, CommandError, Label, Position};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::MEMBERS;
@@ -17,7 +17,7 @@ use bitcraps_protocol::wire::Hash;
 use bitcraps_store::journal::{self, Follower};
 use serde::{Deserialize, Serialize};
 
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::invite::Inviter;
 use super::{Answer, Code, Failure, RotationRequest, RotationView, ask};
 use crate::runtime::Handle;
@@ -119,7 +119,7 @@ async fn make(
     changes.with = peers(request.with).await??;
     changes.tickets = inviter.ticket_keys()?;
     let roster = traced_roster(handle, inviter.data_dir()).await?;
-    let (mut view, plan) = elsewhere(move || {
+    let (mut view, plan) = spawn_blocking(move || {
         let plan = roster.plan(&changes);
         Ok((NewKeyView::of(&plan, &Names::of(roster.state())), plan))
     })
@@ -148,15 +148,16 @@ async fn make(
 
 /// The node's roster, completed from the journal if that has all blocks since the genesis.
 async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, Failure> {
-    let current =
-        async || Ok::<_, Failure>(ask::query(handle, Node::roster).await?.map_err(Refusal::from)?);
+    let current = async || {
+        Ok::<_, Failure>(ask::query(handle, Node::roster).await?.map_err(CommandError::from)?)
+    };
     let mut roster = current().await?;
     if roster.is_traced() {
         return Ok(roster);
     }
     let genesis = ask::query(handle, |node| node.genesis().clone()).await?;
     let directory = journal::directory(data_dir);
-    let sponsors = elsewhere(move || index_journal(&directory, &genesis)).await?;
+    let sponsors = spawn_blocking(move || index_journal(&directory, &genesis)).await?;
     roster = current().await?;
     roster.trace(&index_blocks(handle, sponsors, roster.height()).await?);
     Ok(roster)

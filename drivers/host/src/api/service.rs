@@ -26,7 +26,7 @@ use serde::de::DeserializeOwned;
 use self::spending::parse_transaction;
 use super::answer::{Answer, Body, FailureBody, Lines, json};
 use super::application::Application;
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::group_link::GroupLink;
 use super::group_terms::{GroupRenewal, Renewals};
 use super::guest::Guest;
@@ -288,7 +288,9 @@ impl Service {
             Route::Supply => {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
                 let (height, state) = ask::query(handle, latest).await?;
-                Answer::of(&elsewhere(move || Ok(super::EscrowedSupply::at(height, &state))).await?)
+                Answer::of(
+                    &spawn_blocking(move || Ok(super::EscrowedSupply::at(height, &state))).await?,
+                )
             }
             Route::Account(id) => {
                 let find = move |node: &Node| super::account(node.state(), &id);
@@ -300,7 +302,7 @@ impl Service {
             Route::Table(id) => Answer::of(&self.table(id).await?),
             Route::Odds(id) => {
                 let (rules, odds) = (self.table(id).await?.table.rules, self.odds.clone());
-                Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
+                Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => {
                 let find = move |node: &Node| {
@@ -310,7 +312,7 @@ impl Service {
                 let player = sight.player;
                 let labels = self.labeller.at_table(id, &sight.entry).await?;
                 let view = move || Ok(sight.view(thrown.map(|it| seat::result(it, player))));
-                let mut view = elsewhere(view).await?;
+                let mut view = spawn_blocking(view).await?;
                 view.labels = labels;
                 Answer::of(&view)
             }
@@ -319,7 +321,7 @@ impl Service {
             }
             Route::Receipt(table, round, player) => {
                 let material = super::receipt::find_material(handle, table, round).await?;
-                Answer::of(&elsewhere(move || super::receipt(material, player)).await?)
+                Answer::of(&spawn_blocking(move || super::receipt(material, player)).await?)
             }
             Route::Games => Answer::of(&super::games::list(handle).await?),
             Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
@@ -333,7 +335,7 @@ impl Service {
                 let records = ask::blocks(handle, from).await?;
                 // Queried after the blocks, so that their dice keys are all known.
                 let frame = ask::query(handle, super::blocks_frame).await?;
-                Answer::of(&elsewhere(move || super::blocks(frame, records)).await?)
+                Answer::of(&spawn_blocking(move || super::blocks(frame, records)).await?)
             }
             Route::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
             Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
@@ -393,7 +395,7 @@ impl Service {
             Route::Odds(id) => {
                 let (rules, odds) =
                     (light::table(handle, id).await?.table.rules, self.odds.clone());
-                Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
+                Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => {
                 Answer::of(&light::seat(handle, &self.labeller, id, player).await?)
@@ -563,7 +565,7 @@ impl Service {
             Some((node.rolls().thrown(table, round).ok()?, player, balance.0))
         };
         let (thrown, player, balance) = ask::query(&self.handle, find).await.ok()??;
-        elsewhere(move || Ok(seat::rolled(thrown, player, balance))).await.ok()
+        spawn_blocking(move || Ok(seat::rolled(thrown, player, balance))).await.ok()
     }
 }
 

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::answer::json;
-use super::elsewhere::elsewhere;
+use super::blocking::spawn_blocking;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::labels::Labeller;
 use super::{Code, Failure, StatusView, TableSummary};
@@ -205,7 +205,7 @@ impl EventStream {
     /// Replays a batch of the blocks before `until`.
     async fn replay_batch(&mut self, history: StdArc<History>, until: ChainPosition) {
         let (past, from) = (self.past.take(), self.position.height);
-        let read = elsewhere(move || {
+        let read = spawn_blocking(move || {
             lower_thread_priority();
             let page = read_page(&history, past, from, until);
             if matches!(&page, Ok((_, page, true)) if page.is_empty()) || page.is_err() {

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::event::{Command, Refusal};
+use bitcraps_protocol::event::{Command, CommandError};
 use futures_channel::oneshot;
 
 use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
@@ -208,7 +208,7 @@ impl Worker {
             Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
             Job::BeforeCancel(reply) => drop(reply.send(self.keys.before_cancel())),
             Job::Submit { deadline, reply, .. } if deadline < Instant::now() => {
-                drop(reply.send(Err(Refusal::MempoolFull.into())));
+                drop(reply.send(Err(CommandError::MempoolFull.into())));
             }
             Job::Submit { key: Some(request), prepared, reply, .. } => {
                 for answered in self.in_flight.drain(..) {

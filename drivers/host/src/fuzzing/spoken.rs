@@ -1,6 +1,6 @@
 //! The fuzz target `spoken`: bets, amounts and ratios as people type them.
 
-use bitcraps_protocol::craps::spoken::{self, Misread, Typed};
+use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
 use bitcraps_protocol::craps::{Bet, Chips};
 
 use super::assert_printable;
@@ -59,7 +59,7 @@ fn check_stake(text: &str) {
     }
 }
 
-fn accepted<T>(result: Result<T, Misread>) -> Option<T> {
+fn accepted<T>(result: Result<T, ParseError>) -> Option<T> {
     result.inspect_err(|error| assert_printable(&error.to_string())).ok()
 }
 

@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::{Epoch, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode};
+use bitcraps_protocol::wire::{ArmorError, Hash, List, Text, armor, encode};
 
 use super::assert_printable;
 
@@ -31,7 +31,7 @@ pub fn ticket(bytes: &[u8]) {
     let text = armor(prefix, &content[..content.len().min(CONTENT_BYTES)]);
     let invitation = match text.parse::<Invitation>() {
         Ok(invitation) => invitation,
-        Err(error) => return assert_eq!(error, BadText::Content, "{text}"),
+        Err(error) => return assert_eq!(error, ArmorError::Content, "{text}"),
     };
     let group = text.parse::<GroupTicket>().ok();
     assert_eq!(group.is_some(), prefix == "ticket3", "{text}");
@@ -46,7 +46,7 @@ pub fn ticket(bytes: &[u8]) {
         assert_eq!(pasted.parse().as_ref(), Ok(&invitation), "{pasted:?}");
     }
     let characters = start.len();
-    assert_eq!(start.parse::<Invitation>(), Err(BadText::Incomplete { characters }), "{start}");
+    assert_eq!(start.parse::<Invitation>(), Err(ArmorError::Incomplete { characters }), "{start}");
     assert!(text[..text.len() - 1].parse::<Invitation>().is_err(), "{text} may be cut off");
     check(&invitation.ticket);
 }

@@ -130,7 +130,7 @@ impl GroupClaim {
     async fn game(&self) -> Result<(Header, Option<Game>), Failure> {
         let (handle, host) = (&self.handle, self.pass.host);
         if handle.status().light {
-            return proved::game_entry(|subject| ask::prove(handle, subject), host).await;
+            return proved::game_entry(|query| ask::prove(handle, query), host).await;
         }
         let read = move |node: &Node| (*node.header(), node.state().game(&host).cloned());
         ask::query(handle, read).await

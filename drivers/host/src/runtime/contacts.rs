@@ -7,7 +7,7 @@ use std::time::Duration;
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::event::{CloseReason, Endpoint, Fault};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{Standing, Status};
+use bitcraps_protocol::node::{Status, ValidatorReport};
 
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
@@ -94,7 +94,7 @@ pub struct Away {
 }
 
 impl<'a> Roster<'a> {
-    pub(crate) fn of(status: &Status, standing: &'a Standing) -> Self {
+    pub(crate) fn of(status: &Status, standing: &'a ValidatorReport) -> Self {
         let is_caught_up = unix_ms().saturating_sub(status.time.as_millis()) < CAUGHT_UP_MS;
         let inactive = standing.inactive.iter().copied();
         Self {

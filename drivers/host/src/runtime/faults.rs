@@ -10,7 +10,7 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use crate::runtime::machine::Machine;
-use crate::runtime::trail::StateFile;
+use crate::runtime::state_file::StateFile;
 use crate::sys::clock::unix_ms;
 
 /// The penalties file and its dirty flag.

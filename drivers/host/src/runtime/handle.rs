@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::ValidatorCard;
-use bitcraps_protocol::event::{Command, CommandId, Event, Notice, Refusal};
-use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken, Standing, Status};
+use bitcraps_protocol::event::{Command, CommandError, CommandId, Event, Notice};
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{LightNode, Node, QueryError, Status, SubmitError, ValidatorReport};
 use bitcraps_store::history::History;
 use bytes::Bytes;
 
@@ -71,7 +71,7 @@ impl Handle {
     pub fn submit(
         &self,
         command: Command,
-        reply: impl FnOnce(Result<CommandId, Refusal>) + Send + 'static,
+        reply: impl FnOnce(Result<CommandId, CommandError>) + Send + 'static,
     ) {
         self.request(Input::Submit(Box::new(command), Box::new(reply)));
     }
@@ -81,19 +81,19 @@ impl Handle {
     pub fn submit_light(
         &self,
         command: Command,
-        reply: impl FnOnce(Result<CommandId, NotTaken>) + Send + 'static,
+        reply: impl FnOnce(Result<CommandId, SubmitError>) + Send + 'static,
     ) {
         self.request(Input::SubmitLight(Box::new(command), Box::new(reply)));
     }
 
     /// Calls `question` with the node. Light nodes only.
-    pub fn query_light(&self, question: impl FnOnce(&LightNode) + Send + 'static) {
-        self.request(Input::QueryLight(Box::new(question)));
+    pub fn query_light(&self, query: impl FnOnce(&LightNode) + Send + 'static) {
+        self.request(Input::QueryLight(Box::new(query)));
     }
 
     /// Calls `question` with the node. Full nodes only.
-    pub fn query(&self, question: impl FnOnce(&Node) + Send + 'static) {
-        self.request(Input::Query(Box::new(question)));
+    pub fn query(&self, query: impl FnOnce(&Node) + Send + 'static) {
+        self.request(Input::Query(Box::new(query)));
     }
 
     /// Reads up to [`PAGE_BLOCKS`] records of final blocks, starting with the first at or above
@@ -110,10 +110,10 @@ impl Handle {
     /// state itself.
     pub fn prove(
         &self,
-        subject: Subject,
-        reply: impl FnOnce(Result<Proven, NoProof>) + Send + 'static,
+        query: Query,
+        reply: impl FnOnce(Result<Proven, QueryError>) + Send + 'static,
     ) {
-        self.request(Input::Prove(subject, Box::new(reply)));
+        self.request(Input::Prove(query, Box::new(reply)));
     }
 
     /// Requests a snapshot of the state after the next final block. [`status`](Self::status) shows
@@ -135,7 +135,7 @@ impl Handle {
 
     /// Returns the validators' standing, published with the status. A light node knows only their
     /// keys.
-    pub fn standing(&self) -> Arc<Standing> {
+    pub fn standing(&self) -> Arc<ValidatorReport> {
         self.status.standing()
     }
 

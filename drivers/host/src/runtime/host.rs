@@ -8,7 +8,7 @@ use std::thread::{self, JoinHandle};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{
-    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup, Status,
+    self, JournalState, LightNode, LightSetup, Node, Relay, RelaySetup, Setup, Status,
 };
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::history::Indexer;
@@ -22,8 +22,8 @@ use crate::runtime::inbox::Inbox;
 use crate::runtime::machine::Machine;
 use crate::runtime::old_branch;
 use crate::runtime::run::Loop;
+use crate::runtime::state_file::StateFile;
 use crate::runtime::status::StatusCell;
-use crate::runtime::trail::StateFile;
 use crate::sys::clock::Clock;
 use crate::sys::sync::Arc;
 
@@ -235,18 +235,18 @@ fn load_full(options: Options, clock: &Clock) -> Result<(Machine, Recovery), Sta
     let origin = Origin { network: genesis.network(), peer: keypair.peer() };
     let directory = journal::directory(&data_dir);
     let mut recovery = Recovery::open(&directory, origin)?.keeping(history.blocks());
-    let past = match (recovery.opened().journal_lost, accept_lost_journal) {
-        (false, false) => Past::Known,
-        (false, true) => Past::Accepted,
-        (true, false) => Past::Lost,
-        (true, true) => Past::Overridden,
+    let journal_state = match (recovery.opened().journal_lost, accept_lost_journal) {
+        (false, false) => JournalState::Known,
+        (false, true) => JournalState::Accepted,
+        (true, false) => JournalState::Lost,
+        (true, true) => JournalState::Overridden,
     };
     let (seed, begins, keys) = (draw_seed()?, recovery.begins(), DataDir::new(&data_dir).keys()?);
-    let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
+    let setup = Setup { genesis, keypair, proof, seed, config, past: journal_state, begins, keys };
     let node = Node::new(setup, clock.now(), recovery.by_ref());
     // If the journal is damaged, that is why the node refuses it: report the damage first.
     let recovery = recovery.verified()?;
-    let mut node = node.map_err(|CannotStart(reason)| {
+    let mut node = node.map_err(|node::StartError(reason)| {
         StartError::Refused(format!("{reason}; run: bitcraps store check"))
     })?;
     node.begin_with_newest_rules();

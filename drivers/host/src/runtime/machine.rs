@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::event::{Endpoint, Event};
-use bitcraps_protocol::light::Subject;
+use bitcraps_protocol::light::Query;
 use bitcraps_protocol::node::{
-    LightNode, LightOutput, NoProof, Node, QuestionId, Relay, Standing, Status,
+    LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status, ValidatorReport,
 };
 use bitcraps_protocol::time::Time;
-use bitcraps_protocol::wire::Malformed;
+use bitcraps_protocol::wire::DecodeError;
 use bitcraps_store::role::Role;
 
 /// The state machine that the loop drives.
@@ -40,15 +40,16 @@ impl Machine {
     }
 
     /// Returns the validators' standing. A light node knows only their keys.
-    pub(crate) fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> ValidatorReport {
         match self {
             Self::Full(node) => node.standing(),
             Self::Light(node) => {
-                let (set, mut standing) = (node.follower().validators(), Standing::default());
+                let (set, mut standing) =
+                    (node.follower().validators(), ValidatorReport::default());
                 standing.validators = set.indexes().filter_map(|index| set.peer(index)).collect();
                 standing
             }
-            Self::Relay(_) => Standing::default(),
+            Self::Relay(_) => ValidatorReport::default(),
         }
     }
 
@@ -108,7 +109,7 @@ impl Machine {
         now: Time,
         faults: &[u8],
         elapsed: Duration,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), DecodeError> {
         match self {
             Self::Full(node) => node.recall_faults(now, faults, elapsed),
             Self::Light(node) => node.recall_faults(now, faults, elapsed),
@@ -132,15 +133,11 @@ impl Machine {
     }
 
     /// Requests a proof from peers. Returns `None` for a full node, which needs none.
-    pub(crate) fn ask(
-        &mut self,
-        now: Time,
-        subject: Subject,
-    ) -> Option<Result<QuestionId, NoProof>> {
+    pub(crate) fn ask(&mut self, now: Time, query: Query) -> Option<Result<RequestId, QueryError>> {
         match self {
             Self::Full(_) => None,
-            Self::Light(node) => Some(node.ask(now, subject)),
-            Self::Relay(_) => Some(Err(NoProof::NoNeighbour)),
+            Self::Light(node) => Some(node.ask(now, query)),
+            Self::Relay(_) => Some(Err(QueryError::NoNeighbour)),
         }
     }
 }

@@ -21,11 +21,11 @@ mod models;
 pub mod old_branch;
 mod run;
 mod services;
+mod state_file;
 mod status;
 mod supply;
 #[cfg(test)]
 mod tests;
-mod trail;
 mod workers;
 
 pub use contacts::{Away, Unreachable};

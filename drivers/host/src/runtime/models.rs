@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkKind};
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
-use bitcraps_protocol::node::{Node, Setup, Standing, Status};
+use bitcraps_protocol::node::{Node, Setup, Status, ValidatorReport};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 use bytes::Bytes;
@@ -169,8 +169,8 @@ fn requests_to_a_dropped_inbox_do_not_hang() {
         let shared = inbox.shared();
         let asker = thread::spawn(move || {
             let answered = Arc::new(Credit::default());
-            let question = Dropped(answered.clone());
-            drop(shared.request(Input::Query(Box::new(move |_| drop(question)))));
+            let query = Dropped(answered.clone());
+            drop(shared.request(Input::Query(Box::new(move |_| drop(query)))));
             // The closure is eventually dropped, whether or not it was called.
             answered.wait();
         });
@@ -198,14 +198,14 @@ fn final_status_is_never_lost() {
     };
     at(0);
     explore(Bug::FinalStatusLost, move || {
-        let cell = Arc::new(StatusCell::new(at(0), Standing::default()));
+        let cell = Arc::new(StatusCell::new(at(0), ValidatorReport::default()));
         let reading = cell.clone();
         let reader = thread::spawn(move || {
             let first = reading.read();
             assert!(first.height <= reading.read().height, "a status of the past came back");
         });
-        cell.try_publish(at(1), Standing::default());
-        cell.publish_now(at(2), Standing::default());
+        cell.try_publish(at(1), ValidatorReport::default());
+        cell.publish_now(at(2), ValidatorReport::default());
         reader.join().unwrap();
         assert_eq!(cell.read().height.0, 2);
     });

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use bitcraps_protocol::node::{Standing, Status};
+use bitcraps_protocol::node::{Status, ValidatorReport};
 
 use crate::sys::sync::{Arc, Bug, Mutex, has, lock};
 
@@ -15,7 +15,7 @@ pub(crate) struct StatusCell {
     pub(crate) heartbeat: Heartbeat,
 }
 
-type Published = (Arc<Status>, Arc<Standing>);
+type Published = (Arc<Status>, Arc<ValidatorReport>);
 
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
@@ -41,7 +41,7 @@ impl Heartbeat {
 }
 
 impl StatusCell {
-    pub(crate) fn new(first: Status, standing: Standing) -> Self {
+    pub(crate) fn new(first: Status, standing: ValidatorReport) -> Self {
         let newest = Mutex::new((Arc::new(first), Arc::new(standing)));
         Self { newest, heartbeat: Heartbeat::new() }
     }
@@ -50,7 +50,7 @@ impl StatusCell {
         lock(&self.newest).0.clone()
     }
 
-    pub(crate) fn standing(&self) -> Arc<Standing> {
+    pub(crate) fn standing(&self) -> Arc<ValidatorReport> {
         lock(&self.newest).1.clone()
     }
 
@@ -60,7 +60,7 @@ impl StatusCell {
     }
 
     /// Publishes a status. Returns `false` if a reader holds the lock; retry later.
-    pub(crate) fn try_publish(&self, status: Status, standing: Standing) -> bool {
+    pub(crate) fn try_publish(&self, status: Status, standing: ValidatorReport) -> bool {
         let (failures, last_failure) =
             (standing.build_failures, standing.last_build_failure.clone());
         let status = (Arc::new(status), Arc::new(standing));
@@ -76,7 +76,7 @@ impl StatusCell {
 
     /// Publishes a status that must not be late, such as the last. Waits for a reader, which takes
     /// only an instant.
-    pub(crate) fn publish_now(&self, status: Status, standing: Standing) {
+    pub(crate) fn publish_now(&self, status: Status, standing: ValidatorReport) {
         let mut newest = lock(&self.newest);
         if !has(Bug::FinalStatusLost) || Arc::get_mut(&mut newest.0).is_some() {
             *newest = (Arc::new(status), Arc::new(standing));

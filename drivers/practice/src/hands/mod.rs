@@ -13,7 +13,7 @@ use std::io::{self, BufRead, Write};
 use bitcraps_api::house::{BadField, House, parse};
 use bitcraps_api::saved_text::{Piece, Values};
 use bitcraps_protocol::chain::TableId;
-use bitcraps_protocol::craps::hand::{Action, BadAction, Hand, Step};
+use bitcraps_protocol::craps::hand::{Action, ActionError, Hand, Step};
 use bitcraps_protocol::craps::{Chips, Dice, Round, Rules};
 use serde::{Deserialize, Serialize};
 
@@ -271,7 +271,7 @@ impl Script<'_> {
                 return Err(bad(&at(action, "player"), reason).into());
             }
             // Validate with placeholder odds, since the real ones depend on the table's bets.
-            if let Err(BadAction { index: action, field, reason }) = typed.outline().check() {
+            if let Err(ActionError { index: action, field, reason }) = typed.outline().check() {
                 self.hand = None;
                 return Err(bad(&at(action, field), reason.into()).into());
             }
@@ -281,9 +281,9 @@ impl Script<'_> {
             };
             let step = match typed.at(hand) {
                 Ok(step) => step,
-                Err((action, misread)) => {
+                Err((action, error)) => {
                     self.hand = None;
-                    return Err(bad(&at(action, "bet"), misread.to_string()).into());
+                    return Err(bad(&at(action, "bet"), error.to_string()).into());
                 }
             };
             let result = hand.step(&step).expect("its actions were checked above");

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use bitcraps_protocol::craps::hand::{Action, Hand, Name, Op, Step};
-use bitcraps_protocol::craps::spoken::{self, Misread, Typed};
-use bitcraps_protocol::craps::{Bet, Chips, Dice, NotDice};
+use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
+use bitcraps_protocol::craps::{Bet, Chips, Dice, DiceError};
 use serde::de::{Error, IntoDeserializer as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
@@ -57,7 +57,7 @@ impl TypedStep {
     }
 
     /// Resolves the step against `hand`, or returns the index and error of the ambiguous action.
-    pub(super) fn at(&self, hand: &Hand) -> Result<Step, (usize, Misread)> {
+    pub(super) fn at(&self, hand: &Hand) -> Result<Step, (usize, ParseError)> {
         let mut step = Step { actions: Vec::with_capacity(self.actions.len()), dice: None };
         for (index, typed) in self.actions.iter().enumerate() {
             let bet = match &typed.bet {
@@ -71,7 +71,7 @@ impl TypedStep {
                         Op::Bet => odds.to_make(table, player),
                         _ => odds.that_are_up(table, player),
                     };
-                    Some(odds.map_err(|misread| (index, misread))?)
+                    Some(odds.map_err(|error| (index, error))?)
                 }
             };
             step.actions.push(typed.with(bet));
@@ -132,7 +132,7 @@ pub(super) fn dice<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<
         let face = |index: usize| faces.get(index).and_then(|face| u8::try_from(*face).ok());
         let faces = (faces.len() == 2).then(|| (face(0).unwrap_or(0), face(1).unwrap_or(0)));
         let dice = faces.and_then(|(first, second)| Dice::new(first, second));
-        dice.map(Some).ok_or_else(|| E::custom(NotDice))
+        dice.map(Some).ok_or_else(|| E::custom(DiceError))
     }
 
     deserializer.deserialize_any(Faces)

@@ -41,14 +41,14 @@ pub fn parse_with_point(text: &str, point: Option<Number>) -> Result<Vec<(Typed,
         return each(&words[..at], &words[at + 1..]);
     }
     let stake = spoken::stake(text)
-        .or_else(|misread| amount_first(text).or_else(|| amount_after_for(&lower)).ok_or(misread));
-    let (typed, amount) = stake.map_err(|misread| misread.to_string())?;
-    Ok(vec![(typed, spoken::some(amount).map_err(|misread| misread.to_string())?)])
+        .or_else(|error| amount_first(text).or_else(|| amount_after_for(&lower)).ok_or(error));
+    let (typed, amount) = stake.map_err(|error| error.to_string())?;
+    Ok(vec![(typed, spoken::some(amount).map_err(|error| error.to_string())?)])
 }
 
 /// Parses a positive number of chips.
 pub(super) fn amount(text: &str) -> Result<Chips, String> {
-    spoken::chips(text).and_then(spoken::some).map_err(|misread| format!("{text:?}: {misread}"))
+    spoken::chips(text).and_then(spoken::some).map_err(|error| format!("{text:?}: {error}"))
 }
 
 /// Divides a total among place bets: six chips on the 6 and the 8 for every five on the others.
@@ -125,7 +125,7 @@ fn each(before: &[&str], after: &[&str]) -> Result<Vec<(Typed, Chips)>, String> 
             }
         };
         let text = text.trim();
-        let bet = spoken::whole_bet(text).map_err(|misread| format!("{text:?}: {misread}"))?;
+        let bet = spoken::whole_bet(text).map_err(|error| format!("{text:?}: {error}"))?;
         if bets.contains(&(Typed::Bet(bet), stake)) {
             return Err(format!("{bet} is named twice: name each bet once"));
         }

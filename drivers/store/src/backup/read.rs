@@ -7,7 +7,7 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::node::CannotStart;
+use bitcraps_protocol::node::StartError;
 use bitcraps_protocol::wire::Hash;
 
 use super::file::{GENESIS, RECORD, Reader};
@@ -91,7 +91,7 @@ pub(super) fn replay(
     }
     let node = journal::start(&genesis, records.by_ref().inspect(visit));
     let newest = records.finish()?;
-    let node = node.map_err(|CannotStart(reason)| refused(reason))?;
+    let node = node.map_err(|StartError(reason)| refused(reason))?;
     let status = node.status();
     if status.height < newest {
         return Err(refused(format!("it only reaches height {}", status.height)));

@@ -168,7 +168,7 @@ impl<'t> BatchWriter<'t> {
         let Executed { decided, body, effects, rules } = executed;
         let header = &decided.block.header;
         let at = Stamp { height: header.height.0, time: header.time.as_millis() };
-        let is_hosted = state.council().is_some_and(|it| it.rules >= rules::HOSTED);
+        let is_hosted = state.reconfiguration().is_some_and(|it| it.rules >= rules::HOSTED);
         let (mut at_tables, mut log) = (Vec::new(), Vec::new());
         let settlements = effects.settled.iter().zip(&effects.settlements);
         for (index, ((id, ..), (settlement, bank))) in settlements.enumerate() {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Position;
-use bitcraps_protocol::receipt::{Material, NoReceipt, Rolls};
+use bitcraps_protocol::receipt::{BuildReceiptError, Material, Rolls};
 use bitcraps_protocol::wire::List;
 use redb::{ReadableTable as _, TableError};
 
@@ -27,7 +27,7 @@ pub enum NoBlocks {
     /// The roll's block, at this height, was pruned.
     Removed(u64),
     /// The blocks are available but do not prove the roll.
-    Unproved(NoReceipt),
+    Unproved(BuildReceiptError),
     /// Executing the blocks timed out.
     TooSlow,
 }
@@ -53,7 +53,7 @@ impl History {
         let validators = List::new(validators).expect("as many as the genesis lists");
         let mut rolls = Rolls::new(validators);
         let until = Instant::now() + PROOF_TIMEOUT;
-        let mut why = NoReceipt::Unknown;
+        let mut why = BuildReceiptError::Unknown;
         while let Some(next) = replay.next_unchecked()? {
             match next {
                 Next::State { slot, .. } if slot.height.0 >= height && rolls.is_empty() => {
@@ -76,7 +76,9 @@ impl History {
                     rolls.note(header, &decided.block.body, finalization, replay.state());
                     match rolls.material(table, round) {
                         Ok(material) => return Ok(Ok(material)),
-                        Err(none @ (NoReceipt::Unsettled | NoReceipt::Unsigned)) => why = none,
+                        Err(
+                            none @ (BuildReceiptError::Unsettled | BuildReceiptError::Unsigned),
+                        ) => why = none,
                         Err(none) => return Ok(Err(NoBlocks::Unproved(none))),
                     }
                 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height};
-use bitcraps_protocol::chain::{Body, Effects, Genesis, Invalid, Replica, Slot, State, TableId};
+use bitcraps_protocol::chain::{BlockError, Body, Effects, Genesis, Replica, Slot, State, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::{Label, Position, Record};
@@ -206,6 +206,6 @@ fn find_state(directory: &Path, position: Position) -> Result<Found, HistoryErro
     Ok(Found::NotYet)
 }
 
-fn invalid(height: Height, why: &Invalid) -> HistoryError {
+fn invalid(height: Height, why: &BlockError) -> HistoryError {
     HistoryError::Journal(format!("block {height} in the journal is invalid: {why}"))
 }

@@ -6,7 +6,7 @@ use std::fs;
 
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
-    Invalid, Operation, Replica, TableAction, TableId, Transaction, ValidatorCard, rules,
+    BlockError, Operation, Replica, TableAction, TableId, Transaction, ValidatorCard, rules,
 };
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
@@ -30,7 +30,7 @@ const TABLE: TableId = TableId(1);
 /// Snapshots are this many blocks apart, so that a test sees many.
 const INTERVAL: u64 = 64;
 
-struct World {
+struct HistoryFixture {
     directory: tempfile::TempDir,
     genesis: Genesis,
     /// The first one is the validator, which owns the table.
@@ -43,7 +43,7 @@ struct World {
     rolls: Vec<(Round, u64)>,
 }
 
-impl World {
+impl HistoryFixture {
     fn new() -> Self {
         Self::called("history")
     }
@@ -64,9 +64,9 @@ impl World {
         node.begin_with_rules(version);
         let (nonces, rng) = (BTreeMap::new(), Rng::new([9; 32]));
         let (now, rolls) = (Time::ZERO, Vec::new());
-        let mut world = Self { directory, genesis, keys, nonces, node, journal, now, rng, rolls };
-        world.until(|node| node.state().meta().dice_key.is_some());
-        world
+        let mut fixture = Self { directory, genesis, keys, nonces, node, journal, now, rng, rolls };
+        fixture.until(|node| node.state().meta().dice_key.is_some());
+        fixture
     }
 
     /// Stops the node, and starts it from its journal.
@@ -274,23 +274,23 @@ fn all(history: &History, owner: Owner) -> Page {
 
 #[test]
 fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_files() {
-    let mut world = World::new();
-    world.open_table();
-    let mut keeper = world.keep();
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    let mut keeper = fixture.keep();
     for _ in 0..4 {
-        world.play(60);
-        world.adds_up(&keeper.history());
+        fixture.play(60);
+        fixture.adds_up(&keeper.history());
         drop(keeper);
         // Blocks added while indexing is stopped are indexed after the next start.
-        world.play(5);
-        world = world.restart(None);
-        keeper = world.keep();
-        world.adds_up(&keeper.history());
+        fixture.play(5);
+        fixture = fixture.restart(None);
+        keeper = fixture.keep();
+        fixture.adds_up(&keeper.history());
     }
     let history = keeper.history();
     let facts = history.facts().unwrap().unwrap();
     assert_eq!((facts.begins, facts.fetched), (0, false));
-    let player = Owner::Account(world.keys[1].peer());
+    let player = Owner::Account(fixture.keys[1].peer());
     let (page, bank) = (all(&history, player), all(&history, Owner::Bank(1)));
     assert!(page.sessions.len() > 3, "players come and go");
     for session in &page.sessions {
@@ -302,10 +302,10 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
     drop((keeper, history));
 
     // The blocks alone give the same result, whether the file is missing, damaged or foreign.
-    let path = world.directory.path().join(store::FILE);
+    let path = fixture.directory.path().join(store::FILE);
     let damages: [&dyn Fn(); 3] =
         [&|| fs::remove_file(&path).unwrap(), &|| fs::write(&path, [7; 9000]).unwrap(), &|| {
-            let other = World::called("other");
+            let other = HistoryFixture::called("other");
             let keeper = other.keep();
             wait(&keeper.history(), other.node.header().height.0);
             drop(keeper);
@@ -313,66 +313,66 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
         }];
     for damage in damages {
         damage();
-        let keeper = world.keep();
-        world.adds_up(&keeper.history());
+        let keeper = fixture.keep();
+        fixture.adds_up(&keeper.history());
         assert_eq!(all(&keeper.history(), player).entries, page.entries);
         assert_eq!(all(&keeper.history(), Owner::Bank(1)).entries, bank.entries);
     }
-    assert!(world.directory.path().join(store::DAMAGED_FILE).is_file());
+    assert!(fixture.directory.path().join(store::DAMAGED_FILE).is_file());
 }
 
 #[test]
 fn index_of_a_discarded_branch_is_rebuilt() {
     let indexed = |seed: u8, rolls: usize| {
-        let mut world = World::new();
-        world.rng = Rng::new([seed; 32]);
-        world.open_table();
-        world.play(rolls);
-        world.adds_up(&world.keep().history());
-        world
+        let mut fixture = HistoryFixture::new();
+        fixture.rng = Rng::new([seed; 32]);
+        fixture.open_table();
+        fixture.play(rolls);
+        fixture.adds_up(&fixture.keep().history());
+        fixture
     };
-    let file = |world: &World| world.directory.path().join(store::FILE);
-    let world = indexed(1, 4);
+    let file = |fixture: &HistoryFixture| fixture.directory.path().join(store::FILE);
+    let fixture = indexed(1, 4);
     // Another branch that is longer or shorter, and this branch, each also as 0.3.0 indexed it.
     for (seed, rolls, has_hashes, rebuilds) in
         [(2, 8, true, 1), (2, 2, true, 1), (2, 2, false, 1), (1, 8, true, 0), (1, 2, false, 0)]
     {
         let other = indexed(seed, rolls);
-        fs::copy(file(&other), file(&world)).unwrap();
+        fs::copy(file(&other), file(&fixture)).unwrap();
         if !has_hashes {
-            let database = redb::Database::open(file(&world)).unwrap();
+            let database = redb::Database::open(file(&fixture)).unwrap();
             let writing = database.begin_write().unwrap();
             assert!(writing.delete_table(store::BLOCKS).unwrap());
             writing.commit().unwrap();
         }
-        let indexer = world.keep();
+        let indexer = fixture.keep();
         let history = indexer.history();
-        history.wait_for(world.node.header().height.0);
+        history.wait_for(fixture.node.header().height.0);
         assert_eq!(history.store.rebuilds(), rebuilds, "{seed} {rolls} {has_hashes}");
         let is_ahead = seed == 1 && rolls > 4;
-        if is_ahead { &other } else { &world }.adds_up(&history);
+        if is_ahead { &other } else { &fixture }.adds_up(&history);
     }
 }
 
 #[test]
 fn counted_play_survives_a_rebuild_without_the_pruned_blocks() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(30);
-    world = world.restart(Some(INTERVAL));
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
-    world.play(80);
-    world.adds_up(&keeper.history());
-    let (player, mut played) = (world.keys[1].peer(), Played::with_stakes(0));
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(30);
+    fixture = fixture.restart(Some(INTERVAL));
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
+    fixture.play(80);
+    fixture.adds_up(&keeper.history());
+    let (player, mut played) = (fixture.keys[1].peer(), Played::with_stakes(0));
     keeper.history().follow_play(player, TABLE.0, 0, &mut played).unwrap();
     assert!(!played.has_gap);
     drop(keeper);
 
-    fs::write(world.directory.path().join(store::FILE), [7; 9000]).unwrap();
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
-    assert_eq!(fs::read(world.directory.path().join(store::DAMAGED_FILE)).unwrap(), [7; 9000]);
+    fs::write(fixture.directory.path().join(store::FILE), [7; 9000]).unwrap();
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
+    assert_eq!(fs::read(fixture.directory.path().join(store::DAMAGED_FILE)).unwrap(), [7; 9000]);
     for mut again in [played, Played::resume(played.height, played.change)] {
         keeper.history().follow_play(player, TABLE.0, 0, &mut again).unwrap();
         assert_eq!((again.change, again.has_gap), (played.change, false));
@@ -384,10 +384,10 @@ fn counted_play_survives_a_rebuild_without_the_pruned_blocks() {
 
 #[test]
 fn a_wrong_state_root_is_found_after_any_number_of_unchecked_blocks() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(2);
-    let mut follower = Follower::new(&journal::directory(world.directory.path()), Position(0));
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(2);
+    let mut follower = Follower::new(&journal::directory(fixture.directory.path()), Position(0));
     let mut blocks = Vec::new();
     while let Some((_, record)) = follower.next().unwrap() {
         if let Ok(JournalEntry::Decided(decided)) = JournalEntry::from_bytes(&record.bytes) {
@@ -397,30 +397,30 @@ fn a_wrong_state_root_is_found_after_any_number_of_unchecked_blocks() {
     let last = blocks.pop().unwrap();
     let mut wrong = last.header;
     wrong.commitments.state.0[0] ^= 1;
-    for (header, verdict) in [(last.header, Ok(())), (wrong, Err(Invalid::WrongCommitments))] {
-        let mut replica = Replica::new(&world.genesis);
+    for (header, verdict) in [(last.header, Ok(())), (wrong, Err(BlockError::WrongCommitments))] {
+        let mut replica = Replica::new(&fixture.genesis);
         let genesis_root = replica.state().root();
-        assert_eq!(replica.execute(&header, &last.body), Err(Invalid::UnknownParent));
+        assert_eq!(replica.execute(&header, &last.body), Err(BlockError::UnknownParent));
         for block in &blocks {
             replica.execute(&block.header, &block.body).unwrap();
         }
-        assert_eq!(replica.execute(&header, &[0; 5]), Err(Invalid::WrongBody));
+        assert_eq!(replica.execute(&header, &[0; 5]), Err(BlockError::WrongBody));
         replica.execute(&header, &last.body).unwrap();
         assert_eq!(replica.state().root(), genesis_root, "nothing was hashed");
         assert_eq!(replica.check_root(), verdict);
-        assert_eq!(replica.state().root(), world.node.state().root());
+        assert_eq!(replica.state().root(), fixture.node.state().root());
     }
 }
 
 #[test]
 fn pages_match_the_filtered_full_history() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(40);
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(40);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
     let history = keeper.history();
-    let owner = Owner::Account(world.keys[2].peer());
+    let owner = Owner::Account(fixture.keys[2].peer());
     let whole = all(&history, owner).entries;
     let middle = whole[whole.len() / 2].time;
     for (table, last, since) in [
@@ -455,14 +455,14 @@ fn pages_match_the_filtered_full_history() {
 
 #[test]
 fn pruned_blocks_are_reported_missing_and_carried_in() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(30);
-    world = world.restart(Some(INTERVAL));
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
-    world.play(80);
-    world.adds_up(&keeper.history());
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(30);
+    fixture = fixture.restart(Some(INTERVAL));
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
+    fixture.play(80);
+    fixture.adds_up(&keeper.history());
     let history = keeper.history();
     let facts = history.facts().unwrap().unwrap();
     assert_eq!(facts.begins, 0, "what was read before it was removed stays");
@@ -472,39 +472,39 @@ fn pruned_blocks_are_reported_missing_and_carried_in() {
     assert!(matches!(removed, NoBlocks::Removed(_)), "{removed:?}");
     drop((history, keeper));
 
-    fs::remove_file(world.directory.path().join(store::FILE)).unwrap();
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
+    fs::remove_file(fixture.directory.path().join(store::FILE)).unwrap();
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
     let history = keeper.history();
     let facts = history.facts().unwrap().unwrap();
     assert!(facts.begins > 0 && !facts.fetched);
-    let page = all(&history, Owner::Account(world.keys[1].peer()));
+    let page = all(&history, Owner::Account(fixture.keys[1].peer()));
     let missing = Some((1, facts.begins));
     assert_eq!(page.entries[0].what, EntryKind::Carried { missing });
     let unknown = history.material(TABLE, first).unwrap().unwrap_err();
     assert!(matches!(unknown, NoBlocks::NoRoll { newest: Some(_) }), "{unknown:?}");
     // A gap from losing the file and pruning while indexing is stopped is carried in, too.
     drop((history, keeper));
-    world.play(120);
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
+    fixture.play(120);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
 }
 
 #[test]
 fn every_roll_in_retained_blocks_has_a_receipt() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(50);
-    world = world.restart(None);
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(50);
+    fixture = fixture.restart(None);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
     let history = keeper.history();
-    assert!(world.node.rolls().len() < world.rolls.len(), "the node has forgotten some");
-    for (round, _) in &world.rolls {
+    assert!(fixture.node.rolls().len() < fixture.rolls.len(), "the node has forgotten some");
+    for (round, _) in &fixture.rolls {
         let material = history.material(TABLE, *round).unwrap().unwrap();
         let receipt = material.receipt(None).unwrap();
         let asked = Asked { table: Some(TABLE), round: Some(*round), player: None };
-        let proven = receipt.verify(Trust::Genesis(&world.genesis), &asked).end;
+        let proven = receipt.verify(Trust::Genesis(&fixture.genesis), &asked).end;
         assert!(proven.is_ok(), "{round:?}: {proven:?}");
     }
     let none = history.material(TABLE, Round(9999)).unwrap().unwrap_err();
@@ -514,23 +514,23 @@ fn every_roll_in_retained_blocks_has_a_receipt() {
 #[test]
 fn history_accounts_for_every_movement_of_a_hosted_game() {
     use ActivityKind::*;
-    let mut world = World::with_rules("night", rules::HOSTED);
-    assert_eq!(world.node.state().rules(), rules::HOSTED);
-    world.open_table();
-    let peers: Vec<PeerId> = world.keys.iter().map(Keypair::peer).collect();
+    let mut fixture = HistoryFixture::with_rules("night", rules::HOSTED);
+    assert_eq!(fixture.node.state().rules(), rules::HOSTED);
+    fixture.open_table();
+    let peers: Vec<PeerId> = fixture.keys.iter().map(Keypair::peer).collect();
     let (host, table, link) = (peers[0], TABLE, Keypair::from_seed([99; 32]));
-    let act = |world: &mut World, player: usize, operation: Operation| {
-        assert!(world.submit(player, operation.clone()), "{operation:?}");
-        world.calm();
+    let act = |fixture: &mut HistoryFixture, player: usize, operation: Operation| {
+        assert!(fixture.submit(player, operation.clone()), "{operation:?}");
+        fixture.calm();
     };
     let invite = |needs_approval| {
         let (key, buy_in, expires) = (link.peer(), Chips(100), BlockTime(2 * START));
         GameOperation::Invite(InvitationTerms { key, buy_in, places: 3, expires, needs_approval })
     };
-    let network = world.genesis.network();
+    let network = fixture.genesis.network();
     let claim =
         |player: usize| GameOperation::Claim(Claim::sign(&link, network, host, peers[player]));
-    let grant = GameOperation::Grant { player: address(&world.keys[1]), amount: Chips(40) };
+    let grant = GameOperation::Grant { player: address(&fixture.keys[1]), amount: Chips(40) };
     for (player, operation) in [
         (0, GameOperation::StartNight { table, buy_in: Chips(100) }),
         (0, invite(false)),
@@ -542,35 +542,35 @@ fn history_accounts_for_every_movement_of_a_hosted_game() {
         (0, grant),
         (0, GameOperation::Revoke),
     ] {
-        act(&mut world, player, operation.into());
+        act(&mut fixture, player, operation.into());
     }
-    let bet = |world: &mut World, player, bet, amount| {
-        let round = world.node.state().table(table).unwrap().table.round();
-        act(world, player, Operation::Bet { table, round, bet, amount: Chips(amount) });
+    let bet = |fixture: &mut HistoryFixture, player, bet, amount| {
+        let round = fixture.node.state().table(table).unwrap().table.round();
+        act(fixture, player, Operation::Bet { table, round, bet, amount: Chips(amount) });
     };
     for player in 0..3 {
-        act(&mut world, player, Operation::Sit { table });
+        act(&mut fixture, player, Operation::Sit { table });
     }
-    while world.node.state().table(table).unwrap().table.point().is_none() {
-        bet(&mut world, 0, Bet::Pass, 10);
-        world.roll();
+    while fixture.node.state().table(table).unwrap().table.point().is_none() {
+        bet(&mut fixture, 0, Bet::Pass, 10);
+        fixture.roll();
     }
-    let round = world.node.state().table(table).unwrap().table.round().0;
+    let round = fixture.node.state().table(table).unwrap().table.round().0;
     for player in 0..3 {
-        bet(&mut world, player, Bet::Field, 5 + player as u64);
+        bet(&mut fixture, player, Bet::Field, 5 + player as u64);
     }
     let action = TableAction::Remove { player: peers[1] };
-    act(&mut world, 0, Operation::Manage { table, action });
+    act(&mut fixture, 0, Operation::Manage { table, action });
     // It returns the sender's own field bet. The pass bet plays out, and its settlement closes.
-    act(&mut world, 0, Operation::CloseTable { table });
-    world.until(|node| node.state().table(table).is_none());
+    act(&mut fixture, 0, Operation::CloseTable { table });
+    fixture.until(|node| node.state().table(table).is_none());
     // An empty table closes within the transaction.
-    world.open_table();
-    act(&mut world, 0, Operation::CloseTable { table: TableId(2) });
+    fixture.open_table();
+    act(&mut fixture, 0, Operation::CloseTable { table: TableId(2) });
 
-    let keeper = world.keep();
+    let keeper = fixture.keep();
     let history = keeper.history();
-    world.adds_up(&history);
+    fixture.adds_up(&history);
     for table in [1, 2] {
         assert_eq!(all(&history, Owner::Bank(table)).book.unwrap().balance, Chips::ZERO);
     }
@@ -625,14 +625,14 @@ const PAGE_BYTES: usize = 4096;
 
 #[test]
 fn any_damaged_page_is_rebuilt_at_the_next_start() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(3);
-    let keeper = world.keep();
-    world.adds_up(&keeper.history());
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(3);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
     let entries = all(&keeper.history(), Owner::Bank(1)).entries;
     drop(keeper);
-    let path = world.directory.path().join(store::FILE);
+    let path = fixture.directory.path().join(store::FILE);
     let intact = fs::read(&path).unwrap();
     let damages: [fn(&mut [u8]); 2] = [|page| page.fill(0), |page| page[40] ^= 1];
     let mut rebuilds = 0;
@@ -640,8 +640,8 @@ fn any_damaged_page_is_rebuilt_at_the_next_start() {
         let mut file = intact.clone();
         damage(&mut file[at..][..PAGE_BYTES]);
         fs::write(&path, file).unwrap();
-        let keeper = world.keep();
-        world.adds_up(&keeper.history());
+        let keeper = fixture.keep();
+        fixture.adds_up(&keeper.history());
         assert_eq!(all(&keeper.history(), Owner::Bank(1)).entries, entries, "byte {at}");
         rebuilds += keeper.history().store.rebuilds();
     }
@@ -650,13 +650,13 @@ fn any_damaged_page_is_rebuilt_at_the_next_start() {
 
 #[test]
 fn damage_that_a_query_meets_is_rebuilt_each_time() {
-    let mut world = World::new();
-    world.open_table();
-    world.play(3);
-    let keeper = world.keep();
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(3);
+    let keeper = fixture.keep();
     let history = keeper.history();
     for round in 1..=2 {
-        world.adds_up(&history);
+        fixture.adds_up(&history);
         // The reply shows that the thread has seen the end of the journal.
         for _ in 0..2 {
             let (reply, mut done) = oneshot::channel();
@@ -675,5 +675,5 @@ fn damage_that_a_query_meets_is_rebuilt_each_time() {
             thread::sleep(FAST_POLL);
         }
     }
-    world.adds_up(&history);
+    fixture.adds_up(&history);
 }

@@ -11,7 +11,7 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::node::{CannotStart, Node, Setup};
+use bitcraps_protocol::node::{Node, Setup, StartError};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
@@ -23,7 +23,7 @@ pub fn replay(genesis: &Genesis, mut recovery: Recovery) -> Result<(), JournalEr
     let mut unreadable = None;
     let records = (recovery.begins().0..).zip(recovery.by_ref()).filter(|(position, record)| {
         let entry = Entry::from_bytes(&record.bytes).inspect_err(|malformed| {
-            unreadable.get_or_insert(CannotStart(format!("record {position} is {malformed}")));
+            unreadable.get_or_insert(StartError(format!("record {position} is {malformed}")));
         });
         entry.is_ok_and(|entry| entry.proves_itself())
     });
@@ -49,7 +49,7 @@ pub(crate) fn obstacle(
     }
 }
 
-pub(crate) fn refusal(directory: &Path, reason: CannotStart) -> JournalError {
+pub(crate) fn refusal(directory: &Path, reason: StartError) -> JournalError {
     JournalError::io(directory, "start from")(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn refusal(directory: &Path, reason: CannotStart) -> JournalError {
 pub(crate) fn start(
     genesis: &Genesis,
     records: impl Iterator<Item = Record>,
-) -> Result<Node, CannotStart> {
+) -> Result<Node, StartError> {
     let Hash(seed) = Hash::of_bytes("bitcraps 2026 observer", &genesis.network().0);
     let setup = Setup::new(genesis.clone(), Keypair::from_seed(seed), ProofOfWork(0), [0; 32]);
     Node::new(setup, Time::ZERO, records)

@@ -137,7 +137,7 @@ async fn a_prometheus_sees_four_nodes_and_what_happens_to_them() {
 
     let host = &cluster.members[0];
     let table = host.open_table(1000).await;
-    host.carry_out(OperationRequest::Sit { table }).await;
+    host.execute(OperationRequest::Sit { table }).await;
     for (member, place) in cluster.members.iter().zip(&places) {
         let made = format!("bitcraps_backup_timestamp_seconds{{instance=\"{place}\"}}");
         tokio::task::block_in_place(|| prometheus.answers(&[made]));
@@ -146,7 +146,7 @@ async fn a_prometheus_sees_four_nodes_and_what_happens_to_them() {
     let round = host.client.table(table).await.unwrap().round;
     // The house throws if the shooter takes too long.
     let bet = OperationRequest::Bet { table, round, bet: "pass".into(), amount: 5 };
-    host.carry_out(bet).await;
+    host.execute(bet).await;
 
     let alerts = tokio::task::block_in_place(|| {
         prometheus.answers(&dashboard());

@@ -54,12 +54,12 @@ impl Node {
         std::fs::read_to_string(self.data_dir.join("api.token")).unwrap()
     }
 
-    pub(crate) async fn carry_out(&self, operation: OperationRequest) -> TransactionView {
-        timeout(TIMEOUT, self.client.carry_out(operation, |_| {})).await.unwrap().unwrap()
+    pub(crate) async fn execute(&self, operation: OperationRequest) -> TransactionView {
+        timeout(TIMEOUT, self.client.execute(operation, |_| {})).await.unwrap().unwrap()
     }
 
     async fn refusal(&self, operation: OperationRequest) -> (Code, String) {
-        match timeout(TIMEOUT, self.client.carry_out(operation, |_| {})).await.unwrap() {
+        match timeout(TIMEOUT, self.client.execute(operation, |_| {})).await.unwrap() {
             Err(ClientError::Refused(failure)) => (failure.code, failure.message),
             other => panic!("not refused: {other:?}"),
         }
@@ -71,7 +71,7 @@ impl Node {
 
     pub(crate) async fn open_table_with(&self, rules: Option<Box<Rules>>) -> u32 {
         let open = OperationRequest::OpenTable { name: "home".into(), rules, bank: 10_000 };
-        match self.carry_out(open).await.state {
+        match self.execute(open).await.state {
             TransactionState::Final { table: Some(table), .. } => table,
             state => panic!("no table: {state:?}"),
         }
@@ -97,12 +97,12 @@ async fn a_player_sits_bets_rolls_and_stands_through_the_api() {
     assert_eq!(status.address, node.address.to_string());
     assert_eq!((status.validator, status.validators, status.quorum), (Some(0), 1, 1));
     let table = node.open_table().await;
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let mut events = node.client.events().await.unwrap();
     let round = node.client.table(table).await.unwrap().round;
     let bet = OperationRequest::Bet { table, round, bet: "pass".into(), amount: 10 };
-    node.carry_out(bet).await;
-    let rolled = node.carry_out(OperationRequest::Roll { table, round }).await;
+    node.execute(bet).await;
+    let rolled = node.execute(OperationRequest::Roll { table, round }).await;
     let TransactionState::Final { dice: Some(dice), .. } = rolled.state else {
         panic!("no dice: {rolled:?}")
     };
@@ -116,7 +116,7 @@ async fn a_player_sits_bets_rolls_and_stands_through_the_api() {
     assert_eq!(settled.await.unwrap(), (table, round, dice));
     let view = node.client.table(table).await.unwrap();
     assert_eq!((view.round, view.history), (round + 1, vec![dice]));
-    node.carry_out(OperationRequest::Stand { table }).await;
+    node.execute(OperationRequest::Stand { table }).await;
     node.is_well().await;
     assert_eq!(node.running.stop().await, Exit::Stopped);
 }
@@ -130,7 +130,7 @@ async fn what_the_chain_would_not_accept_is_refused_in_words() {
         |round, bet: &str, amount| OperationRequest::Bet { table, round, bet: bet.into(), amount };
     let refused = Code::Refused;
     assert_eq!(node.refusal(bet(round, "pass", 10)).await.0, refused, "not seated");
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let before = node.client.supply().await.unwrap();
     assert_eq!(node.refusal(bet(round + 1, "pass", 10)).await.0, refused, "wrong round");
     assert_eq!(node.refusal(bet(round, "pass", 2_000_000)).await.0, refused, "above the balance");

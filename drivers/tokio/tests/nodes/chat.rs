@@ -112,7 +112,7 @@ async fn a_table_is_heard_along_the_line_and_whoever_is_gone_is_reported() {
     let mut cluster = line_of_three().await;
     let table = cluster.members[0].open_table(10_000).await;
     cluster.spread().await;
-    cluster.members[2].carry_out(OperationRequest::Sit { table }).await;
+    cluster.members[2].execute(OperationRequest::Sit { table }).await;
     cluster.level().await;
     let number = table.to_string();
     answer(&cluster.members[2].data_dir, &["chat", &number, "hard", "eight"]).await;

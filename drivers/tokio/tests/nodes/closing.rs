@@ -16,16 +16,16 @@ async fn table_closed_behind_a_point_accounts_for_every_chip() {
     let (client, home) = (&node.client, &node.data_dir);
     let table = node.open_table_with(Some(Box::new(Rules::default()))).await;
     until("the table is hosted", async || client.hosted_table(table).await.unwrap().hosting).await;
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let bet = async |bet: &str, amount| {
         let round = client.table(table).await.unwrap().round;
-        node.carry_out(OperationRequest::Bet { table, round, bet: bet.into(), amount }).await;
+        node.execute(OperationRequest::Bet { table, round, bet: bet.into(), amount }).await;
         round
     };
     while client.table(table).await.unwrap().point.is_none() {
         bet("dont_pass", 5).await;
         let round = bet("pass", 10).await;
-        node.carry_out(OperationRequest::Roll { table, round }).await;
+        node.execute(OperationRequest::Roll { table, round }).await;
     }
     bet("odds:dont_pass", 30).await;
     bet("hard:8", 2).await;

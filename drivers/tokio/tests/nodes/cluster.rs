@@ -259,12 +259,12 @@ impl Member {
     /// Carries out what must succeed. A restarted node may use a nonce that a transaction from
     /// before still waits with elsewhere: whichever comes later has failed for good, and is tried
     /// again.
-    pub(crate) async fn carry_out(&self, operation: OperationRequest) -> TransactionView {
+    pub(crate) async fn execute(&self, operation: OperationRequest) -> TransactionView {
         let last_words = Mutex::new(String::new());
         let say = |words: String| *last_words.lock().unwrap() = words;
-        let carried_out = async {
+        let executed = async {
             loop {
-                match self.client.carry_out(operation.clone(), |why| say(why.to_owned())).await {
+                match self.client.execute(operation.clone(), |why| say(why.to_owned())).await {
                     Ok(done) => return done,
                     Err(ClientError::Refused(failure)) if failure.code == Code::Failed => {
                         say(failure.message);
@@ -273,7 +273,7 @@ impl Member {
                 }
             }
         };
-        let done = timeout(TIMEOUT, carried_out).await;
+        let done = timeout(TIMEOUT, executed).await;
         done.unwrap_or_else(|_| panic!("{}: {operation:?}: {last_words:?}", self.name))
     }
 
@@ -292,7 +292,7 @@ impl Member {
     async fn open_table_with(&self, rules: Rules, bank: u64) -> u32 {
         let name = "kitchen".to_owned();
         let open = OperationRequest::OpenTable { name, rules: Some(Box::new(rules)), bank };
-        match self.carry_out(open).await.state {
+        match self.execute(open).await.state {
             TransactionState::Final { table: Some(table), .. } => table,
             state => panic!("no table: {state:?}"),
         }
@@ -300,7 +300,7 @@ impl Member {
 
     /// Pays one chip to `to`, which takes a quorum.
     pub(crate) async fn pay(&self, to: &str) {
-        self.carry_out(OperationRequest::Transfer { to: to.to_owned(), amount: 1 }).await;
+        self.execute(OperationRequest::Transfer { to: to.to_owned(), amount: 1 }).await;
     }
 
     pub(crate) async fn address(&self) -> String {

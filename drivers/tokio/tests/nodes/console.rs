@@ -91,11 +91,11 @@ async fn bots_wait_for_a_person_and_everybody_has_a_name() {
     })
     .await;
     let bet = OperationRequest::Bet { table: 1, round: 1, bet: "pass".into(), amount: 5 };
-    anna.client.carry_out(bet, |_| {}).await.unwrap();
+    anna.client.execute(bet, |_| {}).await.unwrap();
     // The bot keeps the dice once she has had them.
     let pass = OperationRequest::PassDice { table: 1, round: 1 };
     for operation in [pass, OperationRequest::Ready { table: 1, round: 1 }] {
-        anna.client.carry_out(operation, |_| {}).await.unwrap();
+        anna.client.execute(operation, |_| {}).await.unwrap();
     }
     until("the bot rolls and bets again", async || {
         let table = table().await;
@@ -132,7 +132,7 @@ async fn game_continues_after_ctrl_z_and_bg_and_the_console_after_fg() {
     terminal.press(&["clear; bg", "Enter", "echo $((6 * 7))nd line", "Enter"]).await;
     terminal.wait_for("42nd line").await;
     let client = Client::new(&home);
-    let pause = client.carry_out(OperationRequest::Pause { table: 1 }, |_| {});
+    let pause = client.execute(OperationRequest::Pause { table: 1 }, |_| {});
     timeout(TIMEOUT, pause).await.expect("the job is suspended").unwrap();
 
     terminal.press(&["clear; echo $((6 * 9))th line; fg", "Enter"]).await;

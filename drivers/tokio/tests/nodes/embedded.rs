@@ -47,7 +47,7 @@ async fn the_types_of_requests_and_answers_come_with_the_client() {
     let node = start(&single_validator(directory.path())).await;
     let open = OperationRequest::OpenTable { name: "den".into(), rules: None, bank: 5_000 };
     let client = Client::new(node.data_dir());
-    let opened: TransactionView = client.carry_out(open, |_| {}).await.unwrap();
+    let opened: TransactionView = client.execute(open, |_| {}).await.unwrap();
     assert!(matches!(opened.state, TransactionState::Final { table: Some(1), .. }), "{opened:?}");
     assert_eq!(node.stop().await, Exit::Stopped);
 }

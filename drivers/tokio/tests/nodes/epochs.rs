@@ -130,7 +130,7 @@ async fn game_in_epoch_1() -> (Cluster, Bot) {
     let table = cluster.members[0].open_table(100_000).await;
     cluster.spread().await;
     let player = &cluster.members[7];
-    player.carry_out(OperationRequest::Sit { table }).await;
+    player.execute(OperationRequest::Sit { table }).await;
     let bot = Bot::at(Client::new(&player.data_dir), table);
     bot.rolls(2).await;
 
@@ -199,7 +199,7 @@ async fn no_payment_is_lost_when_validators_die_at_random_while_they_change() {
             while !has_begun.load(Ordering::Relaxed) {
                 let began = Instant::now();
                 let payment = OperationRequest::Transfer { to: to.clone(), amount: 1 };
-                payer.carry_out(payment, |_| {}).await.unwrap();
+                payer.execute(payment, |_| {}).await.unwrap();
                 waits.push(began.elapsed());
             }
             waits
@@ -233,7 +233,7 @@ async fn nodes_of_the_first_release_are_exchanged_one_by_one_and_one_is_left_beh
     let others = |index| (0..4).filter(|other| *other != index).collect();
     let mut cluster = Cluster::made_of(&vec![released.clone(); 4], others, &[]).await;
     let table = cluster.members[3].open_table(100_000).await;
-    cluster.members[3].carry_out(OperationRequest::Sit { table }).await;
+    cluster.members[3].execute(OperationRequest::Sit { table }).await;
     // Its process stays of the first release, and so does the bot's node.
     let bot = Bot::at(Client::new(&cluster.members[3].data_dir), table);
     bot.rolls(1).await;

@@ -49,8 +49,8 @@ async fn read_on(
 async fn try_roll(client: &Client, table: u32) -> Result<u64, ClientError> {
     let TableView { round, point, .. } = client.table(table).await?;
     let bet = if point.is_none() { "pass" } else { "field" }.into();
-    client.carry_out(OperationRequest::Bet { table, round, bet, amount: 5 }, |_| {}).await?;
-    client.carry_out(OperationRequest::Roll { table, round }, |_| {}).await?;
+    client.execute(OperationRequest::Bet { table, round, bet, amount: 5 }, |_| {}).await?;
+    client.execute(OperationRequest::Roll { table, round }, |_| {}).await?;
     Ok(round)
 }
 
@@ -71,7 +71,7 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
     let node = Node::start().await;
     let rules = Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() };
     let table = node.open_table_with(Some(Box::new(rules))).await;
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let mut rng = crate::kill::seeded();
     let mut whole = node.client.events().await.unwrap();
     let (mut seen, mut last_id) = (Vec::new(), None);
@@ -120,7 +120,7 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
 async fn blocks_and_results_are_told_once_although_the_node_is_killed() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_table(10_000).await;
-    cluster.members[0].carry_out(OperationRequest::Sit { table }).await;
+    cluster.members[0].execute(OperationRequest::Sit { table }).await;
     let (mut seen, mut last_id) = (Vec::new(), Some("0".to_owned()));
     for _ in 0..4 {
         let client = cluster.members[0].client.clone();
@@ -202,7 +202,7 @@ async fn a_stream_begins_with_a_snapshot_and_browsers_read_it() {
 
     // What the snapshot has is not told again, and nothing after it is missing.
     let height = snapshot["status"]["height"].as_u64().unwrap();
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let seen = format!("Accept: text/event-stream\r\nLast-Event-ID: {id}\r\n");
     let answer = raw(&node, "/v1/events?snapshot", &seen, "\"finalized\"").await;
     assert!(!answer.contains("\"snapshot\""), "{answer}");

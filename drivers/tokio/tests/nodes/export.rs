@@ -41,7 +41,7 @@ async fn settled(member: &Member, table: u32) -> TableView {
 
 /// Asks for something that the table may refuse.
 async fn ask(member: &Member, operation: OperationRequest) {
-    match member.client.carry_out(operation.clone(), |_| {}).await {
+    match member.client.execute(operation.clone(), |_| {}).await {
         Ok(_) | Err(ClientError::Refused(_)) => {}
         Err(error) => panic!("{operation:?}: {error}"),
     }
@@ -53,14 +53,13 @@ async fn play(alice: &Member, bert: &Member, cara: &Member) -> u32 {
     rules.vig.when = VigWhen::Upfront;
     let (name, rules) = ("kitchen".to_owned(), Some(Box::new(rules)));
     let other = OperationRequest::OpenTable { name: name.clone(), rules: None, bank: 1 };
-    alice.carry_out(other).await;
+    alice.execute(other).await;
     let open = OperationRequest::OpenTable { name, rules, bank: BANK };
-    let TransactionState::Final { table: Some(table), .. } = alice.carry_out(open).await.state
-    else {
+    let TransactionState::Final { table: Some(table), .. } = alice.execute(open).await.state else {
         panic!("no table");
     };
     for player in [bert, cara] {
-        player.carry_out(OperationRequest::Sit { table }).await;
+        player.execute(OperationRequest::Sit { table }).await;
     }
     let bert_key = bert.client.status().await.unwrap().peer;
     for turn in 0..ROLLS {
@@ -107,7 +106,7 @@ async fn play(alice: &Member, bert: &Member, cara: &Member) -> u32 {
         let shooter = alice.client.table(table).await.unwrap().shooter.unwrap();
         let shooter = if shooter == bert_key { bert } else { cara };
         ask(shooter, bet("pass", 5)).await;
-        shooter.carry_out(OperationRequest::Roll { table, round }).await;
+        shooter.execute(OperationRequest::Roll { table, round }).await;
         // While the dice are in the air, or right after.
         ask(alice, OperationRequest::Fund { table, amount: 7 }).await;
         ask(alice, OperationRequest::Draw { table, amount: 3 }).await;

@@ -27,7 +27,7 @@ async fn new_night(directory: &Path) -> Terminal {
 
 async fn buy_in(host: &Terminal, seed: usize) {
     let grant = OperationRequest::Grant { player: address(seed).to_string(), amount: 7 };
-    host.client.carry_out(grant, |_| {}).await.unwrap();
+    host.client.execute(grant, |_| {}).await.unwrap();
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     // The table's tools need no game.
     assert_refused(home, &["standings"], "no game was found").await;
     assert_eq!(run(home, &["game", "pause"]).await, "paused table 1");
-    host.carry_out(OperationRequest::StartNight { table, buy_in: 500 }).await;
+    host.execute(OperationRequest::StartNight { table, buy_in: 500 }).await;
     assert_refused(home, &["game", "rebuy", &key], "has no account yet").await;
     for _ in 0..2 {
         run(home, &["game", "rebuy", &address, "--idempotency-key", "first"]).await;
@@ -142,7 +142,7 @@ async fn host_manages_a_night_and_the_standings_add_up() {
 
     // The next night starts from zero, and a forgotten member counts for the others.
     let table = host.open_patient_table(1_000).await;
-    host.carry_out(OperationRequest::StartNight { table, buy_in: 500 }).await;
+    host.execute(OperationRequest::StartNight { table, buy_in: 500 }).await;
     // The pass bet may have played out since the removal.
     let bank_net = host.client.game(owner).await.unwrap().overall.bank_net;
     assert!([-5, 0, 5].contains(&(bank_net + i128::from(net))), "{bank_net}, {net}");

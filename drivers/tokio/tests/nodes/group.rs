@@ -84,12 +84,12 @@ async fn one_link_pays_each_player_once_until_it_is_full_or_revoked() {
     // The stored invitation resumes the claim.
     let mut carl = carl.restart(&["node"]).await;
     assert_eq!(carl.next("game").await, json!({"state": "waiting"}));
-    host.carry_out(OperationRequest::Admit { player: player.clone() }).await;
+    host.execute(OperationRequest::Admit { player: player.clone() }).await;
     assert_eq!(carl.next("game").await, joined);
     assert_eq!(Client::new(&carl.home).account(&player).await.unwrap().balance, 100);
     drop(carl);
 
-    host.carry_out(OperationRequest::Revoke {}).await;
+    host.execute(OperationRequest::Revoke {}).await;
     let mut dora = Player::start(cluster.home("dora"), &["join", &link, "--light"]);
     assert_eq!(dora.next("game").await, json!({"state": "revoked"}));
     assert_ne!(invite(&[]).await, link);

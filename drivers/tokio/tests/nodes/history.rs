@@ -21,22 +21,22 @@ fn ask(data_dir: &Path, arguments: &[&str]) -> (String, i32) {
 
 async fn play(client: &Client) {
     until("there is a dice key", async || client.status().await.unwrap().dice.version).await;
-    let carry_out = async |operation| client.carry_out(operation, |_| {}).await.unwrap();
+    let execute = async |operation| client.execute(operation, |_| {}).await.unwrap();
     let open = OperationRequest::OpenTable { name: "=home".into(), rules: None, bank: 10_000 };
-    carry_out(open).await;
-    carry_out(OperationRequest::Sit { table: 1 }).await;
+    execute(open).await;
+    execute(OperationRequest::Sit { table: 1 }).await;
     for round in 1..=ROLLS {
         // The shooter needs a line bet, and this one comes down when the player leaves.
         let is_come_out = client.table(1).await.unwrap().point.is_none();
         for bet in ["field", "dont_pass"].into_iter().take(1 + usize::from(is_come_out)) {
             let bet = OperationRequest::Bet { table: 1, round, bet: bet.into(), amount: 10 };
-            carry_out(bet).await;
+            execute(bet).await;
         }
-        carry_out(OperationRequest::Roll { table: 1, round }).await;
+        execute(OperationRequest::Roll { table: 1, round }).await;
         let settled = async || (client.table(1).await.unwrap().round > round).then_some(());
         until("the roll is settled", settled).await;
     }
-    carry_out(OperationRequest::Stand { table: 1 }).await;
+    execute(OperationRequest::Stand { table: 1 }).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -783,7 +783,7 @@ async fn a_replayed_transaction_moves_its_chips_once() {
     let player = keypair(1);
     let own = address(&player);
     let fund = OperationRequest::Transfer { to: own.to_string(), amount: 100 };
-    member.carry_out(fund).await;
+    member.execute(fund).await;
     let to: Address = other.address().await.parse().unwrap();
     let pay = |nonce, amount| {
         let operation = Operation::Transfer { to, amount: Chips(amount) };

@@ -19,7 +19,7 @@ fn transfer(to: &str, amount: u64) -> OperationRequest {
 }
 
 async fn pay(client: &Client, key: &str, to: &str, amount: u64) -> Result<TransactionView, Code> {
-    keyed(client, key).carry_out(transfer(to, amount), |_| {}).await.map_err(|error| match error {
+    keyed(client, key).execute(transfer(to, amount), |_| {}).await.map_err(|error| match error {
         ClientError::Refused(failure) => failure.code,
         other => panic!("{other}"),
     })
@@ -31,7 +31,7 @@ async fn with_player(program: PathBuf, is_light: bool) -> (Cluster, String, Clie
     let mut cluster =
         Cluster::with_guests(&programs, 1, |index| (0..index).collect(), &[], &[]).await;
     let (player, address) = (cluster.members[1].client.clone(), cluster.members[1].address().await);
-    cluster.members[0].carry_out(transfer(&address, 1000)).await;
+    cluster.members[0].execute(transfer(&address, 1000)).await;
     if is_light {
         cluster.members[1].flags.push("--light".into());
         crash(&mut cluster, 1).await;
@@ -70,7 +70,7 @@ pub(crate) async fn duplicates_pay_once(program: PathBuf) {
         let retrying = player.with_retries(60);
         let (with_keys, without) = tokio::join!(
             join_all(["a", "b", "a", "b", "a"].map(|key| pay(&player, key, &to, 100))),
-            join_all((0..3).map(|_| retrying.carry_out(transfer(&to, 1), |_| {})))
+            join_all((0..3).map(|_| retrying.execute(transfer(&to, 1), |_| {})))
         );
         assert!(without.iter().all(Result::is_ok), "{without:?}");
         assert_eq!(with_keys[..3], with_keys[2..]);
@@ -116,12 +116,7 @@ async fn a_light_node_that_cannot_find_the_outcome_does_not_pay_again() {
     cluster.members[1].pay(&to).await;
     // Neighbours prove transactions of the newest 64 blocks only.
     for _ in 0..64 {
-        cluster.members[0]
-            .client
-            .with_retries(60)
-            .carry_out(transfer(&to, 1), |_| {})
-            .await
-            .unwrap();
+        cluster.members[0].client.with_retries(60).execute(transfer(&to, 1), |_| {}).await.unwrap();
     }
     crash_before_outcome(&mut cluster, 1).await;
     assert_eq!(pay(&player, "a", &to, 100).await, Err(Code::NotFound));
@@ -148,12 +143,11 @@ async fn a_retry_returns_the_same_dice_and_the_same_ticket() {
     let mut cluster = Cluster::start(1).await;
     let node = &cluster.members[0];
     let (table, address) = (node.open_patient_table(1000).await, node.address().await);
-    node.carry_out(OperationRequest::Sit { table }).await;
-    node.carry_out(OperationRequest::Bet { table, round: 1, bet: "pass".into(), amount: 5 }).await;
+    node.execute(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Bet { table, round: 1, bet: "pass".into(), amount: 5 }).await;
     let (client, data_dir) = (keyed(&node.client, "roll"), node.data_dir.clone());
-    let roll = async || {
-        client.carry_out(OperationRequest::Roll { table, round: 1 }, |_| {}).await.unwrap()
-    };
+    let roll =
+        async || client.execute(OperationRequest::Roll { table, round: 1 }, |_| {}).await.unwrap();
     let first = roll().await;
     assert!(matches!(first.state, TransactionState::Final { dice: Some(_), .. }));
     crash_before_outcome(&mut cluster, 0).await;

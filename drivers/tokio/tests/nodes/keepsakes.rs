@@ -69,7 +69,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
         cluster.says(0, &["transfer", &address, "1000"]).await;
     }
     let table = cluster.members[3].open_table(100_000).await;
-    cluster.members[3].carry_out(OperationRequest::Sit { table }).await;
+    cluster.members[3].execute(OperationRequest::Sit { table }).await;
 
     // What the first epoch leaves: two tickets, a receipt, and a backup of a validator that stays.
     let round = cluster.rolls(3, table).await;

@@ -44,7 +44,7 @@ impl Player {
             self.client.table(self.table).await?;
         let table = self.table;
         if !seats.iter().any(|seat| seat.player == own) {
-            return self.carry_out(OperationRequest::Sit { table }).await;
+            return self.execute(OperationRequest::Sit { table }).await;
         }
         if rolling {
             return Ok(());
@@ -53,16 +53,16 @@ impl Player {
             let (bet, amount) = [("pass", 10), ("field", 5), ("place:6", 12), ("any7", 1)]
                 [self.rng.below(4) as usize];
             let bet = bet.to_owned();
-            self.carry_out(OperationRequest::Bet { table, round, bet, amount }).await?;
+            self.execute(OperationRequest::Bet { table, round, bet, amount }).await?;
         }
         if shooter == Some(own) {
-            self.carry_out(OperationRequest::Roll { table, round }).await?;
+            self.execute(OperationRequest::Roll { table, round }).await?;
         }
         Ok(())
     }
 
-    async fn carry_out(&self, operation: OperationRequest) -> Result<(), ClientError> {
-        self.client.carry_out(operation, |_| {}).await.map(drop)
+    async fn execute(&self, operation: OperationRequest) -> Result<(), ClientError> {
+        self.client.execute(operation, |_| {}).await.map(drop)
     }
 }
 
@@ -192,7 +192,7 @@ async fn with_two_of_four_killed_nothing_is_final_until_one_is_back() {
         let rest = until("both wait for the dead", at_rest).await;
         let to = game.addresses[alive[1]].clone();
         let transfer = OperationRequest::Transfer { to, amount: 1 };
-        let waiting = survivors[0].carry_out(transfer, |_| {});
+        let waiting = survivors[0].execute(transfer, |_| {});
         assert!(tokio::time::timeout(STANDSTILL, waiting).await.is_err(), "two of four decided");
         assert_eq!(states(&survivors).await, Some(rest));
         game.cluster.agreement.holds();

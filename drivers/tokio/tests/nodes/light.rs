@@ -151,7 +151,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     let own: StatusView = serde_json::from_str(&to).unwrap();
     assert_eq!(answer(&data_dir, &["balance"]).await.split(',').next(), Some("0 chips"));
     let pay = OperationRequest::Transfer { to: own.address.clone(), amount: 300 };
-    first.carry_out(pay).await;
+    first.execute(pay).await;
     cluster.spread().await;
     let words = answer(&data_dir, &["balance"]).await;
     assert!(words.starts_with("300 chips, proved at block "), "{words}");
@@ -165,10 +165,10 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
 
     // A table, and the receipt of a roll on it.
     let table = first.open_patient_table(20_000).await;
-    first.carry_out(OperationRequest::Sit { table }).await;
+    first.execute(OperationRequest::Sit { table }).await;
     let (round, bet) = (1, "pass".into());
-    first.carry_out(OperationRequest::Bet { table, round, bet, amount: 10 }).await;
-    first.carry_out(OperationRequest::Roll { table, round }).await;
+    first.execute(OperationRequest::Bet { table, round, bet, amount: 10 }).await;
+    first.execute(OperationRequest::Roll { table, round }).await;
     let seen = until("the roll is settled", async || {
         client.table(table).await.ok().filter(|view| view.round > 1)
     })

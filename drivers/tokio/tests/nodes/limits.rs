@@ -71,7 +71,7 @@ pub(crate) async fn overload_has_a_retry_hint(program: PathBuf) {
         "error: the network is busy and nothing was spent: retry in a second\n"
     );
     let retrying = client.with_idempotency_key("k".parse().ok()).with_retries(60);
-    let (paid, ()) = tokio::join!(retrying.carry_out(pay(1000), |_| {}), cluster.restart(1));
+    let (paid, ()) = tokio::join!(retrying.execute(pay(1000), |_| {}), cluster.restart(1));
     paid.unwrap();
     assert_eq!(client.account(&to).await.unwrap().balance, CHIPS + accepted + 1000);
 }

@@ -141,7 +141,7 @@ pub(crate) async fn roll(table: u32, players: &[&Terminal]) -> bool {
         let bet = if point.is_some() { "field" } else { "pass" }.to_owned();
         let bet = OperationRequest::Bet { table, round, bet, amount: 5 };
         for operation in [bet, OperationRequest::Ready { table, round }] {
-            drop(player.client.carry_out(operation, |_| {}).await);
+            drop(player.client.execute(operation, |_| {}).await);
         }
     }
     until("the roll is settled", async || {
@@ -151,9 +151,7 @@ pub(crate) async fn roll(table: u32, players: &[&Terminal]) -> bool {
         }
         for player in players {
             if now.shooter == Some(player.key().await) && !now.rolling {
-                drop(
-                    player.client.carry_out(OperationRequest::Roll { table, round }, |_| {}).await,
-                );
+                drop(player.client.execute(OperationRequest::Roll { table, round }, |_| {}).await);
             }
         }
         None

@@ -174,7 +174,7 @@ async fn a_plugin_does_what_it_has_the_right_to_and_loses_no_more_than_its_budge
     let transfer = OperationRequest::Transfer { to, amount: 1 };
     assert_eq!(code(player.submit(transfer, true).await), Some(Code::Forbidden));
 
-    player.carry_out(sit, |_| {}).await.unwrap();
+    player.execute(sit, |_| {}).await.unwrap();
     let begun = player.seat(table, None).await.unwrap();
     let begun = begun.balance + begun.on_table;
     // All at once, they are still not more than the budget.
@@ -217,7 +217,7 @@ async fn the_ledger_is_whole_and_a_name_in_it_stays_a_name() {
     let plugins = format!("[[plugin]]\nname = 'ledger'\nrun = ['python3', '{OURS}/ledger.py']\n");
     let node = with_plugins(&mut cluster, 0, &plugins).await;
     let open = OperationRequest::OpenTable { name: "=1+1".into(), rules: None, bank: 1000 };
-    cluster.members[0].carry_out(open).await;
+    cluster.members[0].execute(open).await;
     let file = folder(&cluster.members[0], "ledger").join("ledger.csv");
     let rows = |file: &Path| -> Vec<Vec<String>> {
         let text = std::fs::read_to_string(file).unwrap_or_default();
@@ -237,7 +237,7 @@ async fn the_ledger_is_whole_and_a_name_in_it_stays_a_name() {
     .await;
     // What happened while it was away is there, and nothing twice.
     let node = with_plugins(&mut cluster, 0, "").await;
-    cluster.members[0].carry_out(OperationRequest::Fund { table: 1, amount: 7 }).await;
+    cluster.members[0].execute(OperationRequest::Fund { table: 1, amount: 7 }).await;
     drop(node);
     let node = with_plugins(&mut cluster, 0, &plugins).await;
     let more = until("the ledger goes on", async || {
@@ -291,18 +291,18 @@ async fn the_webhook_tells_a_chat_who_sits_down_and_what_the_dice_show() {
     let member = &cluster.members[0];
     // It learns who sits there when it starts, which takes a while.
     let sat_down = until("the chat is told who sits down", async || {
-        member.carry_out(OperationRequest::Sit { table }).await;
+        member.execute(OperationRequest::Sit { table }).await;
         if let Ok(told) = timeout(Duration::from_secs(2), told.recv()).await {
             return told;
         }
-        member.carry_out(OperationRequest::Stand { table }).await;
+        member.execute(OperationRequest::Stand { table }).await;
         None
     })
     .await;
     let StatusView { peer, .. } = node.status().await.unwrap();
     assert_eq!(sat_down, format!("{} has sat down at table 1", &peer[..8]));
-    member.carry_out(bet(table, 1, "pass", 5)).await;
-    member.carry_out(OperationRequest::Roll { table, round: 1 }).await;
+    member.execute(bet(table, 1, "pass", 5)).await;
+    member.execute(OperationRequest::Roll { table, round: 1 }).await;
     let [one, other] = node.table(table).await.unwrap().history[0];
     let expected = format!("table 1, roll 1: {one}-{other} = {}", one + other);
     until("the chat is told the dice", async || (told.recv().await? == expected).then_some(()))
@@ -419,10 +419,10 @@ async fn a_plugin_has_its_own_idempotency_keys_and_retries_cost_no_budget() {
                     rights = ['read', 'play']\nbudget = 10\n";
     let keyed = |client: &Client, key: &str| client.with_idempotency_key(key.parse().ok());
     let bot = Client::new(&folder(&cluster.members[0], "bot"));
-    let stake = async |key| keyed(&bot, key).carry_out(bet(table, 1, "pass", 10), |_| {}).await;
+    let stake = async |key| keyed(&bot, key).execute(bet(table, 1, "pass", 10), |_| {}).await;
     for _ in 0..2 {
         let owner = with_plugins(&mut cluster, 0, settings).await;
-        keyed(&owner, "a").carry_out(OperationRequest::Sit { table }, |_| {}).await.unwrap();
+        keyed(&owner, "a").execute(OperationRequest::Sit { table }, |_| {}).await.unwrap();
         let (one, other) = tokio::join!(stake("a"), stake("a"));
         assert_eq!(one.unwrap(), other.unwrap());
         assert_eq!(code(stake("b").await), Some(Code::Refused));

@@ -35,9 +35,9 @@ async fn every_bet_right_after_a_roll_is_taken_by_command() {
 async fn every_bet_right_after_a_roll_is_taken_over_http() {
     let node = Node::start().await;
     let table = node.open_table().await;
-    node.carry_out(OperationRequest::Sit { table }).await;
+    node.execute(OperationRequest::Sit { table }).await;
     let socket = node.socket();
-    let carry_out = async |operation: Value| {
+    let execute = async |operation: Value| {
         let body = json!({"operation": operation, "wait": true}).to_string();
         unix(&socket, &request("POST /v1/transactions", JSON, &body)).await
     };
@@ -45,11 +45,11 @@ async fn every_bet_right_after_a_roll_is_taken_over_http() {
     for round in 1..=ROLLS {
         let operation =
             json!({"type": "bet", "table": table, "round": round, "bet": bet, "amount": 5});
-        let (status, taken) = carry_out(operation).await;
+        let (status, taken) = execute(operation).await;
         assert_eq!((status, &taken["state"]), (200, &"final".into()), "{taken}");
         assert_eq!(taken.get("roll"), None, "{taken}");
         let (status, rolled) =
-            carry_out(json!({"type": "roll", "table": table, "round": round})).await;
+            execute(json!({"type": "roll", "table": table, "round": round})).await;
         assert_eq!((status, &rolled["state"]), (200, &"final".into()), "{rolled}");
         assert_eq!(rolled["dice"], rolled["roll"]["dice"], "{rolled}");
         bet = next_bet(&rolled["roll"]["point"]);

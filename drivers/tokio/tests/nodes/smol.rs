@@ -70,7 +70,7 @@ async fn play(rolls: u64) {
     let mut keys = Vec::new();
     for player in players {
         keys.push(player.client.status().await.unwrap().peer);
-        player.carry_out(OperationRequest::Sit { table }).await;
+        player.execute(OperationRequest::Sit { table }).await;
     }
     for _ in 0..rolls {
         let view = players[0].client.table(table).await.unwrap();
@@ -87,13 +87,13 @@ async fn play(rolls: u64) {
             // A shooter needs a line bet; it stays up until it is decided, the other for a roll.
             for bet in ["pass", "field"].into_iter().skip(usize::from(has_line)) {
                 let bet = bet.to_owned();
-                player.carry_out(OperationRequest::Bet { table, round, bet, amount: 5 }).await;
+                player.execute(OperationRequest::Bet { table, round, bet, amount: 5 }).await;
             }
         }
         cluster.spread().await;
         let shooter = players[0].client.table(table).await.unwrap().shooter.unwrap();
         let shooter = keys.iter().position(|key| *key == shooter).unwrap();
-        players[shooter].carry_out(OperationRequest::Roll { table, round }).await;
+        players[shooter].execute(OperationRequest::Roll { table, round }).await;
         until("the roll is settled", async || {
             (players[0].client.table(table).await.unwrap().round > round).then_some(())
         })

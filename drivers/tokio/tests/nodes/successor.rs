@@ -7,7 +7,7 @@ use std::process::Stdio;
 use bitcraps_host::Identity;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
-    BadSuccession, DiceSetup, Heir, Inheritance, Name, OwnBlock, StateEntry, Succession,
+    DiceSetup, Heir, Inheritance, Name, OwnBlock, StateEntry, Succession, SuccessionError,
     ValidatorCard,
 };
 use bitcraps_protocol::craps::Chips;
@@ -188,15 +188,15 @@ fn refuses_every_forgery(honest: &Succession, founder: PeerId, victim: PeerId) {
     ];
     let expected = [
         None,
-        Some(BadSuccession::OtherBalance(founder.min(victim))),
-        Some(BadSuccession::OtherBalance(victim)),
-        Some(BadSuccession::OtherName(founder)),
-        Some(BadSuccession::OtherGenesis),
-        Some(BadSuccession::OtherGenesis),
-        Some(BadSuccession::OtherState),
-        Some(BadSuccession::NotFinal),
-        Some(BadSuccession::NotFinal),
-        Some(BadSuccession::OtherNetwork(honest.genesis.network())),
+        Some(SuccessionError::OtherBalance(founder.min(victim))),
+        Some(SuccessionError::OtherBalance(victim)),
+        Some(SuccessionError::OtherName(founder)),
+        Some(SuccessionError::OtherGenesis),
+        Some(SuccessionError::OtherGenesis),
+        Some(SuccessionError::OtherState),
+        Some(SuccessionError::NotFinal),
+        Some(SuccessionError::NotFinal),
+        Some(SuccessionError::OtherNetwork(honest.genesis.network())),
     ];
     assert_eq!(verdicts, expected);
 

@@ -347,7 +347,7 @@ async fn a_night_keeps_its_bets_and_its_standings_outlast_it() {
     host.runs("game rebuy ben 777").await;
     let tonight = json(&host.terminal.home, &["standings", "--tonight"]).await;
     let start = OperationRequest::StartNight { table: 1, buy_in: 500 };
-    host.terminal.client.carry_out(start, |_| {}).await.unwrap();
+    host.terminal.client.execute(start, |_| {}).await.unwrap();
     host.terminal.types("quit").await;
     assert!(host.terminal.process.wait().await.unwrap().success());
 

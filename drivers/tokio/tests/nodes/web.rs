@@ -12,7 +12,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::runtime::Running;
-use bitcraps_web::{Happened, Output, Page, Question, Setup};
+use bitcraps_web::{Happened, Output, Page, PageRequest, Setup};
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -238,15 +238,15 @@ impl Browser {
         timeout(TIMEOUT, proved).await.unwrap();
     }
 
-    async fn ask(&mut self, question: Value) -> Value {
-        self.try_ask(question).await.unwrap()
+    async fn ask(&mut self, request: Value) -> Value {
+        self.try_ask(request).await.unwrap()
     }
 
-    async fn try_ask(&mut self, question: Value) -> Result<Value, String> {
+    async fn try_ask(&mut self, request: Value) -> Result<Value, String> {
         self.number += 1;
-        let (now, question): (_, Question) =
-            (self.now(), serde_json::from_value(question).unwrap());
-        self.page.ask(now, self.number, question).unwrap();
+        let (now, request): (_, PageRequest) =
+            (self.now(), serde_json::from_value(request).unwrap());
+        self.page.ask(now, self.number, request).unwrap();
         timeout(TIMEOUT, self.answer()).await.unwrap()
     }
 
@@ -264,7 +264,7 @@ impl Browser {
                         self.link = LinkId(link.0 + 1);
                         self.page.handle(self.now(), Happened::Up { link: self.link });
                     }
-                    Output::Answer { question, answer } if question == self.number => {
+                    Output::Answer { question: request, answer } if request == self.number => {
                         return answer.map_err(|failure| failure.message);
                     }
                     _ => {}
@@ -291,7 +291,7 @@ async fn a_friend_with_a_link_plays_a_roll() {
     let rules = Rules { window_ms: 0, ..Rules::default() };
     let rules = Some(Box::new(rules));
     let open = OperationRequest::OpenTable { name: "kitchen".into(), rules, bank: 5_000 };
-    site.client.carry_out(open, |_| {}).await.unwrap();
+    site.client.execute(open, |_| {}).await.unwrap();
     let request = InvitationRequest { chips: CHIPS, table: Some(1), relay: false };
     let ticket = site.client.invite(&request).await.unwrap().ticket;
     let link = format!("{}#{ticket}", site.running.page_url().unwrap());

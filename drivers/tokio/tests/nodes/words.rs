@@ -17,7 +17,7 @@ use crate::walkthrough::start_node;
 const USAGE: Option<i32> = Some(2);
 
 /// What a command that is typed wrong says.
-fn misread(data_dir: &Path, arguments: &[&str]) -> String {
+fn error(data_dir: &Path, arguments: &[&str]) -> String {
     let output = run(data_dir, arguments);
     let told = text(&output.stderr);
     assert_eq!(output.status.code(), USAGE, "{arguments:?}: {told}{}", text(&output.stdout));
@@ -43,11 +43,11 @@ fn a_host_and_a_guest_type_as_people_do() {
     assert_eq!((&table["bank"], &rules["limits"]["place"]["min"]), (&20_000.into(), &5.into()));
     assert_eq!(rules["odds"]["six_eight"], "10:1");
     assert_eq!((&rules["window_ms"], &rules["shooter_ms"]), (&70_000.into(), &110_000.into()));
-    let unknown = misread(&host, &["sit", "kichen"]);
+    let unknown = error(&host, &["sit", "kichen"]);
     assert!(unknown.contains("did you mean \"Kitchen\" (table 1)?"), "{unknown}");
 
     answer(&host, &["sit", "kitchen"]);
-    let unclear = misread(&host, &["bet", "kitchen", "place", "6"]);
+    let unclear = error(&host, &["bet", "kitchen", "place", "6"]);
     assert!(unclear.contains("place:6 without an amount"), "{unclear}");
     while json(&host, &["table", "show", "1"])["point"] == Value::Null {
         answer(&host, &["bet", "1", "Pass", "Line", "$10"]);
@@ -65,23 +65,23 @@ fn a_host_and_a_guest_type_as_people_do() {
     let bets = json(&host, &["table", "show", "1"])["bets"].to_string();
     assert_eq!(bets.matches("place:").count(), 5, "{bets}");
     assert!(!bets.contains(&format!("place:{point}")), "{bets}");
-    let number = misread(&host, &["sit", "99999999999"]);
+    let number = error(&host, &["sit", "99999999999"]);
     assert!(number.contains("expected a whole number from 0 to 4294967295"), "{number}");
 
     let receipt = directory.path().join("receipt").display().to_string();
     answer(&host, &["receipt", "1:1", "--out", &receipt]);
     let header = answer(&host, &["network", "header"]);
     answer(&host, &["verify", &receipt, "--header", &format!("header: {}.", wrapped(&header, 64))]);
-    let cut = misread(&host, &["verify", &receipt, "--header", &header[..300]]);
+    let cut = error(&host, &["verify", &receipt, "--header", &header[..300]]);
     assert!(cut.contains("incomplete: only its first 300 characters"), "{cut}");
 
     let ticket = answer(&host, &["invite", "--chips", "50"]);
     let guest = directory.path().join("guest");
-    let cut = misread(&guest, &["join", &ticket[..80], "--listen", "127.0.0.1:0"]);
+    let cut = error(&guest, &["join", &ticket[..80], "--listen", "127.0.0.1:0"]);
     assert!(cut.contains("incomplete: only its first 80 characters"), "{cut}");
     let pasted = format!("ticket: <{}>.", wrapped(&ticket, 76));
     let _guest = start_node(&guest, &["join", &pasted, "--listen", "127.0.0.1:0", "--lan", "off"]);
-    let kept = misread(&guest, &["table", "fund", "kitchen", "5"]);
+    let kept = error(&guest, &["table", "fund", "kitchen", "5"]);
     assert!(kept.contains("--gift"), "{kept}");
     answer(&guest, &["table", "fund", "kitchen", "5", "--gift"]);
 }

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Requests about spare keys, to a host's node through a gateway. `drivers/iroh/src/door/keys.rs` defines the session.
+ * Requests about spare keys, to a host's node through a gateway. `drivers/iroh/src/pages/keys.rs` defines the session.
  *
  * The node signs the handshake with the host's key, so it does not matter who named the door, or who runs the gateway.
  * Gateways and static hosts use HTTPS, so the browser's cryptography is available.

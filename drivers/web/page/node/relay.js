@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * The two kinds of connection that carry a link's frames: a WebSocket to a node, and one to a gateway, which speaks
- * version 2 of iroh's relay protocol. `drivers/iroh/src/door/datagram.rs` defines the datagrams inside that.
+ * version 2 of iroh's relay protocol. `drivers/iroh/src/pages/datagram.rs` defines the datagrams inside that.
  *
  * @module
  */

@@ -18,19 +18,19 @@ fn player(seed: u8) -> PeerId {
     Keypair::from_seed([seed; 32]).peer()
 }
 
-impl World {
+impl PageFixture {
     fn hosted() -> Self {
-        let mut world = Self::new();
-        world.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
-        world
+        let mut fixture = Self::new();
+        fixture.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
+        fixture
     }
 
     /// Finalizes an operation of the host, and waits until the page's cached proofs are stale.
     fn host(&mut self, operation: GameOperation) {
         self.net.submit(0, operation.into()).unwrap();
         let later = self.net.now + core::time::Duration::from_secs(2);
-        self.run_until(|world| {
-            world.net.node(0).withdrawals().is_empty() && world.net.now >= later
+        self.run_until(|fixture| {
+            fixture.net.node(0).withdrawals().is_empty() && fixture.net.now >= later
         });
     }
 
@@ -51,7 +51,7 @@ impl World {
             GroupTicket { invitation: Invitation { ticket, milestone: None }, pass: pass(1) };
         let (seed, ticket) = (bitcraps_api::hex(&[seed; 32]), Some(link.to_string()));
         let entropy = format!("{:064x}", self.links);
-        self.run_until(|world| world.events.is_empty());
+        self.run_until(|fixture| fixture.events.is_empty());
         if let Some(link) = self.link.take() {
             self.net.deliver(0, Event::LinkDown { link });
         }
@@ -68,49 +68,49 @@ impl World {
 
 #[test]
 fn group_link_pays_once_and_reports_each_refusal() {
-    let mut world = World::hosted();
-    world.invite(1, HOUR_MS, false);
-    assert_eq!(world.open(10), json!({"state": "joined", "amount": CHIPS, "table": 1}));
-    assert_eq!(world.open(10), json!({"state": "member", "table": 1}));
-    assert_eq!(world.seat()["balance"], CHIPS);
+    let mut fixture = PageFixture::hosted();
+    fixture.invite(1, HOUR_MS, false);
+    assert_eq!(fixture.open(10), json!({"state": "joined", "amount": CHIPS, "table": 1}));
+    assert_eq!(fixture.open(10), json!({"state": "member", "table": 1}));
+    assert_eq!(fixture.seat()["balance"], CHIPS);
 
     let (host, membership) = (pass(1).host.to_string(), json!({"ask": "membership", "id": 1}));
-    assert_eq!(world.submit(json!({"type": "request_rebuy", "host": host}))["state"], "final");
+    assert_eq!(fixture.submit(json!({"type": "request_rebuy", "host": host}))["state"], "final");
     let expected = json!({"host": host, "buy_in": CHIPS, "bought": CHIPS, "wants_rebuy": true});
-    assert_eq!(world.ask(membership.clone()), Ok(expected));
+    assert_eq!(fixture.ask(membership.clone()), Ok(expected));
 
-    assert_eq!(world.open(11), json!({"state": "full"}));
-    assert_eq!(world.ask(membership), Ok(Value::Null));
-    world.invite(1, 1_000, false);
+    assert_eq!(fixture.open(11), json!({"state": "full"}));
+    assert_eq!(fixture.ask(membership), Ok(Value::Null));
+    fixture.invite(1, 1_000, false);
     // No block proves the expiry yet, so the page sends the claim and the validator refuses it.
-    let refusal = world.ask(json!({"ask": "claim"})).unwrap_err();
+    let refusal = fixture.ask(json!({"ask": "claim"})).unwrap_err();
     assert!(refusal.message.contains("has expired"), "{refusal}");
     // A block's time comes from the votes for its parent.
     for _ in 0..2 {
-        world.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
+        fixture.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
     }
-    assert_eq!(world.claim(), json!({"state": "expired"}));
-    world.host(GameOperation::Revoke);
-    assert_eq!(world.claim(), json!({"state": "revoked"}));
-    world.invite(2, HOUR_MS, false);
-    assert_eq!(world.claim(), json!({"state": "replaced"}));
+    assert_eq!(fixture.claim(), json!({"state": "expired"}));
+    fixture.host(GameOperation::Revoke);
+    assert_eq!(fixture.claim(), json!({"state": "revoked"}));
+    fixture.invite(2, HOUR_MS, false);
+    assert_eq!(fixture.claim(), json!({"state": "replaced"}));
 }
 
 #[test]
 fn waiting_player_survives_a_reload_and_a_renewal_and_learns_the_answer() {
-    let (mut world, waiting) = (World::hosted(), json!({"state": "waiting"}));
-    world.invite(1, HOUR_MS, true);
-    assert_eq!(world.open(10), waiting);
-    assert_eq!(world.submit(json!({"type": "set_name", "name": "Anna"}))["state"], "final");
-    world.host(GameOperation::Decline { player: player(10) });
-    assert_eq!(world.claim(), json!({"state": "declined"}));
+    let (mut fixture, waiting) = (PageFixture::hosted(), json!({"state": "waiting"}));
+    fixture.invite(1, HOUR_MS, true);
+    assert_eq!(fixture.open(10), waiting);
+    assert_eq!(fixture.submit(json!({"type": "set_name", "name": "Anna"}))["state"], "final");
+    fixture.host(GameOperation::Decline { player: player(10) });
+    assert_eq!(fixture.claim(), json!({"state": "declined"}));
 
-    assert_eq!(world.open(11), waiting);
-    assert_eq!(world.open(11), waiting);
-    world.invite(1, HOUR_MS, true);
-    assert_eq!(world.claim(), waiting);
-    world.host(GameOperation::Admit { player: player(11) });
-    assert_eq!(world.claim(), json!({"state": "joined", "amount": CHIPS, "table": 1}));
+    assert_eq!(fixture.open(11), waiting);
+    assert_eq!(fixture.open(11), waiting);
+    fixture.invite(1, HOUR_MS, true);
+    assert_eq!(fixture.claim(), waiting);
+    fixture.host(GameOperation::Admit { player: player(11) });
+    assert_eq!(fixture.claim(), json!({"state": "joined", "amount": CHIPS, "table": 1}));
 }
 
 #[test]
@@ -124,23 +124,26 @@ fn network_key_of_a_ticket_is_stored_for_a_reload() {
 
 #[test]
 fn night_is_found_by_its_host_after_its_table_has_closed() {
-    let night = |world: &mut World, host: PeerId| {
+    let night = |fixture: &mut PageFixture, host: PeerId| {
         let request = json!({"ask": "night", "host": host.to_string()});
-        world.page.ask_night(world.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
-        world.answer(0).unwrap()
+        fixture
+            .page
+            .ask_night(fixture.net.now, 0, serde_json::from_value(request).unwrap())
+            .unwrap();
+        fixture.answer(0).unwrap()
     };
-    let (mut world, host) = (World::hosted(), keypair(0).peer());
-    let mut expected = night(&mut world, host);
+    let (mut fixture, host) = (PageFixture::hosted(), keypair(0).peer());
+    let mut expected = night(&mut fixture, host);
     let row = json!({"key": host.to_string(), "bought_in": 0, "net": 0});
     assert_eq!(expected["tonight"], json!({"players": [row], "others_net": 0, "bank_net": 0}));
     assert_eq!((&expected["table"], &expected["is_open"]), (&json!(1), &json!(true)));
 
-    world.net.submit(0, Operation::CloseTable { table: TableId(1) }).unwrap();
-    let later = world.net.now + core::time::Duration::from_secs(2);
-    world.run_until(|world| {
-        world.net.node(0).state().table(TableId(1)).is_none() && world.net.now >= later
+    fixture.net.submit(0, Operation::CloseTable { table: TableId(1) }).unwrap();
+    let later = fixture.net.now + core::time::Duration::from_secs(2);
+    fixture.run_until(|fixture| {
+        fixture.net.node(0).state().table(TableId(1)).is_none() && fixture.net.now >= later
     });
     expected["is_open"] = json!(false);
-    assert_eq!(night(&mut world, host), expected);
-    assert_eq!(night(&mut world, player(10)), Value::Null);
+    assert_eq!(night(&mut fixture, host), expected);
+    assert_eq!(night(&mut fixture, player(10)), Value::Null);
 }

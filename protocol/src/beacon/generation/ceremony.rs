@@ -77,7 +77,7 @@ impl Ceremony {
         }
     }
 
-    pub(crate) fn verify(&self, signed: SignedRecord) -> Result<VerifiedRecord, Untrue> {
+    pub(crate) fn verify(&self, signed: SignedRecord) -> Result<VerifiedRecord, RecordError> {
         signed.verify(NETWORK, &self.generation)
     }
 
@@ -85,7 +85,7 @@ impl Ceremony {
     pub(crate) fn judge(
         &self,
         record: &VerifiedRecord,
-    ) -> Result<BTreeSet<ValidatorIndex>, BadRecord> {
+    ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
         let deals = |version, dealer| self.deals.get(&(version, dealer));
         self.generation.judge(NETWORK, record, &deals)
     }

@@ -16,7 +16,7 @@ use super::MEMBERS;
 use crate::beacon::dleq::Dleq;
 use crate::beacon::group::Element;
 use crate::beacon::sealing::{
-    Letter, Possession, Purpose, SealedShare, SealingKey, SealingSecret, reveals,
+    Possession, Purpose, SealedShare, SealingKey, SealingSecret, ShareContext, reveals,
 };
 use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
@@ -54,7 +54,7 @@ pub struct Deal {
 
 /// The reason why a deal fails the public checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BadDeal {
+pub enum DealError {
     /// The number of commitments is not the threshold, or that of shares not the member count.
     #[error("the deal's size does not match the threshold and member count")]
     Size,
@@ -99,8 +99,8 @@ impl RunId {
         Hash::of("bitcraps 2026 deal of a run", &(self, dealer))
     }
 
-    fn letter(&self, dealer: ValidatorIndex, receiver: ValidatorIndex) -> Letter {
-        Letter { deal: self.hash(), dealer: Some(dealer), receiver }
+    fn context(&self, dealer: ValidatorIndex, receiver: ValidatorIndex) -> ShareContext {
+        ShareContext { deal: self.hash(), dealer: Some(dealer), receiver }
     }
 }
 
@@ -139,7 +139,7 @@ impl Deal {
         let commitments: Vec<Element> = polynomial.iter().map(Element::of_secret).collect();
         let sealed = (0..).map(ValidatorIndex).zip(receivers).map(|(receiver, key)| {
             let share = Zeroizing::new(shamir::evaluate(polynomial, &shamir::abscissa(receiver)));
-            one_time.seal(*key, &run.letter(dealer, receiver), &share)
+            one_time.seal(*key, &run.context(dealer, receiver), &share)
         });
         let bound = run.bound(dealer).0;
         let fits = "within the member limit";
@@ -164,24 +164,24 @@ impl Deal {
         dealer: ValidatorIndex,
         members: usize,
         threshold: u16,
-    ) -> Result<(), BadDeal> {
+    ) -> Result<(), DealError> {
         self.check_shape(members, threshold)?;
         let bound = run.bound(dealer).0;
         if !self.knows_one_time.proves(&self.one_time.element(), ONE_TIME, &bound) {
-            return Err(BadDeal::OneTimeKey);
+            return Err(DealError::OneTimeKey);
         }
         let lowest = self.commitments.first().and_then(Element::decode);
         let knows = lowest.is_some_and(|it| self.knows_secret.proves(&it, SECRET, &bound));
-        if knows { Ok(()) } else { Err(BadDeal::Secret) }
+        if knows { Ok(()) } else { Err(DealError::Secret) }
     }
 
     /// Checks the sizes and the elements, but neither proof.
-    pub(super) fn check_shape(&self, members: usize, threshold: u16) -> Result<(), BadDeal> {
+    pub(super) fn check_shape(&self, members: usize, threshold: u16) -> Result<(), DealError> {
         let sizes = (self.commitments.len(), self.sealed.len());
         if threshold == 0 || sizes != (usize::from(threshold), members) {
-            return Err(BadDeal::Size);
+            return Err(DealError::Size);
         }
-        self.points().map(|_| ()).ok_or(BadDeal::Commitment)
+        self.points().map(|_| ()).ok_or(DealError::Commitment)
     }
 
     /// Decrypts and verifies the share of `receiver`, whose sealing secret is `secret`. On failure,
@@ -205,10 +205,10 @@ impl Deal {
         receiver: ValidatorIndex,
         secret: &SealingSecret,
     ) -> Result<Zeroizing<Scalar>, Complaint> {
-        let letter = run.letter(dealer, receiver);
+        let context = run.context(dealer, receiver);
         let sealed = self.sealed.get(usize::from(receiver.0));
         sealed
-            .and_then(|sealed| secret.open(self.one_time, &letter, sealed).ok())
+            .and_then(|sealed| secret.open(self.one_time, &context, sealed).ok())
             .filter(|share| self.fits(hooks, receiver, share))
             .ok_or_else(|| {
                 let (revealed, proof) = secret.reveal(self.one_time);
@@ -252,11 +252,11 @@ impl Complaint {
         if !self.proof.proves(reveals(&receives, &deals, &revealed)) {
             return false;
         }
-        let letter = run.letter(self.dealer, receiver);
+        let context = run.context(self.dealer, receiver);
         let opened = deal
             .sealed
             .get(usize::from(receiver.0))
-            .and_then(|sealed| sealed.open(&revealed, deal.one_time, key, &letter).ok());
+            .and_then(|sealed| sealed.open(&revealed, deal.one_time, key, &context).ok());
         !opened.is_some_and(|share| deal.fits(&Hooks::default(), receiver, &share))
     }
 
@@ -271,9 +271,9 @@ impl Complaint {
         key: SealingKey,
     ) -> Option<Zeroizing<Scalar>> {
         let revealed = Element::decode(&self.revealed)?;
-        let letter = run.letter(dealer, receiver);
+        let context = run.context(dealer, receiver);
         let sealed = deal.sealed.get(usize::from(receiver.0))?;
-        let share = sealed.open(&revealed, deal.one_time, key, &letter).ok()?;
+        let share = sealed.open(&revealed, deal.one_time, key, &context).ok()?;
         deal.fits(&Hooks::default(), receiver, &share).then_some(share)
     }
 }

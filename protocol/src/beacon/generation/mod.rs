@@ -32,9 +32,9 @@ use crate::block::{Height, ValidatorIndex};
 use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::wire::{Hash, List};
 
-pub use deal::{BadDeal, Complaint, Deal, RunId};
+pub use deal::{Complaint, Deal, DealError, RunId};
 pub use record::{
-    Attest, Kind, RECORD_BYTES, Record, SignedRecord, Statement, Untrue, VerifiedRecord,
+    Attest, Kind, RECORD_BYTES, Record, RecordError, SignedRecord, Statement, VerifiedRecord,
 };
 
 // Internals of a node, which drivers do not need.
@@ -43,6 +43,9 @@ pub use self::{
     participant::{Participant, Step},
     sum::Sum,
 };
+
+#[doc(hidden)]
+pub use crate::compat::names::generation::*;
 
 /// Maximum number of DKG members; larger networks cannot use the DKG. Every member deals to every
 /// other, which for 128 takes a megabyte of blocks and a second of CPU time.
@@ -121,7 +124,7 @@ pub enum Advance {
 
 /// The reason why a record cannot be in the next block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BadRecord {
+pub enum InclusionError {
     /// There is no DKG for it.
     #[error("this network's dice key came from a dealer")]
     NoGeneration,
@@ -249,35 +252,39 @@ impl Generation {
     }
 
     /// Checks whether a record could come next, without verifying its complaints.
-    pub fn expects(&self, network: NetworkId, record: &VerifiedRecord) -> Result<(), BadRecord> {
+    pub fn expects(
+        &self,
+        network: NetworkId,
+        record: &VerifiedRecord,
+    ) -> Result<(), InclusionError> {
         let record = record.record();
         if record.version != self.version {
             let early = record.version > self.version;
-            return Err(if early { BadRecord::Early } else { BadRecord::Late });
+            return Err(if early { InclusionError::Early } else { InclusionError::Late });
         }
         match &record.statement {
             Statement::Deal(_) => {
                 if self.deals.contains_key(&record.author) {
-                    return Err(BadRecord::Repeated);
+                    return Err(InclusionError::Repeated);
                 }
                 if self.excluded.contains(&record.author) {
-                    return Err(BadRecord::Excluded);
+                    return Err(InclusionError::Excluded);
                 }
                 match self.stage {
                     Stage::Dealing { .. } => Ok(()),
                     Stage::Attesting { .. } | Stage::Active | Stage::Exhausted => {
-                        Err(BadRecord::Late)
+                        Err(InclusionError::Late)
                     }
                 }
             }
             Statement::Attest(attest) => match self.stage {
-                Stage::Dealing { .. } => Err(BadRecord::Early),
-                Stage::Exhausted => Err(BadRecord::Late),
+                Stage::Dealing { .. } => Err(InclusionError::Early),
+                Stage::Exhausted => Err(InclusionError::Late),
                 Stage::Attesting { .. } | Stage::Active => {
                     if self.attested.contains(&record.author) {
-                        Err(BadRecord::Repeated)
+                        Err(InclusionError::Repeated)
                     } else if attest.deals != self.deals_hash(network) {
-                        Err(BadRecord::OtherDeals)
+                        Err(InclusionError::OtherDeals)
                     } else {
                         Ok(())
                     }
@@ -293,7 +300,7 @@ impl Generation {
         network: NetworkId,
         record: &VerifiedRecord,
         deals: &Deals<'_>,
-    ) -> Result<BTreeSet<ValidatorIndex>, BadRecord> {
+    ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
         self.expects(network, record)?;
         let Record { author, statement, .. } = record.record();
         let complaints = match statement {
@@ -305,11 +312,11 @@ impl Generation {
         for complaint in complaints.iter().filter(|it| !self.excluded.contains(&it.dealer)) {
             let dealer = complaint.dealer;
             if !self.deals.contains_key(&dealer) {
-                return Err(BadRecord::NoSuchDeal(dealer));
+                return Err(InclusionError::NoSuchDeal(dealer));
             }
             let deal = deals(self.version, dealer).expect("every deal of the run is stored");
             if !complaint.holds(&self.run(network), deal, *author, member.sealing) {
-                return Err(BadRecord::FalseComplaint(dealer));
+                return Err(InclusionError::FalseComplaint(dealer));
             }
             held.insert(dealer);
         }
@@ -323,7 +330,7 @@ impl Generation {
         network: NetworkId,
         record: &VerifiedRecord,
         deals: &Deals<'_>,
-    ) -> Result<(), BadRecord> {
+    ) -> Result<(), InclusionError> {
         let held = self.judge(network, record, deals)?;
         let Record { author, statement, .. } = record.record();
         match statement {
@@ -425,7 +432,7 @@ impl Generation {
     }
 }
 
-impl BadRecord {
+impl InclusionError {
     /// Whether this proves misbehaviour by the record's author: an honest validator never submits
     /// such a record, in any state.
     pub const fn is_false_complaint(&self) -> bool {

@@ -5,12 +5,12 @@ use alloc::boxed::Box;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::deal::{BadDeal, Complaint, Deal};
+use super::deal::{Complaint, Deal, DealError};
 use super::{Generation, MEMBERS};
 use crate::block::ValidatorIndex;
 use crate::hooks::{Flaw, Hooks};
 use crate::identity::{Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature};
-use crate::wire::{Hash, List, Malformed, decode, decode_prefix, encode};
+use crate::wire::{DecodeError, Hash, List, decode, decode_prefix, encode};
 
 /// Maximum size of a record: enough for a deal for [`MEMBERS`] members, or for an attestation with
 /// complaints about all of them.
@@ -80,10 +80,10 @@ pub struct VerifiedRecord {
 
 /// The reason why a record fails verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Untrue {
+pub enum RecordError {
     /// The signed bytes are not a record.
     #[error(transparent)]
-    Malformed(Malformed),
+    Malformed(DecodeError),
     /// It is for another epoch, or possibly for another member set that prepares the same one.
     #[error("it is for another epoch")]
     Epoch,
@@ -95,7 +95,7 @@ pub enum Untrue {
     BadSignature,
     /// It is correctly signed, but its deal is invalid.
     #[error("validator {0}: {1}")]
-    BadDeal(ValidatorIndex, BadDeal),
+    BadDeal(ValidatorIndex, DealError),
 }
 
 impl Record {
@@ -130,7 +130,7 @@ impl SignedRecord {
     }
 
     /// Decodes the record, without checking anything else.
-    pub fn read(&self) -> Result<Record, Malformed> {
+    pub fn read(&self) -> Result<Record, DecodeError> {
         decode(&self.bytes, RECORD_BYTES)
     }
 
@@ -161,7 +161,7 @@ impl SignedRecord {
         self,
         network: NetworkId,
         generation: &Generation,
-    ) -> Result<VerifiedRecord, Untrue> {
+    ) -> Result<VerifiedRecord, RecordError> {
         self.verify_by(&Hooks::default(), network, generation)
     }
 
@@ -171,18 +171,20 @@ impl SignedRecord {
         hooks: &Hooks,
         network: NetworkId,
         generation: &Generation,
-    ) -> Result<VerifiedRecord, Untrue> {
-        let record = self.read().map_err(Untrue::Malformed)?;
+    ) -> Result<VerifiedRecord, RecordError> {
+        let record = self.read().map_err(RecordError::Malformed)?;
         if record.epoch != generation.epoch {
-            return Err(Untrue::Epoch);
+            return Err(RecordError::Epoch);
         }
         // Several sets of members may prepare an epoch, each with versions of its own.
         let is_of_others = record.epoch > Epoch(0) && record.version != generation.version;
-        self.check(hooks, network, generation, record).map_err(|untrue| match untrue {
-            Untrue::NotAMember | Untrue::BadSignature | Untrue::BadDeal(..) if is_of_others => {
-                Untrue::Epoch
+        self.check(hooks, network, generation, record).map_err(|error| match error {
+            RecordError::NotAMember | RecordError::BadSignature | RecordError::BadDeal(..)
+                if is_of_others =>
+            {
+                RecordError::Epoch
             }
-            untrue => untrue,
+            error => error,
         })
     }
 
@@ -192,11 +194,11 @@ impl SignedRecord {
         network: NetworkId,
         generation: &Generation,
         record: Record,
-    ) -> Result<VerifiedRecord, Untrue> {
+    ) -> Result<VerifiedRecord, RecordError> {
         let author = record.author;
-        let member = generation.member(author).ok_or(Untrue::NotAMember)?;
+        let member = generation.member(author).ok_or(RecordError::NotAMember)?;
         if !self.is_signed(hooks, network, record.epoch, &member.peer) {
-            return Err(Untrue::BadSignature);
+            return Err(RecordError::BadSignature);
         }
         match &record.statement {
             Statement::Deal(deal) => {
@@ -204,13 +206,13 @@ impl SignedRecord {
                 let members = generation.members.len();
                 let checked = deal.check(&run, author, members, generation.threshold());
                 match checked {
-                    Err(BadDeal::OneTimeKey) if hooks.has(Flaw::OneTimeKeyUnproven) => {}
-                    checked => checked.map_err(|bad| Untrue::BadDeal(author, bad))?,
+                    Err(DealError::OneTimeKey) if hooks.has(Flaw::OneTimeKeyUnproven) => {}
+                    checked => checked.map_err(|bad| RecordError::BadDeal(author, bad))?,
                 }
             }
             Statement::Attest(attest) => {
                 if !attest.complaints.is_sorted_by(|one, next| one.dealer < next.dealer) {
-                    return Err(Untrue::Malformed(Malformed::NotCanonical));
+                    return Err(RecordError::Malformed(DecodeError::NotCanonical));
                 }
             }
         }

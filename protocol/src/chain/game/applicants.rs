@@ -55,7 +55,7 @@ impl Execution<'_> {
         if card.address.peer != sender {
             return Err(GameRejection::NotYourCard.into());
         }
-        if self.is_in_council(&sender) {
+        if self.is_validator(&sender) {
             return Err(GameRejection::AlreadyValidator.into());
         }
         let balance = |peer: PeerId| self.writes.account(&peer).unwrap_or_default().balance;
@@ -82,7 +82,7 @@ impl Execution<'_> {
         sender: PeerId,
         applicant: PeerId,
     ) -> Result<(), Rejection> {
-        if sender != applicant && !self.is_in_council(&sender) {
+        if sender != applicant && !self.is_validator(&sender) {
             return Err(Rejection::NotAValidator);
         }
         let mut applicants = self.current_applicants();
@@ -96,13 +96,13 @@ impl Execution<'_> {
     pub(in crate::chain) fn prune_applicants(&mut self) {
         if self.writes.entry(&StateKey::Applicants).is_some() {
             let mut applicants = self.current_applicants();
-            applicants.retain(|applicant| !self.is_in_council(&applicant.peer()));
+            applicants.retain(|applicant| !self.is_validator(&applicant.peer()));
             self.set_applicants(applicants);
         }
     }
 
-    fn is_in_council(&self, peer: &PeerId) -> bool {
-        self.writes.council().is_some_and(|council| council.has(peer))
+    fn is_validator(&self, peer: &PeerId) -> bool {
+        self.writes.reconfiguration().is_some_and(|reconfiguration| reconfiguration.has(peer))
     }
 
     fn current_applicants(&self) -> Vec<Applicant> {

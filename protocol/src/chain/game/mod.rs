@@ -206,7 +206,11 @@ impl Execution<'_> {
         address: &Address,
         operation: &GameOperation,
     ) -> Result<(), Rejection> {
-        if self.writes.council().is_none_or(|council| council.rules < rules::HOSTED) {
+        if self
+            .writes
+            .reconfiguration()
+            .is_none_or(|reconfiguration| reconfiguration.rules < rules::HOSTED)
+        {
             return Err(Rejection::OldRules);
         }
         let sender = address.peer;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{APPLICANTS, MEMBERS};
-use crate::chain::{BadCard, Rejection};
+use crate::chain::{CardError, Rejection};
 
 /// The reason why a [`GameOperation`](super::GameOperation), or a seat at a hosted table, is
 /// refused. It is sent to light nodes by index: append new variants.
@@ -68,7 +68,7 @@ pub enum GameRejection {
     NotYourCard,
     /// The card is invalid.
     #[error("the validator card is not accepted: {0}")]
-    BadCard(BadCard),
+    BadCard(CardError),
     /// The applicant is a validator.
     #[error("you are already a validator")]
     AlreadyValidator,

@@ -59,7 +59,7 @@ pub struct Assembly {
 
 /// The error returned for a part that does not belong to the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadPart;
+pub struct PartError;
 
 impl PartId {
     /// The whole tree.
@@ -296,8 +296,8 @@ impl Assembly {
     }
 
     /// Replaces a missing part by its two halves.
-    pub fn split(&mut self, id: PartId) -> Result<(), BadPart> {
-        let halves = id.halves().ok_or(BadPart)?;
+    pub fn split(&mut self, id: PartId) -> Result<(), PartError> {
+        let halves = id.halves().ok_or(PartError)?;
         if self.missing.remove(&id) {
             self.missing.extend(halves);
         }
@@ -309,15 +309,15 @@ impl Assembly {
     /// # Errors
     ///
     /// If the part does not belong to this state or is not missing. The assembly is unchanged.
-    pub fn add(&mut self, part: Part) -> Result<(), BadPart> {
+    pub fn add(&mut self, part: Part) -> Result<(), PartError> {
         let id = part.id.whole();
         let received = self.received.get(&id).copied().unwrap_or(0);
         let leaves_gap = part.id.start.is_some_and(|start| start > received);
         if !self.missing.contains(&id) || leaves_gap || part.root() != Some(self.root) {
-            return Err(BadPart);
+            return Err(PartError);
         }
         match part.next_start() {
-            Some(_) if encode(&part.entries).len() < SLICE_BYTES => return Err(BadPart),
+            Some(_) if encode(&part.entries).len() < SLICE_BYTES => return Err(PartError),
             Some(next) => {
                 self.received.insert(id, next.max(received));
             }
@@ -404,12 +404,12 @@ mod tests {
             assert_ne!(bad.root(), Some(state.root()));
             let mut assembly = Assembly::new(state.root(), part.id.depth);
             let before: Vec<PartId> = assembly.missing().collect();
-            assert_eq!(assembly.add(bad), Err(BadPart));
+            assert_eq!(assembly.add(bad), Err(PartError));
             assert_eq!(assembly.missing().collect::<Vec<_>>(), before);
         }
         let mut assembly = Assembly::new(state.root(), part.id.depth);
         assert_eq!(assembly.add(part.clone()), Ok(()));
-        assert_eq!(assembly.add(part), Err(BadPart), "once is enough");
+        assert_eq!(assembly.add(part), Err(PartError), "once is enough");
         assert!(assembly.finish().is_none());
     }
 
@@ -439,7 +439,7 @@ mod tests {
             state.slice_of(id, 0, 10, usize::MAX).unwrap(),
             state.slice(PartId { start: Some(2_999), ..id }).unwrap(),
         ] {
-            assert_eq!(assembly.add(bad), Err(BadPart));
+            assert_eq!(assembly.add(bad), Err(PartError));
             assert!(assembly.entries.is_empty());
         }
         assert_eq!(assembly.add(first), Ok(()));

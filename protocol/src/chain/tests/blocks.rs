@@ -10,8 +10,8 @@ fn verdict(net: &mut TestChain, transactions: &[VerifiedTransaction]) -> Option<
         net.header(net.tip, slot, Commitments { transactions: body.root(), ..commitments });
     match net.chain.check(&header, &body.encode()) {
         // The state root in the header is the parent's: acceptable means only that is wrong.
-        Err(Invalid::WrongCommitments) => None,
-        Err(Invalid::Rejected { index, why }) => {
+        Err(BlockError::WrongCommitments) => None,
+        Err(BlockError::Rejected { index, why }) => {
             assert_eq!(index, transactions.len() - 1, "the last transaction is the bad one");
             Some(why)
         }
@@ -44,7 +44,7 @@ fn a_transaction_is_executed_once_and_never_again() {
     let used = Rejection::NonceUsed { next: Nonce(2) };
     assert_eq!(verdict(&mut net, core::slice::from_ref(&transfer)), Some(used.clone()));
     assert_eq!(net.trial(&transfer), Err(used.clone()));
-    assert_eq!(net.chain.submit(transfer), Err(SubmitRefusal::Rejected(used)));
+    assert_eq!(net.chain.submit(transfer), Err(MempoolError::Rejected(used)));
     let twice = [net.transfer(0, 2, 1, 1), net.transfer(0, 2, 1, 1)];
     let used = Rejection::NonceUsed { next: Nonce(3) };
     assert_eq!(verdict(&mut net, &twice), Some(used));
@@ -138,24 +138,24 @@ fn header_must_match_its_body() {
         other.check(&header, &body)
     };
     let wrong = Hash([1; 32]);
-    let commitments = Err(Invalid::WrongCommitments);
+    let commitments = Err(BlockError::WrongCommitments);
     assert_eq!(check(&|header| header.commitments.state = wrong), commitments);
     assert_eq!(check(&|header| header.commitments.validators = wrong), commitments);
     assert_eq!(check(&|header| header.commitments.dice_key = wrong), commitments);
     assert_eq!(check(&|header| header.commitments.has_rolls = true), commitments);
     let transactions = check(&|header| header.commitments.transactions = wrong);
-    assert_eq!(transactions, Err(Invalid::WrongBody));
-    assert_eq!(check(&|header| header.parent.hash = wrong), Err(Invalid::UnknownParent));
-    assert_eq!(check(&|header| header.network = wrong), Err(Invalid::WrongNetwork));
-    assert_eq!(check(&|header| header.epoch = Epoch(2)), Err(Invalid::WrongNetwork));
-    assert_eq!(check(&|header| header.height = header.height.next()), Err(Invalid::OutOfOrder));
-    assert_eq!(check(&|header| header.view = header.parent.view), Err(Invalid::OutOfOrder));
-    assert_eq!(check(&|header| header.parent.view = header.view), Err(Invalid::OutOfOrder));
-    assert_eq!(check(&|header| header.time = net.tip.slot.time), Err(Invalid::OutOfOrder));
+    assert_eq!(transactions, Err(BlockError::WrongBody));
+    assert_eq!(check(&|header| header.parent.hash = wrong), Err(BlockError::UnknownParent));
+    assert_eq!(check(&|header| header.network = wrong), Err(BlockError::WrongNetwork));
+    assert_eq!(check(&|header| header.epoch = Epoch(2)), Err(BlockError::WrongNetwork));
+    assert_eq!(check(&|header| header.height = header.height.next()), Err(BlockError::OutOfOrder));
+    assert_eq!(check(&|header| header.view = header.parent.view), Err(BlockError::OutOfOrder));
+    assert_eq!(check(&|header| header.parent.view = header.view), Err(BlockError::OutOfOrder));
+    assert_eq!(check(&|header| header.time = net.tip.slot.time), Err(BlockError::OutOfOrder));
     assert_eq!(check(&|_| {}), Ok(()));
     assert_eq!(check(&|_| {}), Ok(()), "again");
     let garbage = other.check(&Header { view: View(9), ..header }, &Bytes::from_static(b"?"));
-    assert_eq!(garbage, Err(Invalid::WrongBody));
+    assert_eq!(garbage, Err(BlockError::WrongBody));
 }
 
 #[test]
@@ -172,10 +172,10 @@ fn a_signature_is_looked_at_even_when_the_id_is_known() {
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
     let header = net.header(net.tip, slot, commitments);
     // A replay gets past the signature, but must not make a later check accept it.
-    assert_eq!(net.chain.replay(&header, &body.encode()), Err(Invalid::WrongCommitments));
+    assert_eq!(net.chain.replay(&header, &body.encode()), Err(BlockError::WrongCommitments));
     let verdict = net.chain.check(&header, &body.encode());
-    let why = NotAuthentic::BadSignature;
-    assert_eq!(verdict, Err(Invalid::NotAuthentic { index: 0, why }));
+    let why = AuthenticationError::BadSignature;
+    assert_eq!(verdict, Err(BlockError::NotAuthentic { index: 0, why }));
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn of_two_children_one_becomes_final_and_the_other_is_forgotten() {
     net.chain.finalize(&second.hash);
     assert_eq!((net.balance(1), net.balance(2)), (CHIPS, 2 * CHIPS));
     assert!(!net.chain.knows(&first.hash) && !net.chain.knows(&above_first.hash));
-    assert_eq!(net.chain.check(&orphan, &orphan_body), Err(Invalid::UnknownParent));
+    assert_eq!(net.chain.check(&orphan, &orphan_body), Err(BlockError::UnknownParent));
     net.chain.finalize(&above_second.hash);
     assert_eq!(net.chain.finalized(), (above_second.hash, above_second.slot));
     assert!(net.state().conserved());

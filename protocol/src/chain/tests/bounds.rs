@@ -25,8 +25,9 @@ impl Bounded {
         let mut entries: BTreeMap<_, _> =
             keys.map(|key| (*key, genesis.entry(key).unwrap().clone())).collect();
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
-        let council = Council { rules, cards, preparing: None, next_version: 0, marks };
-        entries.insert(StateKey::Council, StateEntry::Council(Box::new(council)));
+        let reconfiguration =
+            Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
+        entries.insert(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
         net.chain.terms.hooks.account_limits =
             AccountLimits { kept, throttled, ..AccountLimits::default() };
         net.adopt(State::from_entries(entries).unwrap());
@@ -126,7 +127,7 @@ impl Bounded {
 
 #[test]
 fn a_name_can_be_corrected_at_once_and_removed_from_rules_3() {
-    let mut old = Bounded::new(rules::COUNCIL, 9, 9);
+    let mut old = Bounded::new(rules::RECONFIGURATION, 9, 9);
     old.set_name(0, "").unwrap();
     assert!(matches!(old.set_name(0, "anna"), Err(Rejection::NameKept { .. })));
     assert_eq!(old.name(0), Some(""));
@@ -139,73 +140,73 @@ fn a_name_can_be_corrected_at_once_and_removed_from_rules_3() {
 
 #[test]
 fn empty_accounts_are_queued_by_their_last_change() {
-    let mut world = Bounded::new(rules::HOSTED, 9, 9);
-    world.pass_chip(&[0, 2, 3, 4, 5, 0]);
-    assert_eq!(world.queue(), [2, 3, 4, 5]);
-    world.set_name(3, "anna").unwrap();
-    assert_eq!(world.queue(), [2, 4, 5, 3]);
+    let mut model = Bounded::new(rules::HOSTED, 9, 9);
+    model.pass_chip(&[0, 2, 3, 4, 5, 0]);
+    assert_eq!(model.queue(), [2, 3, 4, 5]);
+    model.set_name(3, "anna").unwrap();
+    assert_eq!(model.queue(), [2, 4, 5, 3]);
     for (who, left) in [(5, &[2, 4, 3][..]), (3, &[2, 4]), (2, &[4]), (4, &[])] {
-        world.pay(0, who, 1).unwrap();
-        assert_eq!(world.queue(), left);
+        model.pay(0, who, 1).unwrap();
+        assert_eq!(model.queue(), left);
     }
-    assert_eq!(world.net.state().entry(&StateKey::EmptyAccounts), None);
+    assert_eq!(model.net.state().entry(&StateKey::EmptyAccounts), None);
 }
 
 #[test]
 fn rules_2_neither_queue_nor_remove_accounts() {
-    let mut world = Bounded::new(rules::COUNCIL, 0, 1);
-    world.pass_chip(&[0, 2, 3, 4, 0]);
-    world.skip_to(2 * limits::EXPIRY_BLOCKS);
-    assert!(world.queue().is_empty() && (2..5).all(|who| world.exists(who)));
+    let mut model = Bounded::new(rules::RECONFIGURATION, 0, 1);
+    model.pass_chip(&[0, 2, 3, 4, 0]);
+    model.skip_to(2 * limits::EXPIRY_BLOCKS);
+    assert!(model.queue().is_empty() && (2..5).all(|who| model.exists(who)));
 }
 
 #[test]
 fn only_the_oldest_excess_accounts_are_removed() {
-    let mut world = Bounded::new(rules::HOSTED, 2, 9);
-    world.pass_chip(&[0, 2, 3, 4, 5, 0]);
-    world.skip_to(2 * limits::EXPIRY_BLOCKS);
-    assert_eq!([2, 3, 4, 5].map(|who| world.exists(who)), [false, false, true, true]);
-    assert_eq!(world.queue(), [4, 5]);
+    let mut model = Bounded::new(rules::HOSTED, 2, 9);
+    model.pass_chip(&[0, 2, 3, 4, 5, 0]);
+    model.skip_to(2 * limits::EXPIRY_BLOCKS);
+    assert_eq!([2, 3, 4, 5].map(|who| model.exists(who)), [false, false, true, true]);
+    assert_eq!(model.queue(), [4, 5]);
 }
 
 #[test]
 fn a_removed_account_can_return_but_its_transactions_cannot_be_replayed() {
-    let mut world = Bounded::new(rules::HOSTED, 0, 9);
-    world.pay(0, 2, 1).unwrap();
-    world.set_name(2, "anna").unwrap();
-    let last = world.sign(2, 0, world.transfer(0, 1));
+    let mut model = Bounded::new(rules::HOSTED, 0, 9);
+    model.pay(0, 2, 1).unwrap();
+    model.set_name(2, "anna").unwrap();
+    let last = model.sign(2, 0, model.transfer(0, 1));
     let expires = last.transaction().expires;
-    world.net.chain.submit(last.clone()).unwrap();
-    world.block();
-    world.skip_to(expires.0 - 1);
-    assert!(world.exists(2));
-    let pending = world.sign(2, 0, world.transfer(0, 1));
-    world.net.chain.submit(pending.clone()).unwrap();
-    assert_eq!(world.block().dropped, [(pending.id(), Rejection::NoAccount)]);
-    assert!(!world.exists(2) && world.name(2).is_none());
+    model.net.chain.submit(last.clone()).unwrap();
+    model.block();
+    model.skip_to(expires.0 - 1);
+    assert!(model.exists(2));
+    let pending = model.sign(2, 0, model.transfer(0, 1));
+    model.net.chain.submit(pending.clone()).unwrap();
+    assert_eq!(model.block().dropped, [(pending.id(), Rejection::NoAccount)]);
+    assert!(!model.exists(2) && model.name(2).is_none());
 
-    world.pay(0, 2, 1).unwrap();
-    let replayed = world.net.trial(&last);
+    model.pay(0, 2, 1).unwrap();
+    let replayed = model.net.trial(&last);
     assert_eq!(replayed, Err(Rejection::Expired { expires }));
-    assert_eq!(world.net.chain.next_nonce(&world.net.players[2].peer()), Some(Nonce(1)));
-    assert_eq!(world.pay(2, 1, 1), Ok(()));
+    assert_eq!(model.net.chain.next_nonce(&model.net.players[2].peer()), Some(Nonce(1)));
+    assert_eq!(model.pay(2, 1, 1), Ok(()));
 }
 
 #[test]
 fn validators_joiners_owners_and_seated_players_keep_their_accounts() {
-    let mut world = Bounded::new(rules::HOSTED, 0, 9);
-    world.pay(0, 2, 2000).unwrap();
-    world.execute(2, open(2000)).unwrap();
-    world.pass_chip(&[VALIDATOR, 3, 4, 5, 0]);
-    world.execute(3, Operation::Sit { table: TableId(1) }).unwrap();
-    let joiner = &world.net.players[4];
+    let mut model = Bounded::new(rules::HOSTED, 0, 9);
+    model.pay(0, 2, 2000).unwrap();
+    model.execute(2, open(2000)).unwrap();
+    model.pass_chip(&[VALIDATOR, 3, 4, 5, 0]);
+    model.execute(3, Operation::Sit { table: TableId(1) }).unwrap();
+    let joiner = &model.net.players[4];
     let join = List::new(vec![ValidatorCard::new(joiner, address(joiner).proof)]).unwrap();
     let change = Box::new(Change { leave: List::new(vec![]).unwrap(), join, rules: None });
-    world.execute(VALIDATOR, Operation::Propose { change }).unwrap();
-    world.skip_to(2 * limits::EXPIRY_BLOCKS);
-    assert_eq!(world.queue(), [2, 4, 3, VALIDATOR]);
+    model.execute(VALIDATOR, Operation::Propose { change }).unwrap();
+    model.skip_to(2 * limits::EXPIRY_BLOCKS);
+    assert_eq!(model.queue(), [2, 4, 3, VALIDATOR]);
     assert_eq!(
-        [2, 3, 4, VALIDATOR, 5].map(|who| world.exists(who)),
+        [2, 3, 4, VALIDATOR, 5].map(|who| model.exists(who)),
         [true, true, true, true, false]
     );
 }
@@ -213,20 +214,20 @@ fn validators_joiners_owners_and_seated_players_keep_their_accounts() {
 #[test]
 fn creating_accounts_slows_down_as_the_backlog_grows() {
     for (throttled, in_eight_blocks) in [(5, 8 * 64), (4, 8), (2, 4), (1, 1)] {
-        let mut world = Bounded::new(rules::HOSTED, 0, 9);
-        world.pass_chip(&[0, 2, 3, 4, 5, 0]);
-        world.net.chain.terms.hooks.account_limits.throttled = throttled;
+        let mut model = Bounded::new(rules::HOSTED, 0, 9);
+        model.pass_chip(&[0, 2, 3, 4, 5, 0]);
+        model.net.chain.terms.hooks.account_limits.throttled = throttled;
         let mut total = 0;
         for _ in 0..8 {
             let mut block =
-                world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
+                model.net.chain.next_block(&model.net.tip.hash, model.net.tip.slot.time).unwrap();
             let limit = block.new_account_limit();
             for (created, to) in [6, 7].into_iter().enumerate() {
-                let verdict = block.transaction(&world.sign(created, 0, world.transfer(to, 1)));
+                let verdict = block.transaction(&model.sign(created, 0, model.transfer(to, 1)));
                 assert_eq!(verdict.err(), (created >= limit).then_some(Rejection::NoRoom));
             }
             total += limit;
-            world.pay(0, 1, 1).unwrap();
+            model.pay(0, 1, 1).unwrap();
         }
         assert_eq!(total, in_eight_blocks, "{throttled}");
     }
@@ -236,32 +237,32 @@ fn creating_accounts_slows_down_as_the_backlog_grows() {
 fn transactions_beyond_the_work_limit_are_rejected_from_rules_3() {
     let join = List::new((1..=JOINING as u8).map(card).collect()).unwrap();
     let change = Box::new(Change { leave: List::new(vec![]).unwrap(), join, rules: None });
-    for rules in [rules::COUNCIL, rules::HOSTED] {
-        let world = Bounded::new(rules, 9, 9);
+    for rules in [rules::RECONFIGURATION, rules::HOSTED] {
+        let model = Bounded::new(rules, 9, 9);
         let propose =
-            |skip| world.sign(VALIDATOR, skip, Operation::Propose { change: change.clone() });
-        let weight = admission::weight(world.net.state(), &propose(0));
+            |skip| model.sign(VALIDATOR, skip, Operation::Propose { change: change.clone() });
+        let weight = admission::weight(model.net.state(), &propose(0));
         let mut block =
-            world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
+            model.net.chain.next_block(&model.net.tip.hash, model.net.tip.slot.time).unwrap();
         block.work = Work::leaving(weight + 1);
         assert_eq!(block.transaction(&propose(0)), Ok(()));
         let is_limited = rules == rules::HOSTED;
         assert_eq!(block.transaction(&propose(1)).err(), is_limited.then_some(Rejection::NoRoom));
         // A rejected transaction uses no work, so a light one still fits, and then nothing does.
-        assert_eq!(block.transaction(&world.sign(0, 0, world.transfer(1, 1))), Ok(()));
-        let last = block.transaction(&world.sign(1, 0, world.transfer(0, 1)));
+        assert_eq!(block.transaction(&model.sign(0, 0, model.transfer(1, 1))), Ok(()));
+        let last = block.transaction(&model.sign(1, 0, model.transfer(0, 1)));
         assert_eq!(last.err(), is_limited.then_some(Rejection::NoRoom));
     }
 }
 
 #[test]
 fn the_heaviest_transaction_and_roll_fit_into_an_empty_block() {
-    let world = Bounded::new(rules::HOSTED, 9, 9);
+    let model = Bounded::new(rules::HOSTED, 9, 9);
     let bets = usize::from(craps::Rules::MAX_SEATS) * usize::from(craps::Rules::MAX_BETS);
     let settlement = 1 + bets as u64 / 16;
     assert!(settlement <= HOUSE_ROLL_WORK);
     for operation in operations() {
-        let weight = admission::weight_with(bets, &world.sign(0, 0, operation));
+        let weight = admission::weight_with(bets, &model.sign(0, 0, operation));
         let bytes = limits::ACCUSATION_BYTES as u64 / 1024;
         assert!(weight + bytes + settlement <= TRANSACTION_WORK);
     }
@@ -269,24 +270,24 @@ fn the_heaviest_transaction_and_roll_fit_into_an_empty_block() {
 
 #[test]
 fn a_roll_counts_its_settlement() {
-    let mut world = Bounded::new(rules::HOSTED, 9, 9);
-    world.open_two_tables();
+    let mut model = Bounded::new(rules::HOSTED, 9, 9);
+    model.open_two_tables();
     let roll = |table: u32| {
-        world.sign(
+        model.sign(
             1,
             u64::from(table) - 1,
             Operation::Roll { table: TableId(table), round: Round(1) },
         )
     };
-    let later = world.net.tip.slot.time.plus_millis(3_600_000);
-    let mut block = world.net.chain.next_block(&world.net.tip.hash, later).unwrap();
+    let later = model.net.tip.slot.time.plus_millis(3_600_000);
+    let mut block = model.net.chain.next_block(&model.net.tip.hash, later).unwrap();
     block.work = Work::leaving(3);
     assert_eq!(
         [1, 2].map(|table| block.transaction(&roll(table))),
         [Ok(()), Err(Rejection::NoRoom)]
     );
 
-    let mut block = world.net.chain.next_block(&world.net.tip.hash, later).unwrap();
+    let mut block = model.net.chain.next_block(&model.net.tip.hash, later).unwrap();
     block.work = Work::leaving(1);
     let rolls = [1, 2].map(|table| block.house_roll(TableId(table)));
     assert_eq!(rolls, [Ok(()), Err(Rejection::NoRoom)]);
@@ -294,28 +295,28 @@ fn a_roll_counts_its_settlement() {
 
 #[test]
 fn a_coin_beyond_the_settlement_limit_waits_for_the_next_block() {
-    let mut world = Bounded::new(rules::HOSTED, 9, 9);
-    world.open_two_tables();
+    let mut model = Bounded::new(rules::HOSTED, 9, 9);
+    model.open_two_tables();
     let mut coins = vec![];
     for table in [TableId(1), TableId(2)] {
-        world
+        model
             .net
             .chain
-            .submit(world.sign(1, 0, Operation::Roll { table, round: Round(1) }))
+            .submit(model.sign(1, 0, Operation::Roll { table, round: Round(1) }))
             .unwrap();
-        let slot = world.net.tip.next(1000);
+        let slot = model.net.tip.next(1000);
         let (body, commitments) =
-            world.net.chain.build(&world.net.tip.hash, slot, vec![], false).unwrap();
-        let header = world.net.header(world.net.tip, slot, commitments);
-        assert_eq!(world.net.chain.check(&header, &body), Ok(()));
-        world.net.tip = Tip::of(&header);
-        world.net.chain.finalize(&header.hash());
-        coins.push(world.net.coin(slot.view));
+            model.net.chain.build(&model.net.tip.hash, slot, vec![], false).unwrap();
+        let header = model.net.header(model.net.tip, slot, commitments);
+        assert_eq!(model.net.chain.check(&header, &body), Ok(()));
+        model.net.tip = Tip::of(&header);
+        model.net.chain.finalize(&header.hash());
+        coins.push(model.net.coin(slot.view));
     }
     let mut block =
-        world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
+        model.net.chain.next_block(&model.net.tip.hash, model.net.tip.slot.time).unwrap();
     block.work = Work::leaving(1);
     let verdicts: Vec<_> = coins.iter().map(|it| block.record(it, &mut Memo::default())).collect();
-    assert_eq!(verdicts, [Ok(()), Err(Invalid::TooManySettlements { view: coins[1].view })]);
-    assert_eq!(world.block().effects.settled.len(), 2);
+    assert_eq!(verdicts, [Ok(()), Err(BlockError::TooManySettlements { view: coins[1].view })]);
+    assert_eq!(model.block().effects.settled.len(), 2);
 }

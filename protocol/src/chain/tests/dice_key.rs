@@ -91,7 +91,7 @@ impl Making {
     }
 
     /// A block of these records alone, as it would be judged.
-    fn check(&mut self, records: &[&VerifiedRecord]) -> Result<(), Invalid> {
+    fn check(&mut self, records: &[&VerifiedRecord]) -> Result<(), BlockError> {
         let records = records.iter().map(|record| record.signed().clone()).collect();
         let body = Body { key_generation: List::new(records).unwrap(), ..empty_body() };
         let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
@@ -248,11 +248,11 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
     let deal =
         crate::beacon::generation::Deal::make(&run, ValidatorIndex(0), &keys, 3, &validator(0));
     let deal = making.said(0, Statement::Deal(Box::new(deal)));
-    let bad = |index, why| Err(Invalid::BadRecord { index, why });
-    assert_eq!(making.check(&[&deal, &deal]), bad(1, BadRecord::Repeated));
-    assert_eq!(making.check(&[&deal]), Err(Invalid::WrongCommitments), "the record is good");
+    let bad = |index, why| Err(BlockError::BadRecord { index, why });
+    assert_eq!(making.check(&[&deal, &deal]), bad(1, InclusionError::Repeated));
+    assert_eq!(making.check(&[&deal]), Err(BlockError::WrongCommitments), "the record is good");
     making.advance();
-    assert_eq!(making.check(&[&deal]), bad(0, BadRecord::Repeated));
+    assert_eq!(making.check(&[&deal]), bad(0, InclusionError::Repeated));
 
     let network = making.net.genesis.network();
     let other_run = making.generation().run_of(network, 9);
@@ -262,7 +262,7 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
     let complaints = List::new(vec![complaint.unwrap_err()]).unwrap();
     let deals = making.generation().deals_hash(network);
     let falsely = making.said(0, Statement::Attest(Attest { deals, complaints }));
-    let false_complaint = bad(0, BadRecord::FalseComplaint(ValidatorIndex(1)));
+    let false_complaint = bad(0, InclusionError::FalseComplaint(ValidatorIndex(1)));
     assert_eq!(making.check(&[&falsely]), false_complaint);
 
     let net = TestChain::with_rules(rules::FIRST, 4, 2);
@@ -271,7 +271,7 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
         Body { key_generation: List::new(vec![deal.signed().clone()]).unwrap(), ..empty_body() };
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
     let header = net.header(net.tip, net.tip.next(1), commitments);
-    let none = bad(0, BadRecord::NoGeneration);
+    let none = bad(0, InclusionError::NoGeneration);
     assert_eq!(dealt.check(&header, &body.encode()), none);
 }
 
@@ -295,8 +295,8 @@ fn more_validators_than_can_make_a_key_together_are_refused() {
     let name = || Text::new("test").unwrap();
     let cards = |n: u8| (0..n).map(card).collect::<Vec<_>>();
     let new = |n| Genesis::new(name(), cards(n), vec![], BlockTime(1), WORK_BITS);
-    assert_eq!(new(0), Err(GenesisRefusal::NoValidators));
-    assert_eq!(new(129), Err(GenesisRefusal::TooManyForKeyGeneration));
+    assert_eq!(new(0), Err(GenesisError::NoValidators));
+    assert_eq!(new(129), Err(GenesisError::TooManyForKeyGeneration));
     let genesis = new(128).unwrap();
     assert!(!genesis.is_insecure());
     assert_eq!(Genesis::decode(&genesis.encode()), Ok(genesis));

@@ -69,7 +69,7 @@ fn finalize(view: u64, block: u8) -> Statement {
 impl Epochs {
     /// In epoch 1 under rules 2, whose dice key is not made yet.
     fn new() -> Self {
-        Self::under(rules::COUNCIL)
+        Self::under(rules::RECONFIGURATION)
     }
 
     /// Like `new`, under these rules.
@@ -95,13 +95,13 @@ impl Epochs {
         }
     }
 
-    fn council(&self) -> &Council {
-        self.net.state().council().unwrap()
+    fn reconfiguration(&self) -> &Reconfiguration {
+        self.net.state().reconfiguration().unwrap()
     }
 
     /// The proposer of the change in preparation.
     fn preparing_for(&self) -> PeerId {
-        self.council().preparing.as_ref().unwrap().proposer
+        self.reconfiguration().preparing.as_ref().unwrap().proposer
     }
 
     fn epoch(&self) -> Epoch {
@@ -128,8 +128,8 @@ impl Epochs {
         let justification = Justification::default();
         let header = Header { justification: justification.hash(), ..header };
         assert_eq!(self.net.chain.check(&header, &body), Ok(()));
-        let signers: Vec<PeerId> = match self.net.state().council() {
-            Some(council) => council.peers().collect(),
+        let signers: Vec<PeerId> = match self.net.state().reconfiguration() {
+            Some(reconfiguration) => reconfiguration.peers().collect(),
             None => self.net.genesis.validators.iter().map(|card| card.address.peer).collect(),
         };
         let quorum = usize::from(crate::beacon::threshold(signers.len()));
@@ -162,14 +162,20 @@ impl Epochs {
     fn check(&mut self) {
         let state = self.net.state();
         assert!(state.conserved());
-        let council = state.council().unwrap();
-        assert!((1..=128).contains(&council.cards.len()));
-        assert!(council.marks.keys().all(|marked| council.has(marked)));
-        assert!(council.marks.keys().all(|marked| self.guilty.contains(marked)), "{council:?}");
-        let (preparing, next) = (council.preparing.as_ref(), state.next_generation());
-        if let Some(preparing) = preparing.filter(|_| council.rules >= rules::HOSTED) {
+        let reconfiguration = state.reconfiguration().unwrap();
+        assert!((1..=128).contains(&reconfiguration.cards.len()));
+        assert!(reconfiguration.marks.keys().all(|marked| reconfiguration.has(marked)));
+        assert!(
+            reconfiguration.marks.keys().all(|marked| self.guilty.contains(marked)),
+            "{reconfiguration:?}"
+        );
+        let (preparing, next) = (reconfiguration.preparing.as_ref(), state.next_generation());
+        if let Some(preparing) = preparing.filter(|_| reconfiguration.rules >= rules::HOSTED) {
             let mut others = state.proposals().filter(|it| it.1.change.hash() != preparing.change);
-            assert!(others.all(|(_, it)| council.lacks(it) != (0, vec![])), "none can be revived");
+            assert!(
+                others.all(|(_, it)| reconfiguration.lacks(it) != (0, vec![])),
+                "none can be revived"
+            );
         }
         let members = |generation: &Generation| -> Vec<PeerId> {
             generation.members.iter().map(|member| member.peer).collect()
@@ -232,7 +238,7 @@ impl Epochs {
         record.sign(&self.net.players[who], self.net.chain.network())
     }
 
-    fn submit(&mut self, who: usize, operation: Operation) -> Result<(), SubmitRefusal> {
+    fn submit(&mut self, who: usize, operation: Operation) -> Result<(), MempoolError> {
         let account = self.net.state().account(&self.peer(who)).unwrap();
         let nonce = Nonce(account.nonce.0 + 1);
         let expires = Height(self.net.tip.slot.height.0 + 5);
@@ -242,7 +248,7 @@ impl Epochs {
         self.net.chain.submit(signed).map(|_| ())
     }
 
-    fn accuse(&mut self, who: usize, accusation: Accusation) -> Result<(), SubmitRefusal> {
+    fn accuse(&mut self, who: usize, accusation: Accusation) -> Result<(), MempoolError> {
         let (validator, accusation) = (self.peer(who), Box::new(accusation));
         self.submit((who + 1) % PEOPLE, Operation::Accuse { validator, accusation })
     }
@@ -316,7 +322,7 @@ impl Epochs {
         false_ones
     }
 
-    fn carry_out(&mut self, deed: &Deed) {
+    fn execute(&mut self, deed: &Deed) {
         match deed {
             Deed::Propose { who, leave, join } => {
                 let leave = leave.iter().map(|who| self.peer(*who)).collect();
@@ -338,7 +344,7 @@ impl Epochs {
             Deed::Cheat { who, how } => {
                 let (peer, proof) = (self.peer(*who), self.proof(*who, *how));
                 self.guilty.insert(peer);
-                let can_be_marked = self.council().can_mark(&peer);
+                let can_be_marked = self.reconfiguration().can_mark(&peer);
                 // V5.
                 let sizes = self.net.state().ends().map(|it| it.as_end().unwrap().validators.len());
                 let sizes: Vec<_> = sizes.collect();
@@ -356,12 +362,12 @@ impl Epochs {
                 assert_eq!(self.accuse(*who, proof).is_ok(), can_be_marked && !is_excused);
             }
             Deed::Slander { who } => {
-                let can_be_marked = self.council().can_mark(&self.peer(*who));
+                let can_be_marked = self.reconfiguration().can_mark(&self.peer(*who));
                 let why =
                     if can_be_marked { Rejection::NotProved } else { Rejection::NothingToProve };
                 for accusation in self.slanders(*who) {
                     let refused = self.accuse(*who, accusation);
-                    assert_eq!(refused, Err(SubmitRefusal::Rejected(why.clone())));
+                    assert_eq!(refused, Err(MempoolError::Rejected(why.clone())));
                 }
                 return;
             }
@@ -380,7 +386,7 @@ impl Epochs {
     fn settle(&mut self) {
         let (epoch, mut blocks) = (self.epoch(), 0);
         while self.epoch() == epoch && blocks < 20 {
-            self.carry_out(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
+            self.execute(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
             blocks += 1;
         }
     }

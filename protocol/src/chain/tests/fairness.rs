@@ -13,7 +13,7 @@ use crate::wire::limits;
 fn submit(
     transaction: VerifiedTransaction,
     net: &mut TestChain,
-) -> Result<Vec<PeerId>, SubmitRefusal> {
+) -> Result<Vec<PeerId>, MempoolError> {
     net.chain.submit(transaction)?;
     Ok(net.chain.evict_excess().iter().map(|it| it.transaction.transaction().sender.peer).collect())
 }
@@ -34,7 +34,7 @@ fn a_full_mempool_makes_room_until_senders_have_equal_shares() {
     let outcomes: Vec<_> =
         (1..=64).map(|it| submit(net.transfer(64, it, 0, 1), &mut net)).collect();
     let evicted: BTreeSet<PeerId> = outcomes.iter().flatten().flatten().copied().collect();
-    assert_eq!((evicted.len(), outcomes.last()), (63, Some(&Err(SubmitRefusal::Full))));
+    assert_eq!((evicted.len(), outcomes.last()), (63, Some(&Err(MempoolError::Full))));
     assert_eq!(net.chain.mempool_len(), TRANSACTIONS);
     for peer in evicted {
         let nonces: Vec<u64> =
@@ -80,7 +80,7 @@ fn a_relay_that_is_a_block_behind_leaves_no_gap() {
     for nonce in 1..=100 {
         assert_eq!(net.chain.submit_relayed(net.transfer(0, nonce, 1, 1)), Ok(None));
     }
-    let too_far = SubmitRefusal::Rejected(Rejection::NonceTooFar);
+    let too_far = MempoolError::Rejected(Rejection::NonceTooFar);
     assert_eq!(net.chain.submit_relayed(net.transfer(0, 102, 1, 1)), Err(too_far));
     let executed = [0; 2].map(|_| net.advance(1000).effects.executed.len());
     assert_eq!(executed, [64, 36]);

@@ -2,12 +2,12 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::rng::Rng;
-use crate::wire::Malformed;
+use crate::wire::DecodeError;
 
 fn insecure(
     cards: Vec<ValidatorCard>,
     chips: &[(Address, Chips)],
-) -> Result<Genesis, GenesisRefusal> {
+) -> Result<Genesis, GenesisError> {
     let name = Text::new("test").unwrap();
     Genesis::insecure(name, cards, chips.to_vec(), BlockTime(1), WORK_BITS, &mut Rng::new([1; 32]))
 }
@@ -28,28 +28,28 @@ fn invalid_genesis_is_refused() {
     };
     let refused = |cards, chips: &[(Address, Chips)]| insecure(cards, chips).unwrap_err();
 
-    assert_eq!(refused(vec![], &[]), GenesisRefusal::NoValidators);
+    assert_eq!(refused(vec![], &[]), GenesisError::NoValidators);
     assert_eq!(
         refused(vec![card(0), card(1), card(0)], &[]),
-        GenesisRefusal::SameValidator(ValidatorIndex(2))
+        GenesisError::SameValidator(ValidatorIndex(2))
     );
     assert_eq!(
         refused(vec![card(0), card_of(u32::from(WORK_BITS))], &[]),
-        GenesisRefusal::Card(ValidatorIndex(1), BadCard::TooLittleWork)
+        GenesisError::Card(ValidatorIndex(1), CardError::TooLittleWork)
     );
     assert_eq!(
         refused(vec![card(0)], &[(player, Chips(1)), (player, Chips(1))]),
-        GenesisRefusal::SameAccount(player.peer)
+        GenesisError::SameAccount(player.peer)
     );
     assert_eq!(
         refused(vec![card(0)], &[(cheap, Chips(1))]),
-        GenesisRefusal::TooLittleWork(player.peer)
+        GenesisError::TooLittleWork(player.peer)
     );
     assert_eq!(
         refused(vec![card(0)], &[(player, Chips(u64::MAX)), (other, Chips(1))]),
-        GenesisRefusal::TooManyChips
+        GenesisError::TooManyChips
     );
-    assert_eq!(refused(vec![card(0); 513], &[]), GenesisRefusal::TooLarge);
+    assert_eq!(refused(vec![card(0); 513], &[]), GenesisError::TooLarge);
 }
 
 #[test]
@@ -57,20 +57,20 @@ fn a_dice_key_for_others_is_refused() {
     let one = insecure(vec![card(0)], &[]).unwrap();
     let four = insecure((0..4).map(card).collect(), &[]).unwrap();
     let mixed = Genesis { dice: one.dice.clone(), ..four.clone() };
-    assert_eq!(mixed.check(), Err(GenesisRefusal::DiceKeySize));
+    assert_eq!(mixed.check(), Err(GenesisError::DiceKeySize));
 
     let mut dealt = four.dealt().unwrap().clone();
     assert_eq!(dealt.key.threshold, 3, "n − f of 4");
     dealt.key.threshold = 2;
     let predictable = Genesis { dice: DiceSetup::InsecureDealer(dealt), ..four.clone() };
-    assert_eq!(predictable.check(), Err(GenesisRefusal::DiceKeySize));
+    assert_eq!(predictable.check(), Err(GenesisError::DiceKeySize));
 
     let mut dealt = four.dealt().unwrap().clone();
     let mut members = dealt.key.members.to_vec();
     members.swap(0, 1);
     dealt.key.members = List::new(members).unwrap();
     let scrambled = Genesis { dice: DiceSetup::InsecureDealer(dealt), ..four };
-    assert!(matches!(scrambled.check(), Err(GenesisRefusal::DiceKey(_))));
+    assert!(matches!(scrambled.check(), Err(GenesisError::DiceKey(_))));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn a_genesis_reads_back_and_every_difference_is_another_network() {
     let net = TestChain::new(4, 2);
     let bytes = net.genesis.encode();
     assert_eq!(Genesis::decode(&bytes), Ok(net.genesis.clone()));
-    assert_eq!(Genesis::decode(&bytes[1..]), Err(Malformed::Undecodable));
+    assert_eq!(Genesis::decode(&bytes[1..]), Err(DecodeError::Undecodable));
     let later = Genesis { time: BlockTime(1_000_001), ..net.genesis.clone() };
     assert_ne!(later.network(), net.genesis.network());
     assert_eq!(later.check(), Ok(()));

@@ -9,10 +9,10 @@ fn mempool_is_bounded_per_account() {
     }
     let peer = net.players[0].peer();
     assert_eq!(net.chain.next_nonce(&peer), Some(Nonce(65)));
-    let far = SubmitRefusal::Rejected(Rejection::NonceTooFar);
+    let far = MempoolError::Rejected(Rejection::NonceTooFar);
     assert_eq!(net.chain.submit(net.transfer(0, 65, 1, 1)), Err(far));
-    assert_eq!(net.chain.submit(net.transfer(0, 3, 1, 1)), Err(SubmitRefusal::Known));
-    let taken = SubmitRefusal::Rejected(Rejection::NonceUsed { next: Nonce(65) });
+    assert_eq!(net.chain.submit(net.transfer(0, 3, 1, 1)), Err(MempoolError::Known));
+    let taken = MempoolError::Rejected(Rejection::NonceUsed { next: Nonce(65) });
     assert_eq!(net.chain.submit(net.transfer(0, 3, 1, 2)), Err(taken));
     assert_eq!(net.chain.mempool_len(), 64);
     assert!(net.chain.contains(&net.transfer(0, 3, 1, 1).id()));
@@ -24,7 +24,7 @@ fn valid_transaction_replaces_an_invalid_one() {
     let mut net = TestChain::new(1, 2);
     let too_much = net.transfer(0, 1, 1, CHIPS + 1);
     net.chain.submit(too_much.clone()).unwrap();
-    let taken = SubmitRefusal::Rejected(Rejection::NonceUsed { next: Nonce(2) });
+    let taken = MempoolError::Rejected(Rejection::NonceUsed { next: Nonce(2) });
     let worse = net.chain.submit(net.transfer(0, 1, 1, CHIPS + 2));
     assert_eq!(worse, Err(taken.clone()), "only what could be done displaces");
     let insufficient = Rejection::InsufficientFunds { have: Chips(CHIPS), need: Chips(CHIPS + 1) };
@@ -51,7 +51,7 @@ fn signature_cache_rejects_a_changed_signature() {
     let forged: SignedTransaction = decode(&bytes, limits::TRANSACTION_BYTES).unwrap();
     assert_eq!(forged.id(), signed.id());
     assert!(!net.chain.vouches_for(&forged));
-    assert_eq!(net.chain.verify(forged), Err(NotAuthentic::BadSignature));
+    assert_eq!(net.chain.verify(forged), Err(AuthenticationError::BadSignature));
 }
 
 #[test]

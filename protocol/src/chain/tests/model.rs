@@ -4,7 +4,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::chain::model::{Step, What, World};
+use crate::chain::model::{ChainModel, Step, What};
 use crate::craps::Bet;
 
 fn bets() -> impl Strategy<Value = Bet> {
@@ -50,18 +50,18 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
     fn chips_are_conserved_and_chains_agree(steps in prop::collection::vec(steps(), 1..120)) {
-        let mut world = World::new();
+        let mut model = ChainModel::new();
         for step in &steps {
-            world.step(step);
-            table_index::assert_matches_scan(&world.leader.chain, &world.tip().hash);
+            model.step(step);
+            table_index::assert_matches_scan(&model.leader.chain, &model.tip().hash);
         }
-        world.finalize(0);
+        model.finalize(0);
 
         // What one proves, the other believes.
-        let proofs = world.leader.state().accounts().all(|(peer, _)| {
+        let proofs = model.leader.state().accounts().all(|(peer, _)| {
             let key = StateKey::Account(peer);
-            let (entry, proof) = world.leader.state().prove(&key).unwrap();
-            proof.verify(&world.follower.state().root(), &key, entry)
+            let (entry, proof) = model.leader.state().prove(&key).unwrap();
+            proof.verify(&model.follower.state().root(), &key, entry)
         });
         prop_assert!(proofs);
     }
@@ -69,17 +69,17 @@ proptest! {
 
 #[test]
 fn a_long_game_is_played_to_its_end() {
-    let mut world = World::new();
+    let mut model = ChainModel::new();
     for _ in 0..60 {
         for player in 1..4 {
-            world.ask(player, 0, &What::Bet { table: 1, late: 0, bet: Bet::Pass, amount: 20 });
-            world.ask(player, 0, &What::Bet { table: 1, late: 0, bet: Bet::Field, amount: 5 });
-            world.ask(player, 0, &What::Ready { table: 1 });
-            world.ask(player, 0, &What::Roll { table: 1 });
+            model.ask(player, 0, &What::Bet { table: 1, late: 0, bet: Bet::Pass, amount: 20 });
+            model.ask(player, 0, &What::Bet { table: 1, late: 0, bet: Bet::Field, amount: 5 });
+            model.ask(player, 0, &What::Ready { table: 1 });
+            model.ask(player, 0, &What::Roll { table: 1 });
         }
-        world.block(500, false);
-        world.block(500, false);
-        world.finalize(0);
+        model.block(500, false);
+        model.block(500, false);
+        model.finalize(0);
     }
-    assert!(world.settled > 20, "only {} rolls were settled", world.settled);
+    assert!(model.settled > 20, "only {} rolls were settled", model.settled);
 }

@@ -71,7 +71,7 @@ fn roll_settles_by_the_coin_of_its_view() {
 fn table_is_frozen_during_a_roll() {
     let net = rolling(1);
     let unhosted = throw(seat(TestChain::with_rules(rules::FIRST, 1, 2)));
-    let frozen = Err(Rejection::Table(craps::Refusal::Rolling));
+    let frozen = Err(Rejection::Table(craps::TableError::Rolling));
     for operation in [
         bet(1, Bet::Pass, 10),
         bet(2, Bet::Field, 10),
@@ -122,15 +122,15 @@ fn only_the_coin_that_a_roll_waits_for_is_recorded() {
     };
     let good = net.coin(view);
     let other = View(view.0 - 1);
-    assert_eq!(check(vec![net.coin(other)]), Err(Invalid::NoPendingRoll { view: other }));
-    let bad = Err(Invalid::BadCoin { view });
+    assert_eq!(check(vec![net.coin(other)]), Err(BlockError::NoPendingRoll { view: other }));
+    let bad = Err(BlockError::BadCoin { view });
     assert_eq!(check(vec![net.coin_by(view, 0..2)]), bad, "too few");
     assert_eq!(check(vec![net.coin_by(view, 0..4)]), bad, "too many");
     assert_eq!(check(vec![net.coin_by(view, [1, 1, 2])]), bad, "one twice");
     assert_eq!(check(vec![CoinProof { view, ..net.coin(other) }]), bad, "of another view");
-    let twice = Err(Invalid::NoPendingRoll { view });
+    let twice = Err(BlockError::NoPendingRoll { view });
     assert_eq!(check(vec![good.clone(), good.clone()]), twice, "recorded already");
-    assert_eq!(check(vec![good]), Err(Invalid::WrongCommitments), "all is well but the header");
+    assert_eq!(check(vec![good]), Err(BlockError::WrongCommitments), "all is well but the header");
 }
 
 #[test]
@@ -193,10 +193,10 @@ fn house_rolls_only_after_the_shooter_timeout() {
     let body = Body { rolls: List::new(vec![TABLE]).unwrap(), ..empty_body() };
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
     let early = Slot { time: BlockTime(deadline.0 - 1), ..net.tip.next(1) };
-    let why = Rejection::Table(craps::Refusal::ShooterHasTime { until: deadline });
+    let why = Rejection::Table(craps::TableError::ShooterHasTime { until: deadline });
     assert_eq!(
         net.chain.check(&net.header(net.tip, early, commitments), &body.encode()),
-        Err(Invalid::SystemRoll { table: TABLE, why })
+        Err(BlockError::SystemRoll { table: TABLE, why })
     );
     let to_go = deadline.0 - net.tip.slot.time.0;
     let finalized = net.advance(to_go);
@@ -236,7 +236,7 @@ fn bets_for_a_round_that_has_passed_are_dropped() {
     let late = net.sign(1, 4, bet(1, Bet::Field, 10));
     net.chain.submit(late.clone()).unwrap();
     let finalized = net.advance(1000);
-    let passed = Rejection::Table(craps::Refusal::WrongRound { current: Round(2) });
+    let passed = Rejection::Table(craps::TableError::WrongRound { current: Round(2) });
     assert_eq!(finalized.dropped, vec![(late.id(), passed)]);
     assert_eq!(net.chain.mempool_len(), 0);
     assert!(matches!(net.state().table(TABLE).unwrap().table.phase(), Phase::Betting { .. }));

@@ -65,7 +65,7 @@ pub(super) struct Sync {
     /// The earliest time of the next request to all neighbours.
     next_ask: Time,
     /// The neighbour that was last sent this node's vote holdings.
-    last_told_holdings: Option<LinkId>,
+    last_vote_summary: Option<LinkId>,
 }
 
 #[derive(Debug)]
@@ -168,16 +168,16 @@ impl Sync {
             status_turn: 0,
             last_status: None,
             next_ask: now,
-            last_told_holdings: None,
+            last_vote_summary: None,
         }
     }
 
     /// The next neighbour, in round-robin order, to be sent this node's vote holdings.
     pub(super) fn next_to_ask(&mut self) -> Option<LinkId> {
-        let after = self.last_told_holdings.map_or(Bound::Unbounded, Bound::Excluded);
+        let after = self.last_vote_summary.map_or(Bound::Unbounded, Bound::Excluded);
         let next = self.links.range((after, Bound::Unbounded)).next();
         let link = *next.or_else(|| self.links.first_key_value())?.0;
-        self.last_told_holdings = Some(link);
+        self.last_vote_summary = Some(link);
         Some(link)
     }
 
@@ -372,15 +372,15 @@ impl Consensus {
             Message::Proposal(proposal) => self.on_proposal(link, proposal),
             Message::Vote(vote) => self.on_vote(link, vote),
             Message::Certificate(certificate) => self.on_certificate(link, certificate),
-            Message::Inquiry(inquiry) => self.on_inquiry(link, inquiry),
-            Message::Testimony(testimony) => self.on_testimony(link, testimony),
-            Message::Answer(testimony) => self.on_answer(link, testimony),
+            Message::Inquiry(view_request) => self.on_view_request(link, view_request),
+            Message::Testimony(view_response) => self.on_view_response(link, view_response),
+            Message::Answer(view_response) => self.on_answer(link, view_response),
             Message::Status(status) => self.on_status(link, status),
             Message::Request(request) => self.on_request(link, request),
             Message::Block(block) => self.on_block(link, block),
             Message::Decided(decided) => self.on_decided(link, decided.into_vec()),
-            Message::Holdings(held) => self.on_holdings(link, held),
-            Message::Gathered(gathered) => self.on_gathered(link, &gathered.quorum),
+            Message::Holdings(held) => self.on_vote_summary(link, held),
+            Message::Gathered(aggregate) => self.on_aggregate(link, &aggregate.quorum),
         }
     }
 

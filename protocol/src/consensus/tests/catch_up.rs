@@ -3,9 +3,9 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::cluster::{context, genesis, key};
 use super::guards::{closing, decided};
 use super::steps::{LINK, block, drain, first_proposal, ready};
-use super::world::{context, genesis, key};
 use crate::block::{Closing, Header, Height, View};
 use crate::consensus::{
     Block, Consensus, Decided, Input, Justification, Message, Output, Request, Status,

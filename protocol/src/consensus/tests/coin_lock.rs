@@ -78,17 +78,17 @@ fn dice_can_be_undone(counting: Counting, corrupt: u32) -> bool {
 /// on.
 fn spread(
     counts: &mut [u32],
-    place: usize,
+    node: usize,
     left: u32,
     undone: &mut impl FnMut(&[u32]) -> bool,
 ) -> bool {
-    if place + 1 == counts.len() {
-        counts[place] = left;
+    if node + 1 == counts.len() {
+        counts[node] = left;
         return undone(counts);
     }
     (0..=left).any(|count| {
-        counts[place] = count;
-        spread(counts, place + 1, left - count, undone)
+        counts[node] = count;
+        spread(counts, node + 1, left - count, undone)
     })
 }
 

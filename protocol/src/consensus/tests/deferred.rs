@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 
 use proptest::prelude::*;
 
+use super::cluster::{key, machine, validators};
 use super::steps::{drain, notarize, nullify, vote};
-use super::world::{key, machine, validators};
 use crate::block::{ValidatorIndex, View};
-use crate::consensus::{Consensus, Holdings, Input, Message, Output, Statement, Vote, Voters};
+use crate::consensus::{Consensus, Input, Message, Output, Statement, Vote, VoteSummary, Voters};
 use crate::identity::Signature;
 use crate::link::{Fault, LinkId};
 use crate::time::{BlockTime, Time};
@@ -106,7 +106,7 @@ fn a_stalled_neighbour_gets_deferred_votes_unless_they_are_forged() {
     deliver(&mut node, honest, notarize(honest, 1, BLOCK));
     deliver(&mut node, cheat, forged(notarize(cheat, 1, BLOCK)));
     let voters = [(); 3].map(|()| Voters::of([].into_iter()));
-    let held = List::new([Holdings { view: View(1), voters }].into()).unwrap();
+    let held = List::new([VoteSummary { view: View(1), voters }].into()).unwrap();
     let link = LinkId(stalled as u64);
     node.handle(Time::ZERO, Input::Received { link, message: Message::Holdings(held) });
     let message = Message::Vote(notarize(honest, 1, BLOCK));

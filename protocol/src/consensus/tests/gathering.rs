@@ -9,10 +9,10 @@ use core::time::Duration;
 
 use proptest::prelude::*;
 
+use super::cluster::{ConsensusCluster, machine, messages, validators};
 use super::steps::drain;
-use super::world::{World, machine, messages, validators};
 use crate::block::{ValidatorIndex, View};
-use crate::consensus::{Gathered, Input, Message, Output, Quorum, Statement};
+use crate::consensus::{Aggregate, Input, Message, Output, Quorum, Statement};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::rng::Rng;
@@ -24,20 +24,20 @@ const HOP: Duration = Duration::from_millis(10);
 
 #[test]
 fn gathered_votes_take_a_fraction_of_the_messages_for_as_many_blocks() {
-    let run = |mut world: World<'_>| {
+    let run = |mut cluster: ConsensusCluster<'_>| {
         let messages = &*Box::leak(Box::new(Cell::new(0)));
-        world.network = Box::new(|_, _, _, _| {
+        cluster.network = Box::new(|_, _, _, _| {
             messages.set(messages.get() + 1);
             Some(HOP)
         });
-        world.run(3 * SECOND);
-        world.assert_agreement(&[]);
-        assert!(world.accused.is_empty());
-        (world.least_height(&[]), messages.get())
+        cluster.run(3 * SECOND);
+        cluster.assert_agreement(&[]);
+        assert!(cluster.accused.is_empty());
+        (cluster.least_height(&[]), messages.get())
     };
-    let (height, messages) = run(World::new(16, &[], 1));
-    let (gathered_height, fewer) = run(World::gathering(16, &[], 1));
-    assert!(gathered_height + 3 >= height, "{gathered_height}, not {height}");
+    let (height, messages) = run(ConsensusCluster::new(16, &[], 1));
+    let (aggregated_height, fewer) = run(ConsensusCluster::gathering(16, &[], 1));
+    assert!(aggregated_height + 3 >= height, "{aggregated_height}, not {height}");
     assert!(fewer * 3 < messages, "{fewer} in place of {messages}");
 }
 
@@ -85,11 +85,11 @@ fn many_players_are_sent_the_status_in_turn() {
 /// the time that this took. The leaders of the `deaf` views get no nullify votes, and the leader of
 /// the view `selective` sends messages only to those.
 fn fail_first_view(deaf: Range<u64>, selective: Option<u64>) -> (usize, Time) {
-    let mut world = World::gathering(64, &[], 5);
+    let mut cluster = ConsensusCluster::gathering(64, &[], 5);
     let set = validators(64);
     let leader = move |view| usize::from(set.leader(View(view)).0);
     let nullify_votes = &*Box::leak(Box::new(Cell::new(0)));
-    world.network = Box::new(move |from, to, message, _| {
+    cluster.network = Box::new(move |from, to, message, _| {
         let is_nullify = matches!(message, Message::Vote(vote)
             if matches!(vote.statement, Statement::Nullify { view: View(1), .. }));
         nullify_votes.set(nullify_votes.get() + usize::from(is_nullify));
@@ -97,11 +97,13 @@ fn fail_first_view(deaf: Range<u64>, selective: Option<u64>) -> (usize, Time) {
         let is_withheld = selective.is_some_and(|view| leader(view) == from) && !is_deaf;
         (from != leader(1) && !(is_nullify && is_deaf) && !is_withheld).then_some(HOP)
     });
-    let has_ended = |world: &World<'_>| world.nodes.iter().flatten().all(|it| it.view() > View(1));
-    while !has_ended(&world) && world.now < Time::ZERO + 30 * SECOND {
-        world.run(HOP);
+    let has_ended = |cluster: &ConsensusCluster<'_>| {
+        cluster.nodes.iter().flatten().all(|it| it.view() > View(1))
+    };
+    while !has_ended(&cluster) && cluster.now < Time::ZERO + 30 * SECOND {
+        cluster.run(HOP);
     }
-    (nullify_votes.get(), world.now)
+    (nullify_votes.get(), cluster.now)
 }
 
 #[test]
@@ -121,9 +123,9 @@ fn a_gatherer_forwards_the_nullification_of_another() {
 
 #[test]
 fn who_is_last_in_every_quorum_still_leads() {
-    let mut world = World::gathering(7, &[], 2);
+    let mut cluster = ConsensusCluster::gathering(7, &[], 2);
     let nullified = &*Box::leak(Box::new(Cell::new(0)));
-    world.network = Box::new(|from, _, message, _| {
+    cluster.network = Box::new(|from, _, message, _| {
         if let Message::Vote(vote) = message
             && let Statement::Nullify { .. } = vote.statement
         {
@@ -132,43 +134,43 @@ fn who_is_last_in_every_quorum_still_leads() {
         // Five of seven are a quorum, and come first.
         Some(if from >= 5 { HOP + HOP / 2 } else { HOP })
     });
-    world.run(5 * SECOND);
-    world.assert_agreement(&[]);
+    cluster.run(5 * SECOND);
+    cluster.assert_agreement(&[]);
     assert_eq!(nullified.get(), 0, "no view was skipped");
-    assert!(world.least_height(&[]) > 100, "{}", world.least_height(&[]));
+    assert!(cluster.least_height(&[]) > 100, "{}", cluster.least_height(&[]));
 }
 
 #[test]
 fn the_votes_for_an_absent_leader_go_to_the_next_one() {
-    let mut world = World::gathering(7, &[], 3);
-    world.network = Box::new(|from, to, _, _| (from != 3 && to != 3).then_some(HOP));
-    world.run(10 * SECOND);
-    let (before, from) = (world.least_height(&[3]), world.now);
-    world.run(10 * SECOND);
-    let height = world.least_height(&[3]) - before;
+    let mut cluster = ConsensusCluster::gathering(7, &[], 3);
+    cluster.network = Box::new(|from, to, _, _| (from != 3 && to != 3).then_some(HOP));
+    cluster.run(10 * SECOND);
+    let (before, from) = (cluster.least_height(&[3]), cluster.now);
+    cluster.run(10 * SECOND);
+    let height = cluster.least_height(&[3]) - before;
     assert!(height > 250, "{height} blocks since {from:?}");
-    world.assert_agreement(&[3]);
+    cluster.assert_agreement(&[3]);
 }
 
 #[test]
 fn a_gatherer_that_keeps_quiet_costs_a_time_out() {
-    let mut world = World::gathering(7, &[], 4);
-    world.network = Box::new(|from, _, message, _| {
+    let mut cluster = ConsensusCluster::gathering(7, &[], 4);
+    cluster.network = Box::new(|from, _, message, _| {
         (from != 3 || !matches!(message, Message::Gathered(_))).then_some(HOP)
     });
-    world.run(20 * SECOND);
-    world.assert_agreement(&[]);
-    assert!(world.least_height(&[]) > 200, "{}", world.least_height(&[]));
+    cluster.run(20 * SECOND);
+    cluster.assert_agreement(&[]);
+    assert!(cluster.least_height(&[]) > 200, "{}", cluster.least_height(&[]));
 }
 
 #[test]
 fn what_a_quorum_did_not_vote_for_is_blamed_on_who_tells_it() {
     let (_, good) = messages().into_iter().find(|(name, _)| *name == "gathered").unwrap();
-    let Message::Gathered(gathered) = &good else { unreachable!() };
-    let Quorum::Notarization(mut other) = gathered.quorum.clone() else { unreachable!() };
+    let Message::Gathered(aggregate) = &good else { unreachable!() };
+    let Quorum::Notarization(mut other) = aggregate.quorum.clone() else { unreachable!() };
     other.block = Hash([9; 32]);
     let bad =
-        Message::Gathered(Gathered { quorum: Quorum::Notarization(other), ..gathered.clone() });
+        Message::Gathered(Aggregate { quorum: Quorum::Notarization(other), ..aggregate.clone() });
     let link = LinkId(2);
     for (message, expected) in
         [(good, Output::Relay), (bad, Output::Blame { link, fault: Fault::BadCertificate })]
@@ -176,8 +178,8 @@ fn what_a_quorum_did_not_vote_for_is_blamed_on_who_tells_it() {
         let mut node = machine(4, 0, Time::ZERO);
         node.handle(Time::ZERO, Input::Received { link, message });
         let outputs: Vec<Output> = core::iter::from_fn(|| node.poll()).collect();
-        let judged = |output: &&Output| matches!(output, Output::Relay | Output::Blame { .. });
-        assert_eq!(outputs.iter().filter(judged).collect::<Vec<_>>(), [&expected]);
+        let verified = |output: &&Output| matches!(output, Output::Relay | Output::Blame { .. });
+        assert_eq!(outputs.iter().filter(verified).collect::<Vec<_>>(), [&expected]);
     }
 }
 
@@ -185,19 +187,19 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
     fn twins_among_gatherers_make_nobody_disagree(seed in any::<u64>(), loss in 0u64..30) {
-        let mut world = World::gathering(7, &[1, 4], seed);
+        let mut cluster = ConsensusCluster::gathering(7, &[1, 4], seed);
         let rng = &*Box::leak(Box::new(RefCell::new(Rng::new([7; 32]))));
-        world.network = Box::new(move |_, _, _, now| {
+        cluster.network = Box::new(move |_, _, _, now| {
             let mut rng = rng.borrow_mut();
             let is_rough = now < Time::ZERO + 5 * SECOND;
             let is_lost = is_rough && rng.below(100) < loss;
             let delay = Duration::from_millis(1 + rng.below(if is_rough { 400 } else { 20 }));
             (!is_lost).then_some(delay)
         });
-        world.run(5 * SECOND);
-        let before = world.least_height(&[1, 4]);
-        let goes_on = world.run_until(120 * SECOND, |world| world.least_height(&[1, 4]) > before + 5);
-        world.assert_agreement(&[1, 4]);
+        cluster.run(5 * SECOND);
+        let before = cluster.least_height(&[1, 4]);
+        let goes_on = cluster.run_until(120 * SECOND, |cluster| cluster.least_height(&[1, 4]) > before + 5);
+        cluster.assert_agreement(&[1, 4]);
         prop_assert!(goes_on);
     }
 }

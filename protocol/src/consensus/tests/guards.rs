@@ -6,16 +6,16 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::cluster::{commitments, context, key, machine};
 use super::steps::{
     LINK, block, drain, first_proposal, follower, leader, notarization, notarize, ready, receive,
     vote,
 };
-use super::world::{commitments, context, key, machine};
 use crate::block::{Closing, Header, Height, Parent, View};
 use crate::consensus::amnesia::UNKNOWN;
 use crate::consensus::{
-    Block, Consensus, Decided, Demand, Ended, Entry, Finalization, Input, Justification, Message,
-    Notarization, Output, Past, Proposal, Request, Statement, Status,
+    Block, Consensus, Decided, Demand, Ended, Entry, Finalization, Input, JournalState,
+    Justification, Message, Notarization, Output, Proposal, Request, Statement, Status,
 };
 use crate::identity::Epoch;
 use crate::link::Fault;
@@ -93,11 +93,11 @@ fn missing_votes_restart_recovery_in_an_epoch_after_the_loss() {
         if lacks_votes {
             node.restore(Entry::Barred { maximum: UNKNOWN }).unwrap();
         }
-        node.resume(Time::ZERO, 2, Past::Lost);
-        let is_inquiry = |output: &Output| {
+        node.resume(Time::ZERO, 2, JournalState::Lost);
+        let is_view_request = |output: &Output| {
             matches!(output, Output::Broadcast { message: Message::Inquiry(_), .. })
         };
-        assert_eq!(drain(&mut node).iter().any(is_inquiry), lacks_votes);
+        assert_eq!(drain(&mut node).iter().any(is_view_request), lacks_votes);
     }
 }
 
@@ -190,14 +190,14 @@ fn the_certificates_of_a_discarded_proposal_are_not_verified_for_free() {
 #[test]
 fn inquiries_of_one_validator_are_relayed_at_a_limited_rate() {
     let mut asker = machine(4, 0, Time::ZERO);
-    asker.resume(Time::ZERO, 0, Past::Lost);
-    let inquiry = drain(&mut asker).into_iter().find_map(|output| match output {
+    asker.resume(Time::ZERO, 0, JournalState::Lost);
+    let view_request = drain(&mut asker).into_iter().find_map(|output| match output {
         Output::Broadcast { message: message @ Message::Inquiry(_), .. } => Some(message),
         _ => None,
     });
     let mut node = ready(1);
     let relayed = (0..500).step_by(10).filter(|ms| {
-        let input = Input::Received { link: LINK, message: inquiry.clone().unwrap() };
+        let input = Input::Received { link: LINK, message: view_request.clone().unwrap() };
         node.handle(Time::ZERO + Duration::from_millis(*ms), input);
         drain(&mut node).contains(&Output::Relay)
     });

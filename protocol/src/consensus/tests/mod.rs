@@ -3,11 +3,11 @@
 
 mod catch_up;
 mod coin_lock;
+mod compact_proposals;
 mod deferred;
 mod epochs;
 mod gathering;
 mod guards;
-mod headlines;
 mod rules;
 mod schedules;
 mod serving;
@@ -15,4 +15,4 @@ mod steps;
 mod vote_sync;
 mod wire;
 
-use super::world;
+use super::cluster;

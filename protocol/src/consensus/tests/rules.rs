@@ -6,15 +6,15 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::cluster::{commitments, context, genesis, key, machine};
 use super::steps::{
     LINK, block, drain, finalizes, first_proposal, follower, leader, notarization, notarize,
     nullify, ready, receive, vote,
 };
-use super::world::{commitments, context, genesis, key, machine};
 use crate::block::{Header, Height, View};
 use crate::consensus::{
-    Block, Certificate, Config, Consensus, Demand, Entry, Input, Justification, Message,
-    Nullification, Output, Past, Proposal, Request, Statement, Status,
+    Block, Certificate, Config, Consensus, Demand, Entry, Input, JournalState, Justification,
+    Message, Nullification, Output, Proposal, Request, Statement, Status,
 };
 use crate::link::{Fault, LinkId};
 use crate::record::Position;
@@ -89,19 +89,19 @@ fn a_barred_validator_votes_above_the_bar_and_is_done_with_a_notarization_from_t
     let me = leader(4);
     let mut node = machine(4, me, Time::ZERO);
     node.restore(Entry::Barred { maximum: View(1) }).unwrap();
-    node.resume(Time::ZERO, 1, Past::Lost);
+    node.resume(Time::ZERO, 1, JournalState::Lost);
     node.handle(Time::ZERO, Input::LinkUp { link: LINK, peer: key(9).peer() });
     drain(&mut node);
     let first = first_proposal().block;
     let second = child(&first, me);
     let third = child(&second, me);
-    let inquiry = inquiry(leader(1));
+    let view_request = view_request(leader(1));
 
     // It does not answer the inquiry, and does not relay an immediate repetition.
     for (block, relayed) in [(&first, vec![Output::Relay]), (&second, vec![])] {
         assert_eq!(votes(&receive(&mut node, proposed(block))), vec![]);
         assert_eq!(votes(&receive(&mut node, certified(block, me))), vec![]);
-        assert_eq!(receive(&mut node, inquiry.clone()), relayed);
+        assert_eq!(receive(&mut node, view_request.clone()), relayed);
     }
     assert_eq!(node.view(), View(3));
     receive(&mut node, proposed(&third));
@@ -119,15 +119,15 @@ fn a_barred_validator_votes_above_the_bar_and_is_done_with_a_notarization_from_t
     let own = Statement::Finalize { view: View(3), block: third.hash() };
     assert_eq!(votes(&outputs), vec![own]);
     assert_eq!(node.abstains(), None);
-    assert!(vouches(&receive(&mut node, inquiry)));
+    assert!(vouches(&receive(&mut node, view_request)));
 }
 
 /// The inquiry of a validator that has just lost its journal.
-fn inquiry(index: usize) -> Message {
+fn view_request(index: usize) -> Message {
     let mut node = machine(4, index, Time::ZERO);
-    node.resume(Time::ZERO, 0, Past::Lost);
+    node.resume(Time::ZERO, 0, JournalState::Lost);
     let asks = drain(&mut node).into_iter().find_map(|output| match output {
-        Output::Broadcast { message: Message::Inquiry(inquiry), .. } => Some(inquiry),
+        Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),
         _ => None,
     });
     Message::Inquiry(asks.unwrap())
@@ -188,7 +188,7 @@ fn a_restarted_leader_says_its_vote_again_gives_the_block_and_makes_no_other() {
 
     let mut node = machine(4, me, Time::ZERO);
     journal.into_iter().for_each(|entry| node.restore(entry).unwrap());
-    node.resume(Time::ZERO, 2, Past::Known);
+    node.resume(Time::ZERO, 2, JournalState::Known);
     node.handle(Time::ZERO, content);
     node.handle(Time::ZERO, Input::LinkUp { link: LINK, peer: key(9).peer() });
     let outputs = drain(&mut node);
@@ -212,7 +212,7 @@ fn a_validator_alone_goes_on_from_the_votes_in_its_journal() {
         let votes = votes.into_iter().map(Entry::Vote);
         let journal: Vec<Entry> = [Entry::Block(mine.clone())].into_iter().chain(votes).collect();
         journal.iter().for_each(|entry| node.restore(entry.clone()).unwrap());
-        node.resume(Time::ZERO, journal.len() as u64, Past::Known);
+        node.resume(Time::ZERO, journal.len() as u64, JournalState::Known);
         assert_eq!(node.view(), View(2), "{journal:?}");
     }
 }
@@ -297,33 +297,33 @@ fn told(outputs: &[Output], over: LinkId) -> usize {
 #[test]
 fn a_validator_vouches_to_a_neighbour_and_else_on_the_way_back_and_aloud_to_who_asks_again() {
     let requester = leader(1);
-    let question = inquiry(requester);
+    let request = view_request(requester);
     let mut node = ready(follower(1));
     let at = |node: &mut Consensus, millis, message: &Message| {
         let input = Input::Received { link: LINK, message: message.clone() };
         node.handle(Time::ZERO + Duration::from_millis(millis), input);
         drain(node)
     };
-    let first = at(&mut node, 0, &question);
+    let first = at(&mut node, 0, &request);
     assert!(told(&first, LINK) == 1 && !vouches_aloud(&first));
-    assert!(!vouches(&at(&mut node, 400, &question)), "not each time");
-    let again = at(&mut node, 500, &question);
+    assert!(!vouches(&at(&mut node, 400, &request)), "not each time");
+    let again = at(&mut node, 500, &request);
     assert!(told(&again, LINK) == 1 && vouches_aloud(&again));
     // Another validator that repeats its question waits for the pause of all validators.
     let other = (0..4).find(|it| ![requester, follower(1)].contains(it)).unwrap();
-    let another = inquiry(other);
+    let another = view_request(other);
     at(&mut node, 500, &another);
     assert!(!vouches_aloud(&at(&mut node, 650, &another)));
-    assert!(!vouches_aloud(&at(&mut node, 1_600, &question)), "others were answered less often");
+    assert!(!vouches_aloud(&at(&mut node, 1_600, &request)), "others were answered less often");
     assert!(vouches_aloud(&at(&mut node, 1_800, &another)));
-    assert!(vouches_aloud(&at(&mut node, 4_000, &question)));
+    assert!(vouches_aloud(&at(&mut node, 4_000, &request)));
 
     let mut node = ready(follower(1));
     let neighbour = LinkId(8);
     node.handle(Time::ZERO, Input::LinkUp { link: neighbour, peer: key(requester).peer() });
     drain(&mut node);
     for millis in [0, 500, 2_000] {
-        let outputs = at(&mut node, millis, &question);
+        let outputs = at(&mut node, millis, &request);
         assert!(told(&outputs, neighbour) == 1 && !vouches_aloud(&outputs));
     }
 }
@@ -331,22 +331,22 @@ fn a_validator_vouches_to_a_neighbour_and_else_on_the_way_back_and_aloud_to_who_
 #[test]
 fn an_answer_goes_back_on_the_way_of_the_question_once_each_time() {
     let (requester, voter) = (leader(1), follower(1));
-    let question = inquiry(requester);
+    let request = view_request(requester);
     let answer = |outputs: Vec<Output>| {
         let is = |output: Output| match output {
-            Output::Send { message: Message::Answer(testimony), .. } => Some(testimony),
+            Output::Send { message: Message::Answer(view_response), .. } => Some(view_response),
             _ => None,
         };
         outputs.into_iter().find_map(is).unwrap()
     };
-    let testimony = answer(receive(&mut ready(voter), question.clone()));
-    let (answer, aloud) = (Message::Answer(testimony), Message::Testimony(testimony));
+    let view_response = answer(receive(&mut ready(voter), request.clone()));
+    let (answer, aloud) = (Message::Answer(view_response), Message::Testimony(view_response));
     let between = (0..4).find(|it| ![requester, voter].contains(it)).unwrap();
     let mut node = ready(between);
     assert_eq!(receive(&mut node, answer.clone()), vec![], "nobody asked");
     assert_eq!(receive(&mut node, aloud.clone()), vec![]);
     for _ in 0..2 {
-        receive(&mut node, question.clone());
+        receive(&mut node, request.clone());
         let mut passes = |message: &Message| {
             let input = Input::Received { link: LinkId(8), message: message.clone() };
             node.handle(Time::ZERO, input);
@@ -358,15 +358,15 @@ fn an_answer_goes_back_on_the_way_of_the_question_once_each_time() {
     }
     // Replayed questions use up the relay limit, but not a validator's own answers.
     for _ in 0..10 {
-        receive(&mut node, question.clone());
+        receive(&mut node, request.clone());
         receive(&mut node, answer.clone());
     }
-    receive(&mut node, question.clone());
+    receive(&mut node, request.clone());
     assert_eq!(told(&receive(&mut node, answer.clone()), LINK), 0, "enough for now");
-    assert_eq!(told(&receive(&mut node, inquiry(voter)), LINK), 1);
+    assert_eq!(told(&receive(&mut node, view_request(voter)), LINK), 1);
     let mut asks = machine(4, requester, Time::ZERO);
-    asks.resume(Time::ZERO, 0, Past::Lost);
-    receive(&mut asks, question);
+    asks.resume(Time::ZERO, 0, JournalState::Lost);
+    receive(&mut asks, request);
     assert_eq!(told(&receive(&mut asks, answer), LINK), 0, "it has arrived");
 }
 

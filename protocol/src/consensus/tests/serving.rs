@@ -6,9 +6,9 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::cluster::key;
 use super::guards::{closing, decided};
 use super::steps::{LINK, drain, first_proposal, leader, notarize, ready, receive};
-use super::world::key;
 use crate::block::{Header, Height, View};
 use crate::consensus::{Block, Consensus, Decided, Input, Message, Output, Request, Status};
 use crate::identity::Epoch;

@@ -8,11 +8,11 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::world::{commitments, context, genesis, key, machine, validators};
+use super::cluster::{commitments, context, genesis, key, machine, validators};
 use crate::block::{BlockHash, Header, Height, ValidatorIndex, View};
 use crate::consensus::{
     Block, Certificate, Config, Consensus, Decided, Demand, Entry, Evidence, Finalization, Input,
-    Justification, Message, Notarization, Nullification, Output, Past, Proposal, Request,
+    JournalState, Justification, Message, Notarization, Nullification, Output, Proposal, Request,
     Statement, Status, Vote,
 };
 use crate::identity::Signature;
@@ -497,7 +497,7 @@ fn a_vote_of_ones_own_that_is_not_in_the_journal_ends_voting_however_it_comes() 
     // After a known loss, an earlier vote does not start recovery again.
     let mut node = machine(4, me, Time::ZERO);
     node.restore(Entry::Barred { maximum: View(1) }).unwrap();
-    node.resume(Time::ZERO, 1, Past::Lost);
+    node.resume(Time::ZERO, 1, JournalState::Lost);
     node.handle(Time::ZERO, Input::LinkUp { link: LINK, peer: key(9).peer() });
     drain(&mut node);
     assert!(!receive(&mut node, Message::Vote(voted)).contains(&Output::Forgotten));
@@ -515,15 +515,17 @@ fn a_validator_that_found_votes_missing_still_abstains_after_a_restart() {
         _ => None,
     };
     let entry = receive(&mut node, voted).into_iter().find_map(missing).expect("it is journalled");
-    for (past, abstains) in [(Past::Known, true), (Past::Lost, true), (Past::Accepted, false)] {
+    for (journal_state, abstains) in
+        [(JournalState::Known, true), (JournalState::Lost, true), (JournalState::Accepted, false)]
+    {
         let mut node = machine(4, me, Time::ZERO);
         node.restore(entry.clone()).unwrap();
-        node.resume(Time::ZERO, 1, past);
-        assert_eq!(node.abstains().is_some(), abstains, "{past:?}");
+        node.resume(Time::ZERO, 1, journal_state);
+        assert_eq!(node.abstains().is_some(), abstains, "{journal_state:?}");
         let asks = |output: &Output| {
             matches!(output, Output::Broadcast { message: Message::Inquiry(_), .. })
         };
-        assert_eq!(drain(&mut node).iter().any(asks), abstains, "{past:?}");
+        assert_eq!(drain(&mut node).iter().any(asks), abstains, "{journal_state:?}");
     }
 }
 

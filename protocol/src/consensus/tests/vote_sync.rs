@@ -5,19 +5,19 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::cluster::{ConsensusCluster, key};
 use super::steps::{LINK, drain, first_proposal, follower, notarize, ready, receive};
-use super::world::{World, key};
 use crate::block::View;
-use crate::consensus::{Config, Holdings, Input, Message, Output, Vote};
+use crate::consensus::{Config, Input, Message, Output, Vote, VoteSummary};
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::{List, decode, encode};
 
 /// The holdings of a neighbour that has these votes of view 1.
-fn holdings(votes: &[Vote]) -> Message {
+fn vote_summary(votes: &[Vote]) -> Message {
     let mut node = ready(follower(1));
     votes.iter().for_each(|vote| drop(receive(&mut node, Message::Vote(*vote))));
-    node.send_holdings();
+    node.send_vote_summary();
     let asked = drain(&mut node).into_iter().find_map(|output| match output {
         Output::Send { message: Message::Holdings(held), .. } => Some(held),
         _ => None,
@@ -33,13 +33,13 @@ fn a_neighbour_is_sent_the_votes_it_lacks_and_not_at_every_turn() {
     votes.iter().for_each(|vote| drop(receive(&mut node, Message::Vote(*vote))));
 
     let sent = |vote| Output::Send { link: LINK, message: Message::Vote(vote) };
-    assert_eq!(receive(&mut node, holdings(&votes[..1])), vec![sent(votes[1])]);
-    assert_eq!(receive(&mut node, holdings(&[])), vec![], "not at once again");
+    assert_eq!(receive(&mut node, vote_summary(&votes[..1])), vec![sent(votes[1])]);
+    assert_eq!(receive(&mut node, vote_summary(&[])), vec![], "not at once again");
     let later = Time::ZERO + Config::default().answer_timeout / 2;
-    node.handle(later, Input::Received { link: LINK, message: holdings(&[]) });
+    node.handle(later, Input::Received { link: LINK, message: vote_summary(&[]) });
     assert_eq!(drain(&mut node), votes.map(sent));
     let later = later + Config::default().answer_timeout;
-    node.handle(later, Input::Received { link: LINK, message: holdings(&votes) });
+    node.handle(later, Input::Received { link: LINK, message: vote_summary(&votes) });
     assert_eq!(drain(&mut node), vec![]);
 }
 
@@ -49,7 +49,7 @@ fn one_neighbour_after_the_other_hears_which_votes_are_here() {
     node.handle(Time::ZERO, Input::LinkUp { link: LinkId(9), peer: key(0).peer() });
     drain(&mut node);
     let mut told = || {
-        node.send_holdings();
+        node.send_vote_summary();
         drain(&mut node).into_iter().find_map(|output| match output {
             Output::Send { link, message: Message::Holdings(_) } => Some(link),
             _ => None,
@@ -64,10 +64,10 @@ fn whatever_views_and_voters_a_neighbour_names_it_is_sent_what_there_is() {
     let mut node = ready(follower(1));
     let vote = notarize(0, 1, first_proposal().block.hash());
     receive(&mut node, Message::Vote(vote));
-    let Message::Holdings(held) = holdings(&[]) else { unreachable!("it is made so") };
+    let Message::Holdings(held) = vote_summary(&[]) else { unreachable!("it is made so") };
     let none = held.iter().next().unwrap().voters.clone();
     let strange =
-        [u64::MAX, 0, 1, 2].map(|view| Holdings { view: View(view), voters: none.clone() });
+        [u64::MAX, 0, 1, 2].map(|view| VoteSummary { view: View(view), voters: none.clone() });
     let message = Message::Holdings(List::new(strange.to_vec()).unwrap());
     let message = decode(&encode(&message), 1 << 16).unwrap();
     let votes = receive(&mut node, message).into_iter().filter(
@@ -78,8 +78,8 @@ fn whatever_views_and_voters_a_neighbour_names_it_is_sent_what_there_is() {
 
 #[test]
 fn in_a_line_in_which_nobody_passes_votes_on_all_agree_all_the_same() {
-    let mut world = World::new(7, &[], 11);
-    world.network = Box::new(|from, to, message, _| {
+    let mut cluster = ConsensusCluster::new(7, &[], 11);
+    cluster.network = Box::new(|from, to, message, _| {
         let near = usize::abs_diff(from, to) <= 1;
         let passes = match message {
             Message::Proposal(_) | Message::Block(_) | Message::Decided(_) => true,
@@ -87,7 +87,7 @@ fn in_a_line_in_which_nobody_passes_votes_on_all_agree_all_the_same() {
         };
         passes.then_some(Duration::from_millis(10))
     });
-    assert!(world.run_until(Duration::from_secs(240), |world| world.least_height(&[]) >= 5));
-    world.assert_agreement(&[]);
-    assert!(world.accused.is_empty());
+    assert!(cluster.run_until(Duration::from_secs(240), |cluster| cluster.least_height(&[]) >= 5));
+    cluster.assert_agreement(&[]);
+    assert!(cluster.accused.is_empty());
 }

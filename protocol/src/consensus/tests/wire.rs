@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::world::messages;
+use super::cluster::messages;
 use crate::consensus::Message;
 use crate::wire::{Hash, decode, encode, limits};
 

@@ -14,8 +14,11 @@ use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::table::Table;
-use super::{Bet, Chips, Dice, Moment, Number, Outcome, Player, Refusal, Rules, Settlement};
-pub use name::{Name, NotName};
+use super::{Bet, Chips, Dice, Moment, Number, Outcome, Player, Rules, Settlement, TableError};
+pub use name::{Name, NameError};
+
+#[doc(hidden)]
+pub use crate::compat::names::hand::*;
 
 /// A table and the bankrolls of its players.
 #[derive(Clone, Debug)]
@@ -80,7 +83,7 @@ pub enum Op {
 
 /// An invalid [`Action`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BadAction {
+pub struct ActionError {
     /// Its index in the step.
     pub index: usize,
     /// The invalid field.
@@ -165,7 +168,7 @@ pub enum Verdict {
     /// It was carried out.
     Accepted(What),
     /// It was refused and had no effect.
-    Refused(Why),
+    Refused(RefusalReason),
 }
 
 /// An accepted action, by its bet or its kind.
@@ -181,9 +184,9 @@ pub enum What {
 /// The reason an action was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Why {
+pub enum RefusalReason {
     /// The table refused it.
-    Table(Refusal),
+    Table(TableError),
     /// The player cannot afford it.
     Broke(Broke),
 }
@@ -216,13 +219,13 @@ const UNNAMED: Player = Player([1; 32]);
 
 impl Step {
     /// Checks that all actions are valid.
-    pub fn check(&self) -> Result<(), BadAction> {
+    pub fn check(&self) -> Result<(), ActionError> {
         self.valid_actions().map(drop)
     }
 
-    fn valid_actions(&self) -> Result<Vec<ValidAction>, BadAction> {
+    fn valid_actions(&self) -> Result<Vec<ValidAction>, ActionError> {
         let read = |(index, action): (usize, &Action)| {
-            action.valid().map_err(|(field, reason)| BadAction { index, field, reason })
+            action.valid().map_err(|(field, reason)| ActionError { index, field, reason })
         };
         self.actions.iter().enumerate().map(read).collect()
     }
@@ -292,9 +295,9 @@ impl Hand {
 
     /// A new hand with the puck off, at a table with this bank. Every player begins with
     /// `bankroll`, which is at most [`Hand::MAX_BANKROLL`].
-    pub fn new(rules: Rules, bankroll: Chips, bank: Chips) -> Result<Self, Refusal> {
+    pub fn new(rules: Rules, bankroll: Chips, bank: Chips) -> Result<Self, TableError> {
         if bankroll > Self::MAX_BANKROLL {
-            return Err(Refusal::TooManyChips);
+            return Err(TableError::TooManyChips);
         }
         let table = Table::open(rules, HOUSE, bank, Moment::default())?;
         Ok(Self { table, bankroll, bankrolls: BTreeMap::new() })
@@ -316,7 +319,7 @@ impl Hand {
     }
 
     /// Makes a bet of the unnamed player, or adds to it.
-    pub fn bet(&mut self, bet: Bet, amount: Chips) -> Result<(), Why> {
+    pub fn bet(&mut self, bet: Bet, amount: Chips) -> Result<(), RefusalReason> {
         self.make(UNNAMED, bet, amount, None)
     }
 
@@ -325,7 +328,7 @@ impl Hand {
     /// # Errors
     ///
     /// If the table refuses.
-    pub fn take_down(&mut self, bet: Bet, amount: Option<Chips>) -> Result<(), Why> {
+    pub fn take_down(&mut self, bet: Bet, amount: Option<Chips>) -> Result<(), RefusalReason> {
         let returned = self.table.take_down(UNNAMED, self.table.round(), bet, amount);
         self.returned(UNNAMED, returned)
     }
@@ -340,7 +343,7 @@ impl Hand {
         &self,
         bet: Bet,
         chips: Chips,
-    ) -> Result<(Chips, RangeInclusive<Chips>), Refusal> {
+    ) -> Result<(Chips, RangeInclusive<Chips>), TableError> {
         let choice = self.table.choice_without_pays(UNNAMED, bet, chips)?;
         Ok((choice.unit, choice.minimum..=choice.maximum))
     }
@@ -355,7 +358,7 @@ impl Hand {
     }
 
     /// Plays a step. If any of its actions is invalid, none is applied.
-    pub fn step(&mut self, step: &Step) -> Result<StepResult, BadAction> {
+    pub fn step(&mut self, step: &Step) -> Result<StepResult, ActionError> {
         let valid_actions = step.valid_actions()?;
         let mut concerned = BTreeSet::new();
         let mut actions = Vec::new();
@@ -395,18 +398,18 @@ impl Hand {
             }
             ValidAction::Call { bet, on } => {
                 let called = self.table.set_working(player, round, bet, on);
-                (What::Bet(bet), called.map_err(Why::Table))
+                (What::Bet(bet), called.map_err(RefusalReason::Table))
             }
             ValidAction::Stand => {
                 let returned = self.table.stand(player, Moment::default());
                 (What::Op(op), self.returned(player, returned))
             }
             ValidAction::Fund(amount) => {
-                (What::Op(op), self.table.fund(amount).map_err(Why::Table))
+                (What::Op(op), self.table.fund(amount).map_err(RefusalReason::Table))
             }
             ValidAction::Draw(amount) => {
                 let drawn = self.table.draw(HOUSE, amount);
-                (What::Op(op), drawn.map(drop).map_err(Why::Table))
+                (What::Op(op), drawn.map(drop).map_err(RefusalReason::Table))
             }
         };
         let bankroll = match valid {
@@ -429,16 +432,18 @@ impl Hand {
         bet: Bet,
         amount: Chips,
         working: Option<bool>,
-    ) -> Result<(), Why> {
-        let needed = self.table.price(player, bet, amount).map_err(Why::Table)?;
+    ) -> Result<(), RefusalReason> {
+        let needed = self.table.price(player, bet, amount).map_err(RefusalReason::Table)?;
         let left = self.bankroll_of(player).checked_sub(u128::from(needed.0));
-        let left = left.ok_or(Why::Broke(Broke::NotEnoughChips { needed }))?;
+        let left = left.ok_or(RefusalReason::Broke(Broke::NotEnoughChips { needed }))?;
         if working.is_some() {
-            self.table.expect_callable(bet).map_err(Why::Table)?;
+            self.table.expect_callable(bet).map_err(RefusalReason::Table)?;
         }
-        self.admit(player).map_err(Why::Table)?;
+        self.admit(player).map_err(RefusalReason::Table)?;
         let round = self.table.round();
-        self.table.bet(player, round, bet, amount, Moment::default()).map_err(Why::Table)?;
+        self.table
+            .bet(player, round, bet, amount, Moment::default())
+            .map_err(RefusalReason::Table)?;
         if let Some(on) = working {
             let called = self.table.set_working(player, round, bet, on);
             called.expect("checked above");
@@ -448,13 +453,13 @@ impl Hand {
     }
 
     /// Seats a player who has no seat yet.
-    fn admit(&mut self, player: Player) -> Result<(), Refusal> {
+    fn admit(&mut self, player: Player) -> Result<(), TableError> {
         let crowded = self.bankrolls.len() >= usize::from(Self::MAX_PLAYERS);
         if crowded && !self.bankrolls.contains_key(&player) {
-            return Err(Refusal::TableFull { seats: Self::MAX_PLAYERS });
+            return Err(TableError::TableFull { seats: Self::MAX_PLAYERS });
         }
         match self.table.sit(player) {
-            Ok(()) | Err(Refusal::AlreadySeated) => Ok(()),
+            Ok(()) | Err(TableError::AlreadySeated) => Ok(()),
             Err(refusal) => Err(refusal),
         }
     }
@@ -472,8 +477,12 @@ impl Hand {
             .collect()
     }
 
-    fn returned(&mut self, player: Player, chips: Result<Chips, Refusal>) -> Result<(), Why> {
-        self.credit(player, chips.map_err(Why::Table)?);
+    fn returned(
+        &mut self,
+        player: Player,
+        chips: Result<Chips, TableError>,
+    ) -> Result<(), RefusalReason> {
+        self.credit(player, chips.map_err(RefusalReason::Table)?);
         Ok(())
     }
 
@@ -501,7 +510,7 @@ impl Serialize for Settled {
     }
 }
 
-impl fmt::Display for Why {
+impl fmt::Display for RefusalReason {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Table(refusal) => refusal.fmt(formatter),

@@ -22,7 +22,7 @@ pub struct Name(Player);
     "not a player's name: up to {} letters, digits, - _ or ., or 64 hexadecimal digits",
     Name::TEXT_BYTES
 )]
-pub struct NotName;
+pub struct NameError;
 
 impl Name {
     /// Maximum length of a name that is not a key, in bytes.
@@ -64,22 +64,22 @@ impl fmt::Display for Name {
 }
 
 impl FromStr for Name {
-    type Err = NotName;
+    type Err = NameError;
 
-    fn from_str(text: &str) -> Result<Self, NotName> {
+    fn from_str(text: &str) -> Result<Self, NameError> {
         let mut bytes = [0; 32];
         if text.len() == 64 {
-            let decoded = HEXLOWER.decode(text.as_bytes()).map_err(|_| NotName)?;
+            let decoded = HEXLOWER.decode(text.as_bytes()).map_err(|_| NameError)?;
             bytes.copy_from_slice(&decoded);
         } else {
             let is_text = (1..=Self::TEXT_BYTES).contains(&text.len());
             if !is_text || !text.bytes().all(is_name_byte) {
-                return Err(NotName);
+                return Err(NameError);
             }
             bytes[..text.len()].copy_from_slice(text.as_bytes());
         }
         let player = Player(bytes);
-        if player == HOUSE || player == UNNAMED { Err(NotName) } else { Ok(Self(player)) }
+        if player == HOUSE || player == UNNAMED { Err(NameError) } else { Ok(Self(player)) }
     }
 }
 
@@ -109,9 +109,9 @@ mod tests {
         }
         let long = "a".repeat(32);
         for text in ["", "two words", "Zoë", &long, &key[1..], &key.to_uppercase()] {
-            assert_eq!(text.parse::<Name>(), Err(NotName), "{text}");
+            assert_eq!(text.parse::<Name>(), Err(NameError), "{text}");
         }
         let house = "0".repeat(64);
-        assert_eq!(house.parse::<Name>(), Err(NotName), "the house plays no bets");
+        assert_eq!(house.parse::<Name>(), Err(NameError), "the house plays no bets");
     }
 }

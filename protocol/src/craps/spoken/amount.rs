@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::super::ratio::greatest_common_divisor;
 use super::super::{Chips, PerNumber, Ratio};
-use super::{MOST_BYTES, Misread};
+use super::{MOST_BYTES, ParseError};
 
 const CURRENCIES: [char; 5] = ['$', '€', '£', '¥', '¢'];
 const UNITS: [&str; 6] = ["chips", "chip", "dollars", "dollar", "bucks", "credits"];
@@ -23,11 +23,11 @@ pub(super) fn is_marked(text: &str) -> bool {
 }
 
 /// Parses a number of chips, such as `10`, `$10`, `1,000`, `10.00` or `20k`.
-pub fn chips(text: &str) -> Result<Chips, Misread> {
+pub fn chips(text: &str) -> Result<Chips, ParseError> {
     if let Ok(number) = text.parse() {
         return Ok(Chips(number));
     }
-    let wrong = || Misread("not a number of chips: write it like 1000".into());
+    let wrong = || ParseError("not a number of chips: write it like 1000".into());
     if text.len() > MOST_BYTES {
         return Err(wrong());
     }
@@ -40,10 +40,12 @@ pub fn chips(text: &str) -> Result<Chips, Misread> {
     };
     let digits = whole(number).ok_or_else(wrong)?;
     if let Some((one, other)) = digits.other {
-        return Err(Misread(format!("this could be {one} or {other}: write it without the dot")));
+        return Err(ParseError(format!(
+            "this could be {one} or {other}: write it without the dot"
+        )));
     }
     let value = digits.text.parse::<u64>().ok().and_then(|value| value.checked_mul(thousands));
-    value.map(Chips).ok_or_else(|| Misread("the amount is too large".into()))
+    value.map(Chips).ok_or_else(|| ParseError("the amount is too large".into()))
 }
 
 struct Whole {

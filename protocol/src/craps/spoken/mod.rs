@@ -19,6 +19,9 @@ pub use amount::{chips, odds_multiples, ratio};
 pub use odds::SomeOdds;
 use split::split;
 
+#[doc(hidden)]
+pub use crate::compat::names::spoken::*;
+
 /// A bet as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Typed {
@@ -31,17 +34,17 @@ pub enum Typed {
 /// A parse error, with a hint on what to type instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Misread(String);
+pub struct ParseError(String);
 
 const MOST_BYTES: usize = 100;
 
 /// Parses a bet, such as `pass`, `Place 6`, `6`, `hard8` or `odds`.
-pub fn bet(text: &str) -> Result<Typed, Misread> {
+pub fn bet(text: &str) -> Result<Typed, ParseError> {
     if let Ok(bet) = text.parse() {
         return Ok(Typed::Bet(bet));
     }
     if text.len() > MOST_BYTES {
-        return Err(Misread(format!("not a bet: longer than {MOST_BYTES} bytes")));
+        return Err(ParseError(format!("not a bet: longer than {MOST_BYTES} bytes")));
     }
     if split::has_amount(text) {
         return Err(split::ambiguous());
@@ -53,20 +56,20 @@ pub fn bet(text: &str) -> Result<Typed, Misread> {
 }
 
 /// Parses a fully specified bet; a bare `odds` is an error.
-pub fn whole_bet(text: &str) -> Result<Bet, Misread> {
+pub fn whole_bet(text: &str) -> Result<Bet, ParseError> {
     match bet(text)? {
         Typed::Bet(bet) => Ok(bet),
         Typed::Odds(odds) => {
-            Err(Misread(format!("specify which odds, such as {}", odds.example())))
+            Err(ParseError(format!("specify which odds, such as {}", odds.example())))
         }
     }
 }
 
 /// Parses a bet and its stake, such as `place 6 12`, `10 on pass` or `place $10 on the 5`.
-pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
+pub fn stake(text: &str) -> Result<(Typed, Chips), ParseError> {
     let Some((name, amount)) = split(text)? else {
         let typed = bet(text)?;
-        return Err(Misread(match chips(text) {
+        return Err(ParseError(match chips(text) {
             Ok(amount) => format!(
                 "this could be {typed} without an amount, or {amount} chips on no bet: give both, \
                  such as \"{typed} 12\""
@@ -76,42 +79,42 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
     };
     match (bet(&name), chips(amount), bet(text)) {
         (Ok(typed), Ok(amount), _) => Ok((typed, amount)),
-        (Err(_), Ok(amount), Ok(whole)) => Err(Misread(format!(
+        (Err(_), Ok(amount), Ok(whole)) => Err(ParseError(format!(
             "this could be {whole} without an amount, or {amount} chips on {name:?} without a \
              number: give both, such as \"{whole} 12\""
         ))),
         (_, Err(_), Ok(whole)) => {
-            Err(Misread(format!("how many chips? Add them, such as \"{whole} 12\"")))
+            Err(ParseError(format!("how many chips? Add them, such as \"{whole} 12\"")))
         }
-        (Ok(_), Err(error), Err(_)) => Err(Misread(format!("{amount:?}: {error}"))),
-        (Err(error), Ok(_), Err(_)) => Err(Misread(format!("{name:?}: {error}"))),
+        (Ok(_), Err(error), Err(_)) => Err(ParseError(format!("{amount:?}: {error}"))),
+        (Err(error), Ok(_), Err(_)) => Err(ParseError(format!("{name:?}: {error}"))),
         (Err(_), Err(_), Err(error)) => Err(error),
     }
 }
 
 /// Parses a bet with an optional amount, such as `place 6` or `place 6 12`.
-pub fn part(text: &str) -> Result<(Typed, Option<Chips>), Misread> {
+pub fn part(text: &str) -> Result<(Typed, Option<Chips>), ParseError> {
     let Some((name, amount)) = split(text)? else { return Ok((bet(text)?, None)) };
     if let (Ok(bet), Ok(amount)) = (name.parse(), amount.parse()) {
         return Ok((Typed::Bet(bet), Some(Chips(amount))));
     }
     match (bet(&name), chips(amount), bet(text)) {
-        (Ok(typed), Ok(amount), Ok(whole)) => Err(Misread(format!(
+        (Ok(typed), Ok(amount), Ok(whole)) => Err(ParseError(format!(
             "this could be all of {whole}, or {amount} chips of {typed}: type \"{whole}\" or \
              \"{typed} {amount}\""
         ))),
         (_, _, Ok(whole)) => Ok((whole, None)),
         (Ok(typed), Ok(amount), Err(_)) => Ok((typed, Some(amount))),
-        (Ok(_), Err(error), Err(_)) => Err(Misread(format!("{amount:?}: {error}"))),
-        (Err(error), Ok(_), Err(_)) => Err(Misread(format!("{name:?}: {error}"))),
+        (Ok(_), Err(error), Err(_)) => Err(ParseError(format!("{amount:?}: {error}"))),
+        (Err(error), Ok(_), Err(_)) => Err(ParseError(format!("{name:?}: {error}"))),
         (Err(_), Err(_), Err(error)) => Err(error),
     }
 }
 
 /// Rejects an amount of zero.
-pub fn some(amount: Chips) -> Result<Chips, Misread> {
+pub fn some(amount: Chips) -> Result<Chips, ParseError> {
     if amount == Chips::ZERO {
-        return Err(Misread("the amount is zero: enter at least one chip".into()));
+        return Err(ParseError("the amount is zero: enter at least one chip".into()));
     }
     Ok(amount)
 }

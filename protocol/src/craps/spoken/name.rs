@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::super::{Bet, Number, UnknownBet};
-use super::Misread;
+use super::super::{Bet, Number, UnknownBetError};
+use super::ParseError;
 
 /// Filler words, which are ignored: `a bet on the 6`.
 const FILLERS: [&str; 9] = ["a", "and", "behind", "bet", "bets", "my", "number", "on", "the"];
@@ -88,7 +88,7 @@ const EITHER: [(&str, [&str; 2]); 7] = [
 ];
 
 /// Parses a bet name. Odds are parsed in `odds`.
-pub(super) fn read(text: &str) -> Result<Bet, Misread> {
+pub(super) fn read(text: &str) -> Result<Bet, ParseError> {
     let lower = text.trim().to_lowercase();
     match lower.as_str() {
         "eleven" => return Ok(Bet::Yo),
@@ -101,7 +101,7 @@ pub(super) fn read(text: &str) -> Result<Bet, Misread> {
     }
     let typed = key(text);
     if let Some((_, [one, other])) = EITHER.iter().find(|(key, _)| *key == typed) {
-        return Err(Misread(format!("this could be {one} or {other}: specify which")));
+        return Err(ParseError(format!("this could be {one} or {other}: specify which")));
     }
     if let Some(number) = number(&typed) {
         return Ok(Bet::Place(number));
@@ -185,7 +185,7 @@ fn renamed(typed: &str) -> Option<String> {
 }
 
 /// Builds the error for an unknown name, with suggestions.
-fn unknown(typed: &str) -> Misread {
+fn unknown(typed: &str) -> ParseError {
     let of_family = |bet: &Bet| {
         let name = bet.to_string();
         let (stem, _) = name.rsplit_once(':')?;
@@ -194,7 +194,7 @@ fn unknown(typed: &str) -> Misread {
     };
     let family: Vec<String> = Bet::all().filter_map(|bet| of_family(&bet)).collect();
     if let [first, .., last] = &family[..] {
-        return Misread(format!("this bet needs one of its numbers: {first} to {last}"));
+        return ParseError(format!("this bet needs one of its numbers: {first} to {last}"));
     }
     let names = Bet::all().map(|bet| (key(&bet.to_string()), bet));
     let synonyms = SYNONYMS.iter().map(|(key, bet)| (String::from(*key), *bet));
@@ -204,11 +204,11 @@ fn unknown(typed: &str) -> Misread {
     near.dedup_by_key(|(_, bet)| *bet);
     let nearest = near.first().map_or(usize::MAX, |(distance, _)| *distance);
     if nearest > typed.len() / 3 {
-        return Misread(UnknownBet.to_string());
+        return ParseError(UnknownBetError.to_string());
     }
     let near = near.iter().filter(|(distance, _)| *distance == nearest).take(3);
     let near: Vec<String> = near.map(|(_, bet)| bet.to_string()).collect();
-    Misread(format!("not a bet: did you mean {}?", near.join(" or ")))
+    ParseError(format!("not a bet: did you mean {}?", near.join(" or ")))
 }
 
 /// The Levenshtein distance between two strings.

@@ -7,7 +7,7 @@ use core::fmt;
 
 use super::super::{Bet, Number, Player, Table};
 use super::name::{self, words};
-use super::{Misread, Typed};
+use super::{ParseError, Typed};
 
 /// An odds bet whose flat bet is ambiguous.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct SomeOdds {
 }
 
 /// Parses an odds bet; `None` if the text names another kind of bet.
-pub(super) fn read(text: &str) -> Option<Result<Typed, Misread>> {
+pub(super) fn read(text: &str) -> Option<Result<Typed, ParseError>> {
     let all = words(text);
     let rest: Vec<&str> = all.iter().map(String::as_str).filter(|word| *word != "odds").collect();
     if rest.len() == all.len() {
@@ -43,9 +43,9 @@ pub(super) fn read(text: &str) -> Option<Result<Typed, Misread>> {
         Ok(Bet::DontCome) => some(among(|bet| matches!(bet, Bet::DontComeOdds(_))), None),
         Ok(behind) => match Bet::all().find(|odds| odds.flat() == Some(behind)) {
             Some(odds) => Ok(Typed::Bet(odds)),
-            None => Err(Misread(format!("{behind} takes no odds"))),
+            None => Err(ParseError(format!("{behind} takes no odds"))),
         },
-        Err(misread) => Err(misread),
+        Err(error) => Err(error),
     })
 }
 
@@ -57,7 +57,7 @@ impl SomeOdds {
 
     /// The odds bet that `player` could make at `table`. Fails unless exactly one flat bet
     /// matches.
-    pub fn to_make(&self, table: &Table, player: Player) -> Result<Bet, Misread> {
+    pub fn to_make(&self, table: &Table, player: Player) -> Result<Bet, ParseError> {
         let up = bets_of(table, player);
         let found = self.found(table, |odds| odds.flat().is_some_and(|flat| up.contains(&flat)));
         let none = if table.point().is_none() && up.iter().any(|bet| is_line(*bet)) {
@@ -69,7 +69,7 @@ impl SomeOdds {
     }
 
     /// The odds bet that `player` has up at `table`. Fails unless exactly one matches.
-    pub fn that_are_up(&self, table: &Table, player: Player) -> Result<Bet, Misread> {
+    pub fn that_are_up(&self, table: &Table, player: Player) -> Result<Bet, ParseError> {
         let up = bets_of(table, player);
         self.only(&self.found(table, |odds| up.contains(&odds)), "you have no such odds up")
     }
@@ -85,13 +85,13 @@ impl SomeOdds {
         self.among.iter().copied().filter(has_number).filter(|odds| wanted(*odds)).collect()
     }
 
-    fn only(&self, found: &[Bet], none: &str) -> Result<Bet, Misread> {
+    fn only(&self, found: &[Bet], none: &str) -> Result<Bet, ParseError> {
         match found {
-            [] => Err(Misread(none.into())),
+            [] => Err(ParseError(none.into())),
             [odds] => Ok(*odds),
             several => {
                 let names: Vec<String> = several.iter().map(Bet::to_string).collect();
-                Err(Misread(format!("which odds? You could mean {}", names.join(" or "))))
+                Err(ParseError(format!("which odds? You could mean {}", names.join(" or "))))
             }
         }
     }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use super::amount::{chips, is_marked, is_unit};
 use super::name::{has_number, number};
-use super::{Misread, bet};
+use super::{ParseError, bet};
 
 /// Words that introduce a number on the layout, never an amount.
 const BEFORE_NUMBER: [&str; 7] = ["a", "and", "behind", "my", "number", "on", "the"];
@@ -15,7 +15,7 @@ const BEFORE_NUMBER: [&str; 7] = ["a", "and", "behind", "my", "number", "on", "t
 const SEPARATORS: [char; 7] = [',', '&', '+', '/', '@', '#', '>'];
 
 /// Returns the bet and the amount, or `None` if the text has no amount.
-pub(super) fn split(text: &str) -> Result<Option<(String, &str)>, Misread> {
+pub(super) fn split(text: &str) -> Result<Option<(String, &str)>, ParseError> {
     let text = text.trim();
     if let Some((before, target)) = around_on(text) {
         if chips(before).is_ok() {
@@ -51,10 +51,10 @@ pub(super) fn has_amount(name: &str) -> bool {
         || around_on(name).is_some_and(|(before, after)| has_number(before) && has_number(after))
 }
 
-pub(super) fn ambiguous() -> Misread {
+pub(super) fn ambiguous() -> ParseError {
     let message = "cannot tell the amount from the bet's number: name one bet, such as \"place 5\", \
                    or with an amount \"10 on place 5\"";
-    Misread(message.into())
+    ParseError(message.into())
 }
 
 /// The texts before and after the first word `on`.

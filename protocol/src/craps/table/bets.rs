@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::super::terms::{Opens, Terms, Wager};
-use super::super::{Bet, Chips, Moment, Player, Refusal, Round};
+use super::super::{Bet, Chips, Moment, Player, Round, TableError};
 use super::{HandStage, Phase, Table, saturated};
 
 /// At a hosted table, one player's bets that are called off may win the bank divided by this.
@@ -12,12 +12,13 @@ const OFF_LIMIT_DIVISOR: u64 = 10;
 /// Actions on bets.
 impl Table {
     /// The cost of adding `amount` to a bet: the amount plus any vig paid up front.
-    pub fn price(&self, player: Player, bet: Bet, amount: Chips) -> Result<Chips, Refusal> {
+    pub fn price(&self, player: Player, bet: Bet, amount: Chips) -> Result<Chips, TableError> {
         let standing = self.layout.wager(player, bet).unwrap_or_default();
-        let stake = standing.stake.checked_add(amount).ok_or(Refusal::TooManyChips)?;
+        let stake = standing.stake.checked_add(amount).ok_or(TableError::TooManyChips)?;
         let vig = bet.vig_up_front(stake, &self.rules, self.point);
         let vig = vig.saturating_sub(u128::from(standing.vig.0));
-        let price = u64::try_from(u128::from(amount.0) + vig).map_err(|_| Refusal::TooManyChips)?;
+        let price =
+            u64::try_from(u128::from(amount.0) + vig).map_err(|_| TableError::TooManyChips)?;
         Ok(Chips(price))
     }
 
@@ -31,7 +32,7 @@ impl Table {
         bet: Bet,
         amount: Chips,
         at: Moment,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         self.expect_round(round)?;
         self.expect_welcome(player)?;
         self.expect_not_paused()?;
@@ -56,9 +57,9 @@ impl Table {
         round: Round,
         bet: Bet,
         on: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         self.expect_round(round)?;
-        let wager = self.layout.wager(player, bet).ok_or(Refusal::NoSuchBet { bet })?;
+        let wager = self.layout.wager(player, bet).ok_or(TableError::NoSuchBet { bet })?;
         self.expect_callable(bet)?;
         if self.is_hosted() {
             // A bet that plays out must not be called off again.
@@ -80,11 +81,11 @@ impl Table {
         round: Round,
         bet: Bet,
         amount: Option<Chips>,
-    ) -> Result<Chips, Refusal> {
+    ) -> Result<Chips, TableError> {
         self.expect_round(round)?;
-        let wager = self.layout.wager(player, bet).ok_or(Refusal::NoSuchBet { bet })?;
+        let wager = self.layout.wager(player, bet).ok_or(TableError::NoSuchBet { bet })?;
         if self.terms(bet).is_contract(&wager) {
-            return Err(Refusal::ContractBet { bet });
+            return Err(TableError::ContractBet { bet });
         }
         let Some(amount) = amount.filter(|amount| *amount != wager.stake) else {
             let mut returned = Chips::ZERO;
@@ -112,31 +113,31 @@ impl Table {
         player: Player,
         bet: Bet,
         amount: Chips,
-    ) -> Result<Wager, Refusal> {
+    ) -> Result<Wager, TableError> {
         let cap = self.expect_open(terms, player, bet)?;
         let unit = Chips(terms.unit());
         let standing = self.layout.wager(player, bet);
         if standing.is_some_and(|wager| wager.memory.has_started()) {
-            return Err(Refusal::ContractBet { bet });
+            return Err(TableError::ContractBet { bet });
         }
         let wager = standing.unwrap_or_default();
-        let stake = wager.stake.checked_add(amount).ok_or(Refusal::TooManyChips)?;
+        let stake = wager.stake.checked_add(amount).ok_or(TableError::TooManyChips)?;
         if !amount.0.is_multiple_of(unit.0) {
-            return Err(Refusal::NotAMultiple { unit });
+            return Err(TableError::NotAMultiple { unit });
         }
         let minimum = terms.minimum_for(unit.0);
         if amount == Chips::ZERO || stake < minimum {
-            return Err(Refusal::UnderMinimum { minimum });
+            return Err(TableError::UnderMinimum { minimum });
         }
         if let Some(cap) = cap.filter(|cap| u128::from(stake.0) > *cap) {
-            return Err(Refusal::OverOddsCap { cap: saturated(cap - cap % u128::from(unit.0)) });
+            return Err(TableError::OverOddsCap { cap: saturated(cap - cap % u128::from(unit.0)) });
         }
         if stake > terms.limit.max {
-            return Err(Refusal::OverMaximum { maximum: terms.maximum() });
+            return Err(TableError::OverMaximum { maximum: terms.maximum() });
         }
         let win = terms.most(stake);
         if win > u128::from(terms.limit.max_win.0) {
-            return Err(Refusal::OverMaximumPayout { maximum: terms.limit.max_win });
+            return Err(TableError::OverMaximumPayout { maximum: terms.limit.max_win });
         }
         // Most bets are so far from the limits that this bound decides both of them.
         let all_wins = self.exposure.wins() + win;
@@ -144,12 +145,12 @@ impl Table {
             self.expect_within_payout_of_all(terms, player, bet, win)?;
         }
         if standing.is_none() && self.layout.count_of(player) >= usize::from(self.rules.max_bets) {
-            return Err(Refusal::TooManyBets { limit: self.rules.max_bets });
+            return Err(TableError::TooManyBets { limit: self.rules.max_bets });
         }
         let vig = terms.vig_up_front(stake);
         let price = u128::from(amount.0) + vig.saturating_sub(u128::from(wager.vig.0));
         if u128::from(self.held().0) + price > u128::from(u64::MAX) {
-            return Err(Refusal::TooManyChips);
+            return Err(TableError::TooManyChips);
         }
         let wager = Wager { stake, vig: saturated(vig), ..wager };
         if all_wins > u128::from(self.bank.0) {
@@ -166,31 +167,31 @@ impl Table {
         player: Player,
         bet: Bet,
         win: u128,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         let others = self.layout.wagers_on(bet).filter(|(other, _)| *other != player);
         let of_others: u128 = others.map(|(_, wager)| terms.most(wager.stake)).sum();
         let maximum = terms.limit.max_win_of_all;
         if of_others + win > u128::from(maximum.0) {
-            return Err(Refusal::OverMaximumPayoutOfAll { maximum });
+            return Err(TableError::OverMaximumPayoutOfAll { maximum });
         }
         Ok(())
     }
 
     /// The player's bet after taking `amount` down, if the rules allow it. Not for contract bets.
-    fn reduced_wager(&self, bet: Bet, wager: Wager, amount: Chips) -> Result<Wager, Refusal> {
+    fn reduced_wager(&self, bet: Bet, wager: Wager, amount: Chips) -> Result<Wager, TableError> {
         let terms = self.terms(bet);
         let unit = Chips(terms.unit());
         if amount == Chips::ZERO {
-            return Err(Refusal::NoChips);
+            return Err(TableError::NoChips);
         }
         let less = wager.stake.checked_sub(amount);
-        let stake = less.ok_or(Refusal::MoreThanIsUp { stake: wager.stake })?;
+        let stake = less.ok_or(TableError::MoreThanIsUp { stake: wager.stake })?;
         if !amount.0.is_multiple_of(unit.0) {
-            return Err(Refusal::NotAMultiple { unit });
+            return Err(TableError::NotAMultiple { unit });
         }
         let minimum = terms.minimum_for(unit.0);
         if stake < minimum {
-            return Err(Refusal::UnderMinimum { minimum });
+            return Err(TableError::UnderMinimum { minimum });
         }
         Ok(Wager { stake, vig: saturated(terms.vig_up_front(stake)), ..wager })
     }
@@ -201,23 +202,23 @@ impl Table {
         terms: &Terms<'_>,
         player: Player,
         bet: Bet,
-    ) -> Result<Option<u128>, Refusal> {
+    ) -> Result<Option<u128>, TableError> {
         match (terms.opens, self.point) {
-            (Opens::NotOffered, _) => Err(Refusal::NotOffered { bet }),
-            (Opens::Travels, _) => Err(Refusal::OnlyTravels { bet }),
+            (Opens::NotOffered, _) => Err(TableError::NotOffered { bet }),
+            (Opens::Travels, _) => Err(TableError::OnlyTravels { bet }),
             (Opens::PuckOff | Opens::NewHand | Opens::AfterSeven, Some(point)) => {
-                Err(Refusal::PuckOn { point })
+                Err(TableError::PuckOn { point })
             }
-            (Opens::PuckOn, None) => Err(Refusal::PuckOff),
+            (Opens::PuckOn, None) => Err(TableError::PuckOff),
             (Opens::NewHand, None) if self.hand.stage != HandStage::New => {
-                Err(Refusal::HandUnderway)
+                Err(TableError::HandUnderway)
             }
             (Opens::AfterSeven, None) if self.hand.stage == HandStage::Underway => {
-                Err(Refusal::NoSevenBefore)
+                Err(TableError::NoSevenBefore)
             }
             (Opens::Behind { flat, cap }, _) => {
                 let flat_bet = self.layout.wager(player, flat);
-                Ok(Some(cap.of(flat_bet.ok_or(Refusal::NoFlatBet { flat })?.stake)))
+                Ok(Some(cap.of(flat_bet.ok_or(TableError::NoFlatBet { flat })?.stake)))
             }
             (Opens::Always | Opens::PuckOff | Opens::NewHand | Opens::AfterSeven, _)
             | (Opens::PuckOn, Some(_)) => Ok(None),
@@ -225,8 +226,8 @@ impl Table {
     }
 
     /// Checks that a bet may be called on and off.
-    pub(in super::super) fn expect_callable(&self, bet: Bet) -> Result<(), Refusal> {
-        if self.terms(bet).when_off.is_none() { Err(Refusal::AlwaysOn { bet }) } else { Ok(()) }
+    pub(in super::super) fn expect_callable(&self, bet: Bet) -> Result<(), TableError> {
+        if self.terms(bet).when_off.is_none() { Err(TableError::AlwaysOn { bet }) } else { Ok(()) }
     }
 
     /// Checks the limit on bets that are called off, if `player` had `wager` on `bet`
@@ -236,7 +237,7 @@ impl Table {
         player: Player,
         bet: Bet,
         wager: Wager,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         if !self.is_hosted() || wager.called != Some(false) {
             return Ok(());
         }
@@ -244,7 +245,7 @@ impl Table {
         let off = others.chain([(bet, wager)]).filter(|(_, wager)| wager.called == Some(false));
         let total: u128 = off.map(|(bet, wager)| self.terms(bet).most(wager.stake)).sum();
         let limit = Chips(self.bank.0 / OFF_LIMIT_DIVISOR);
-        if total > u128::from(limit.0) { Err(Refusal::TooMuchOff { limit }) } else { Ok(()) }
+        if total > u128::from(limit.0) { Err(TableError::TooMuchOff { limit }) } else { Ok(()) }
     }
 
     /// Checks that the bank could pay the worst case with `wager` in place of `standing`.
@@ -253,12 +254,12 @@ impl Table {
         terms: &Terms<'_>,
         standing: Option<Wager>,
         wager: Wager,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         let mut exposure = self.exposure.clone();
         exposure.replace(terms, standing, &wager);
         let needed = exposure.worst();
         if needed > u128::from(self.bank.0) {
-            return Err(Refusal::BankCannotCover { needed: saturated(needed), bank: self.bank });
+            return Err(TableError::BankCannotCover { needed: saturated(needed), bank: self.bank });
         }
         Ok(())
     }

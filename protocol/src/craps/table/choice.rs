@@ -6,7 +6,7 @@ use alloc::string::String;
 use serde::{Deserialize, Serialize};
 
 use super::super::terms::Opens;
-use super::super::{Bet, Chips, Player, Refusal};
+use super::super::{Bet, Chips, Player, TableError};
 use super::Table;
 
 /// A bet that a player can make, or add to, right now.
@@ -38,14 +38,19 @@ impl Table {
         &self,
         player: Player,
         chips: Chips,
-    ) -> impl Iterator<Item = (Bet, Result<BetChoice, Refusal>)> {
+    ) -> impl Iterator<Item = (Bet, Result<BetChoice, TableError>)> {
         let is_taken =
             |bet: &Bet| !matches!(self.terms(*bet).opens, Opens::NotOffered | Opens::Travels);
         Bet::all().filter(is_taken).map(move |bet| (bet, self.choice_of(player, bet, chips)))
     }
 
     /// Like [`Table::choices`], for one bet.
-    pub fn choice_of(&self, player: Player, bet: Bet, chips: Chips) -> Result<BetChoice, Refusal> {
+    pub fn choice_of(
+        &self,
+        player: Player,
+        bet: Bet,
+        chips: Chips,
+    ) -> Result<BetChoice, TableError> {
         let choice = self.choice_without_pays(player, bet, chips)?;
         Ok(BetChoice { pays: self.terms(bet).pays(), ..choice })
     }
@@ -56,7 +61,7 @@ impl Table {
         player: Player,
         bet: Bet,
         chips: Chips,
-    ) -> Result<BetChoice, Refusal> {
+    ) -> Result<BetChoice, TableError> {
         self.opened()?;
         self.expect_welcome(player)?;
         self.expect_not_paused()?;
@@ -68,7 +73,7 @@ impl Table {
         };
         let standing = self.layout.wager(player, bet).unwrap_or_default().stake.0;
         let (minimum, minimum_price) = match price(unit) {
-            Err(Refusal::UnderMinimum { minimum }) => {
+            Err(TableError::UnderMinimum { minimum }) => {
                 let minimum = Chips(minimum.0.saturating_sub(standing).max(unit.0));
                 (minimum, price(minimum)?)
             }
@@ -83,8 +88,8 @@ impl Table {
                     fits = next;
                     None
                 }
-                Err(Refusal::OverMaximum { maximum }) => Some(maximum),
-                Err(Refusal::OverOddsCap { cap }) => Some(cap),
+                Err(TableError::OverMaximum { maximum }) => Some(maximum),
+                Err(TableError::OverOddsCap { cap }) => Some(cap),
                 Ok(_) | Err(_) => {
                     above = next;
                     None

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::super::{Moment, Player, Refusal};
+use super::super::{Moment, Player, TableError};
 use super::presence::Presence;
 use super::upkeep::Timeouts;
 use super::{HandStage, Phase, Table};
@@ -139,7 +139,7 @@ impl Table {
         self.hosting_mut().muted.set(player, muted);
     }
 
-    pub(crate) fn set_last_hand(&mut self, called: bool) -> Result<(), Refusal> {
+    pub(crate) fn set_last_hand(&mut self, called: bool) -> Result<(), TableError> {
         self.expect_not_closing()?;
         self.hosting_mut().ending = if called { Ending::LastHand } else { Ending::Open };
         Ok(())
@@ -150,11 +150,11 @@ impl Table {
         paused: bool,
         at: Moment,
         timeouts: Timeouts,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         self.expect_not_closing()?;
         match (self.is_paused(), paused) {
             (false, true) if self.is_pause_used_up(at, timeouts) => {
-                return Err(Refusal::PauseUsedUp);
+                return Err(TableError::PauseUsedUp);
             }
             (false, true) => {
                 let hosting = self.hosting_mut();
@@ -179,18 +179,18 @@ impl Table {
         hosting.players.values_mut().for_each(|presence| presence.restart_timers(at));
     }
 
-    pub(super) fn expect_not_closing(&self) -> Result<(), Refusal> {
-        if self.is_closing() { Err(Refusal::Closing) } else { Ok(()) }
+    pub(super) fn expect_not_closing(&self) -> Result<(), TableError> {
+        if self.is_closing() { Err(TableError::Closing) } else { Ok(()) }
     }
 
-    pub(super) fn expect_not_paused(&self) -> Result<(), Refusal> {
-        if self.is_paused() { Err(Refusal::Paused) } else { Ok(()) }
+    pub(super) fn expect_not_paused(&self) -> Result<(), TableError> {
+        if self.is_paused() { Err(TableError::Paused) } else { Ok(()) }
     }
 
     /// Checks that `player` may sit down and bet.
-    pub(super) fn expect_welcome(&self, player: Player) -> Result<(), Refusal> {
+    pub(super) fn expect_welcome(&self, player: Player) -> Result<(), TableError> {
         self.expect_not_closing()?;
-        if self.is_removed(player) { Err(Refusal::Removed) } else { Ok(()) }
+        if self.is_removed(player) { Err(TableError::Removed) } else { Ok(()) }
     }
 
     pub(super) fn hosting(&self) -> Option<&Hosting> {

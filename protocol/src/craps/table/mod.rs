@@ -23,7 +23,7 @@ use super::layout::Layout;
 use super::reserve::Exposure;
 use super::settle::{self, Settlement};
 use super::terms::{Opens, Terms, Wager};
-use super::{Bet, Chips, Dice, Moment, Number, Player, Refusal, Round, Rules};
+use super::{Bet, Chips, Dice, Moment, Number, Player, Round, Rules, TableError};
 use crate::block::View;
 use crate::time::BlockTime;
 use crate::wire::encode;
@@ -119,10 +119,10 @@ impl Table {
     pub const HISTORY: usize = 32;
 
     /// Opens a table on the come-out of round 1. The caller debits `bank` from the owner.
-    pub fn open(rules: Rules, owner: Player, bank: Chips, at: Moment) -> Result<Self, Refusal> {
+    pub fn open(rules: Rules, owner: Player, bank: Chips, at: Moment) -> Result<Self, TableError> {
         rules.validate()?;
         if bank == Chips::ZERO {
-            return Err(Refusal::EmptyBank);
+            return Err(TableError::EmptyBank);
         }
         Ok(Self {
             exposure: Exposure::of(core::iter::empty(), &rules, None),
@@ -146,25 +146,25 @@ impl Table {
     }
 
     /// Closes the table and returns the bank to its owner. The caller drops the table.
-    pub fn close(&mut self, by: Player) -> Result<Chips, Refusal> {
+    pub fn close(&mut self, by: Player) -> Result<Chips, TableError> {
         if by != self.owner {
-            return Err(Refusal::NotTheOwner);
+            return Err(TableError::NotTheOwner);
         }
         self.opened()?;
         if !self.layout.is_empty() {
-            return Err(Refusal::BetsUp);
+            return Err(TableError::BetsUp);
         }
         Ok(core::mem::take(&mut self.bank))
     }
 
     /// Adds `amount`, which the caller debits, to the bank. While a roll is in progress, the
     /// deposit is deferred to the next round.
-    pub fn fund(&mut self, amount: Chips) -> Result<(), Refusal> {
+    pub fn fund(&mut self, amount: Chips) -> Result<(), TableError> {
         if amount == Chips::ZERO {
-            return Err(Refusal::NoChips);
+            return Err(TableError::NoChips);
         }
         self.expect_not_closing()?;
-        self.held().checked_add(amount).ok_or(Refusal::TooManyChips)?;
+        self.held().checked_add(amount).ok_or(TableError::TooManyChips)?;
         let into = match self.phase {
             Phase::Betting { .. } => &mut self.bank,
             Phase::Rolling { .. } => &mut self.queued,
@@ -176,24 +176,24 @@ impl Table {
     /// Withdraws unreserved chips from the bank and returns them. While a roll is in progress it
     /// returns zero, and the settlement pays out as much of the amount as is then unreserved. At
     /// least one chip stays in the bank.
-    pub fn draw(&mut self, by: Player, amount: Chips) -> Result<Chips, Refusal> {
+    pub fn draw(&mut self, by: Player, amount: Chips) -> Result<Chips, TableError> {
         if by != self.owner {
-            return Err(Refusal::NotTheOwner);
+            return Err(TableError::NotTheOwner);
         }
         if amount == Chips::ZERO {
-            return Err(Refusal::NoChips);
+            return Err(TableError::NoChips);
         }
         match self.phase {
             Phase::Betting { .. } => {
                 let free = self.drawable();
                 if amount > free {
-                    return Err(Refusal::Reserved { free });
+                    return Err(TableError::Reserved { free });
                 }
                 self.bank.0 -= amount.0;
                 Ok(amount)
             }
             Phase::Rolling { .. } => {
-                self.asked = self.asked.checked_add(amount).ok_or(Refusal::TooManyChips)?;
+                self.asked = self.asked.checked_add(amount).ok_or(TableError::TooManyChips)?;
                 Ok(Chips::ZERO)
             }
         }
@@ -406,16 +406,20 @@ impl Table {
         Some((odds, Wager { stake: saturated(cap - cap % unit), ..Wager::default() }))
     }
 
-    fn opened(&self) -> Result<Moment, Refusal> {
+    fn opened(&self) -> Result<Moment, TableError> {
         match self.phase {
             Phase::Betting { opened } => Ok(opened),
-            Phase::Rolling { .. } => Err(Refusal::Rolling),
+            Phase::Rolling { .. } => Err(TableError::Rolling),
         }
     }
 
-    fn expect_round(&self, round: Round) -> Result<(), Refusal> {
+    fn expect_round(&self, round: Round) -> Result<(), TableError> {
         self.opened()?;
-        if round == self.round { Ok(()) } else { Err(Refusal::WrongRound { current: self.round }) }
+        if round == self.round {
+            Ok(())
+        } else {
+            Err(TableError::WrongRound { current: self.round })
+        }
     }
 
     fn terms(&self, bet: Bet) -> Terms<'_> {

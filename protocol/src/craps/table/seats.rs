@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use super::super::terms::Wager;
-use super::super::{Bet, Chips, Moment, Player, Refusal, Round};
+use super::super::{Bet, Chips, Moment, Player, Round, TableError};
 use super::{Phase, RollTicket, Seat, Table};
 use crate::block::Height;
 use crate::time::BlockTime;
@@ -13,15 +13,15 @@ use crate::time::BlockTime;
 impl Table {
     /// Gives `player` a seat, or the old one back if they left with contract bets up. The first
     /// player to sit is the shooter. A player who is away may sit down again.
-    pub fn sit(&mut self, player: Player) -> Result<(), Refusal> {
+    pub fn sit(&mut self, player: Player) -> Result<(), TableError> {
         self.expect_welcome(player)?;
         let (seats, is_away) = (self.seats.len(), self.is_away(player));
         match self.seats.iter_mut().find(|seat| seat.player == player) {
             Some(seat) if seat.leaving => seat.leaving = false,
             Some(_) if is_away => {}
-            Some(_) => return Err(Refusal::AlreadySeated),
+            Some(_) => return Err(TableError::AlreadySeated),
             None if seats >= usize::from(self.rules.max_seats) => {
-                return Err(Refusal::TableFull { seats: self.rules.max_seats });
+                return Err(TableError::TableFull { seats: self.rules.max_seats });
             }
             None => self.seats.push(Seat { player, ready: false, leaving: false }),
         }
@@ -36,7 +36,7 @@ impl Table {
     /// Takes down all bets of a player who leaves, except contract bets, and returns their chips.
     /// Contract bets play on, and keep the seat until they are decided. A shooter who leaves passes
     /// the dice.
-    pub fn stand(&mut self, player: Player, at: Moment) -> Result<Chips, Refusal> {
+    pub fn stand(&mut self, player: Player, at: Moment) -> Result<Chips, TableError> {
         self.opened()?;
         self.seat(player)?;
         let mut returned = Chips::ZERO;
@@ -50,20 +50,25 @@ impl Table {
     /// Passes the dice to the next player, who may pass them on. Bets, puck and hand stay as they
     /// are. The next shooter gets the full time, within the limit for the round (see
     /// [`Table::deadline`]).
-    pub fn pass_dice(&mut self, player: Player, round: Round, at: Moment) -> Result<(), Refusal> {
+    pub fn pass_dice(
+        &mut self,
+        player: Player,
+        round: Round,
+        at: Moment,
+    ) -> Result<(), TableError> {
         self.expect_round(round)?;
         self.seat(player)?;
         if self.shooter != Some(player) {
-            return Err(Refusal::NotTheShooter);
+            return Err(TableError::NotTheShooter);
         }
         let next = self.player_after(player).filter(|next| *next != player && !self.is_away(*next));
-        self.shooter = Some(next.ok_or(Refusal::NobodyElse)?);
+        self.shooter = Some(next.ok_or(TableError::NobodyElse)?);
         self.turn = at.time;
         Ok(())
     }
 
     /// Marks the player as ready for a roll before the betting window ends.
-    pub fn ready(&mut self, player: Player, round: Round) -> Result<(), Refusal> {
+    pub fn ready(&mut self, player: Player, round: Round) -> Result<(), TableError> {
         self.expect_round(round)?;
         let seat = self.seat(player)?;
         self.seats[seat].ready = true;
@@ -79,7 +84,7 @@ impl Table {
         round: Round,
         at: Moment,
         ticket: RollTicket,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), TableError> {
         self.expect_round(round)?;
         self.expect_roll(by, at)?;
         self.phase = Phase::Rolling { ticket };
@@ -164,19 +169,19 @@ impl Table {
     }
 
     /// The reason a roll by `by` (`None` for the house) would be refused now, if any.
-    pub fn roll_refusal(&self, by: Option<Player>, at: Moment) -> Option<Refusal> {
+    pub fn roll_refusal(&self, by: Option<Player>, at: Moment) -> Option<TableError> {
         self.expect_roll(by, at).err()
     }
 }
 
 impl Table {
     /// The index in `seats` of a player who has not left.
-    pub(super) fn seat(&self, player: Player) -> Result<usize, Refusal> {
+    pub(super) fn seat(&self, player: Player) -> Result<usize, TableError> {
         let place = |seat: &Seat| seat.player == player && !seat.leaving;
-        self.seats.iter().position(place).ok_or(Refusal::NotSeated)
+        self.seats.iter().position(place).ok_or(TableError::NotSeated)
     }
 
-    fn expect_roll(&self, by: Option<Player>, at: Moment) -> Result<(), Refusal> {
+    fn expect_roll(&self, by: Option<Player>, at: Moment) -> Result<(), TableError> {
         let opened = self.opened()?;
         self.expect_not_paused()?;
         match by {
@@ -188,17 +193,17 @@ impl Table {
         }
         let until = self.window_end(opened);
         if at.height < until.height || at.time < until.time {
-            return Err(Refusal::BettingOpen { until });
+            return Err(TableError::BettingOpen { until });
         }
         Ok(())
     }
 
     /// The shooter needs a line bet on the come-out, unless only contract bets are up. With the
     /// puck on none is needed, because a new shooter could not make one.
-    fn expect_throw(&self, player: Player) -> Result<(), Refusal> {
+    fn expect_throw(&self, player: Player) -> Result<(), TableError> {
         self.seat(player)?;
         if self.shooter != Some(player) {
-            return Err(Refusal::NotTheShooter);
+            return Err(TableError::NotTheShooter);
         }
         let is_line_bet = |bet| self.layout.wager(player, bet).is_some();
         let has_line_bet = is_line_bet(Bet::Pass) || is_line_bet(Bet::DontPass);
@@ -206,14 +211,14 @@ impl Table {
             |(_, bet, wager): (Player, Bet, Wager)| self.terms(bet).is_contract(&wager);
         let only_contracts = || !self.layout.is_empty() && self.layout.bets().all(is_contract);
         if self.point.is_none() && !has_line_bet && !only_contracts() {
-            return Err(Refusal::ShooterNeedsLineBet);
+            return Err(TableError::ShooterNeedsLineBet);
         }
         Ok(())
     }
 
-    fn expect_house_throw(&self, at: Moment) -> Result<(), Refusal> {
-        let until = self.shooter_has_until().ok_or(Refusal::NothingToRoll)?;
-        if at.time < until { Err(Refusal::ShooterHasTime { until }) } else { Ok(()) }
+    fn expect_house_throw(&self, at: Moment) -> Result<(), TableError> {
+        let until = self.shooter_has_until().ok_or(TableError::NothingToRoll)?;
+        if at.time < until { Err(TableError::ShooterHasTime { until }) } else { Ok(()) }
     }
 
     /// Marks a player as having left, and passes the dice on if they have them.

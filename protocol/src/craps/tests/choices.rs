@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::string::{String, ToString};
 
-use super::super::{BetChoice, Number, Refusal, VigWhen};
+use super::super::{BetChoice, Number, TableError, VigWhen};
 use super::{ANNA, BERT, Chips, Game, bet};
 
 impl Game {
-    fn choices(&self, chips: u64) -> BTreeMap<String, Result<BetChoice, Refusal>> {
+    fn choices(&self, chips: u64) -> BTreeMap<String, Result<BetChoice, TableError>> {
         let choices = self.table.choices(ANNA, Chips(chips));
         choices.map(|(bet, choice)| (bet.to_string(), choice)).collect()
     }
 }
 
 /// Unit, minimum, maximum and pay.
-fn terms(choice: &Result<BetChoice, Refusal>) -> (u64, u64, u64, &str) {
+fn terms(choice: &Result<BetChoice, TableError>) -> (u64, u64, u64, &str) {
     let choice = choice.as_ref().unwrap();
     (choice.unit.0, choice.minimum.0, choice.maximum.0, &choice.pays)
 }
@@ -29,8 +29,8 @@ fn the_come_out_offers_the_line_but_no_odds() {
     assert_eq!(terms(&choices["horn"]).3, "3 to 1 or 27 to 4");
     assert_eq!(terms(&choices["fire"]).3, "24 to 1 up to 999 to 1");
     assert_eq!(terms(&choices["buy:4"]).3, "2 to 1, less commission");
-    assert_eq!(choices["come"], Err(Refusal::PuckOff));
-    assert_eq!(choices["odds:pass"], Err(Refusal::PuckOff));
+    assert_eq!(choices["come"], Err(TableError::PuckOff));
+    assert_eq!(choices["odds:pass"], Err(TableError::PuckOff));
     assert!(!choices.contains_key("come:6"), "nobody makes this bet: it travels");
 }
 
@@ -42,8 +42,8 @@ fn odds_are_offered_up_to_what_the_flat_bet_still_carries() {
     game.bet("odds:pass", 20);
     assert_eq!(terms(&game.choices(1000)["odds:pass"]), (5, 5, 30, "6 to 5"));
     game.bet("odds:pass", 30);
-    assert_eq!(game.choices(1000)["odds:pass"], Err(Refusal::OverOddsCap { cap: Chips(50) }));
-    assert_eq!(game.choices(1000)["pass"], Err(Refusal::PuckOn { point: Number::Six }));
+    assert_eq!(game.choices(1000)["odds:pass"], Err(TableError::OverOddsCap { cap: Chips(50) }));
+    assert_eq!(game.choices(1000)["pass"], Err(TableError::PuckOn { point: Number::Six }));
 }
 
 #[test]

@@ -15,7 +15,7 @@ use std::string::{String, ToString};
 use std::vec::Vec;
 
 use super::model::{TICKET, moment};
-use super::{Bet, Chips, Dice, Moment, Outcome, Player, Refusal, Rules, Table};
+use super::{Bet, Chips, Dice, Moment, Outcome, Player, Rules, Table, TableError};
 use super::{Resolved, Settlement};
 
 pub(super) use derived::count_terms;
@@ -59,11 +59,11 @@ impl Game {
         moment(self.hours * 1000, self.hours * 3_600_000)
     }
 
-    fn try_bet(&mut self, key: &str, amount: u64) -> Result<(), Refusal> {
+    fn try_bet(&mut self, key: &str, amount: u64) -> Result<(), TableError> {
         self.try_bet_of(ANNA, key, amount)
     }
 
-    fn try_bet_of(&mut self, player: Player, key: &str, amount: u64) -> Result<(), Refusal> {
+    fn try_bet_of(&mut self, player: Player, key: &str, amount: u64) -> Result<(), TableError> {
         let (round, at) = (self.table.round(), self.at());
         self.table.bet(player, round, bet(key), Chips(amount), at)
     }
@@ -78,11 +78,11 @@ impl Game {
         self
     }
 
-    fn down(&mut self, key: &str) -> Result<Chips, Refusal> {
+    fn down(&mut self, key: &str) -> Result<Chips, TableError> {
         self.table.take_down(ANNA, self.table.round(), bet(key), None)
     }
 
-    fn down_by(&mut self, key: &str, amount: u64) -> Result<Chips, Refusal> {
+    fn down_by(&mut self, key: &str, amount: u64) -> Result<Chips, TableError> {
         self.table.take_down(ANNA, self.table.round(), bet(key), Some(Chips(amount)))
     }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::craps::odds::Offer;
-use crate::craps::{Limit, Limits, Number, Phase, Ratio, Round, RulesRefusal, VigWhen};
+use crate::craps::{Limit, Limits, Number, Phase, Ratio, Round, RulesError, VigWhen};
 
 #[test]
 fn the_line_is_decided_as_the_book_says() {
@@ -44,7 +44,7 @@ fn odds_pay_what_the_dice_are_worth() {
         };
         assert_eq!(
             on_point().try_bet("odds:pass", light),
-            Err(Refusal::OverOddsCap { cap: Chips(light) })
+            Err(TableError::OverOddsCap { cap: Chips(light) })
         );
         assert_eq!(
             on_point().throw(roll.0, roll.1),
@@ -112,13 +112,13 @@ fn place_bets_and_hardways_pay_their_tables() {
 fn a_bet_opens_when_the_puck_says_so() {
     let mut game = Game::new();
     for key in ["come", "dont_come", "odds:pass", "odds:dont_pass"] {
-        assert_eq!(game.try_bet(key, 10), Err(Refusal::PuckOff), "{key}");
+        assert_eq!(game.try_bet(key, 10), Err(TableError::PuckOff), "{key}");
     }
-    let no_flat = |flat| Err(Refusal::NoFlatBet { flat: bet(flat) });
+    let no_flat = |flat| Err(TableError::NoFlatBet { flat: bet(flat) });
     assert_eq!(game.try_bet("odds:come:6", 10), no_flat("come:6"));
     game.point(2, 2);
     for key in ["pass", "dont_pass"] {
-        assert_eq!(game.try_bet(key, 10), Err(Refusal::PuckOn { point: Number::Four }), "{key}");
+        assert_eq!(game.try_bet(key, 10), Err(TableError::PuckOn { point: Number::Four }), "{key}");
     }
     assert_eq!(game.try_bet("odds:pass", 10), no_flat("pass"));
     assert_eq!(game.try_bet("odds:dont_pass", 10), no_flat("dont_pass"));
@@ -131,15 +131,15 @@ fn limits_hold_for_the_whole_stake() {
         rules.limits.place = Limit { min: Chips(10), max: Chips(100), ..rules.limits.place };
         rules.max_bets = 2;
     });
-    let minimum = |minimum| Err(Refusal::UnderMinimum { minimum: Chips(minimum) });
+    let minimum = |minimum| Err(TableError::UnderMinimum { minimum: Chips(minimum) });
     assert_eq!(game.try_bet("pass", 9), minimum(10));
     assert_eq!(game.try_bet("pass", 0), minimum(10));
     assert_eq!(game.try_bet("place:6", 6), minimum(12));
     game.bet("pass", 10).bet("pass", 5);
     assert_eq!(game.try_bet("pass", 0), minimum(10));
-    assert_eq!(game.try_bet("pass", 11), Err(Refusal::OverMaximum { maximum: Chips(25) }));
+    assert_eq!(game.try_bet("pass", 11), Err(TableError::OverMaximum { maximum: Chips(25) }));
     game.bet("field", 1);
-    assert_eq!(game.try_bet("yo", 1), Err(Refusal::TooManyBets { limit: 2 }));
+    assert_eq!(game.try_bet("yo", 1), Err(TableError::TooManyBets { limit: 2 }));
     game.bet("pass", 10);
     assert_eq!(game.up(), ["pass 25", "field 1"]);
 }
@@ -151,10 +151,10 @@ fn a_hostile_pay_table_makes_large_units_and_nothing_worse() {
         rules.field.twelve = Ratio::to(1, 10_000);
     });
     let unit = Chips(99_990_000);
-    assert_eq!(game.try_bet("field", 1_000_000), Err(Refusal::NotAMultiple { unit }));
+    assert_eq!(game.try_bet("field", 1_000_000), Err(TableError::NotAMultiple { unit }));
     assert_eq!(
         game.try_bet("field", unit.0),
-        Err(Refusal::OverMaximum { maximum: Chips(1_000_000) })
+        Err(TableError::OverMaximum { maximum: Chips(1_000_000) })
     );
 }
 
@@ -168,7 +168,7 @@ fn the_bank_must_cover_the_worst_of_all_bets_together() {
     let round = Round(1);
     table.bet(ANNA, round, Bet::Pass, Chips(100), at).unwrap();
     assert_eq!(table.reserve(), Chips(100));
-    let short = |needed| Refusal::BankCannotCover { needed: Chips(needed), bank: Chips(100) };
+    let short = |needed| TableError::BankCannotCover { needed: Chips(needed), bank: Chips(100) };
     assert_eq!(table.bet(BERT, round, Bet::Pass, Chips(1), at), Err(short(101)));
     assert_eq!(table.bet(ANNA, round, Bet::Pass, Chips(1), at), Err(short(101)));
     table.bet(BERT, round, Bet::DontPass, Chips(100), at).unwrap();
@@ -219,13 +219,13 @@ fn winners_that_the_bank_cannot_cover_again_all_come_down_and_nobody_else() {
 fn bets_name_the_round_they_are_for() {
     let mut game = Game::new();
     game.bet("pass", 10).throw(3, 3);
-    let (at, wrong) = (game.at(), Err(Refusal::WrongRound { current: Round(2) }));
+    let (at, wrong) = (game.at(), Err(TableError::WrongRound { current: Round(2) }));
     for round in [Round(1), Round(3)] {
         assert_eq!(game.table.bet(ANNA, round, Bet::Field, Chips(1), at), wrong);
         assert_eq!(game.table.ready(ANNA, round), wrong);
         assert_eq!(game.table.roll(Some(ANNA), round, at, TICKET), wrong);
         let down = game.table.take_down(ANNA, round, Bet::Pass, None);
-        assert_eq!(down, Err(Refusal::WrongRound { current: Round(2) }));
+        assert_eq!(down, Err(TableError::WrongRound { current: Round(2) }));
     }
 }
 
@@ -239,13 +239,13 @@ fn while_the_dice_are_in_the_air_everything_is_frozen() {
     assert_eq!(game.table.phase(), Phase::Rolling { ticket: TICKET });
     let frozen = game.table.clone();
     let (round, table) = (Round(1), &mut game.table);
-    assert_eq!(table.bet(ANNA, round, Bet::Yo, Chips(1), at), Err(Refusal::Rolling));
-    assert_eq!(table.take_down(ANNA, round, Bet::Field, None), Err(Refusal::Rolling));
-    assert_eq!(table.stand(ANNA, at), Err(Refusal::Rolling));
-    assert_eq!(table.ready(ANNA, round), Err(Refusal::Rolling));
-    assert_eq!(table.roll(Some(ANNA), round, at, TICKET), Err(Refusal::Rolling));
-    assert_eq!(table.roll_refusal(None, at), Some(Refusal::Rolling));
-    assert_eq!(table.close(OWNER), Err(Refusal::Rolling));
+    assert_eq!(table.bet(ANNA, round, Bet::Yo, Chips(1), at), Err(TableError::Rolling));
+    assert_eq!(table.take_down(ANNA, round, Bet::Field, None), Err(TableError::Rolling));
+    assert_eq!(table.stand(ANNA, at), Err(TableError::Rolling));
+    assert_eq!(table.ready(ANNA, round), Err(TableError::Rolling));
+    assert_eq!(table.roll(Some(ANNA), round, at, TICKET), Err(TableError::Rolling));
+    assert_eq!(table.roll_refusal(None, at), Some(TableError::Rolling));
+    assert_eq!(table.close(OWNER), Err(TableError::Rolling));
     assert_eq!(table.deadline(), None);
     assert_eq!(*table, frozen);
 }
@@ -255,8 +255,8 @@ fn a_bet_that_is_not_up_cannot_come_down() {
     let mut game = Game::new();
     game.table.sit(BERT).unwrap();
     game.bet_of(BERT, "field", 10);
-    assert_eq!(game.down("field"), Err(Refusal::NoSuchBet { bet: Bet::Field }));
-    assert_eq!(game.down("pass"), Err(Refusal::NoSuchBet { bet: Bet::Pass }));
+    assert_eq!(game.down("field"), Err(TableError::NoSuchBet { bet: Bet::Field }));
+    assert_eq!(game.down("pass"), Err(TableError::NoSuchBet { bet: Bet::Pass }));
 }
 
 #[test]
@@ -268,16 +268,16 @@ fn a_part_comes_down_if_what_stays_is_a_bet_that_could_be_made() {
     game.bet("pass", 10).throw(2, 2);
     game.bet("place:6", 30).bet("buy:10", 60).bet("horn", 8);
     assert_eq!(game.down_by("place:6", 6), Ok(Chips(6)));
-    assert_eq!(game.down_by("place:6", 5), Err(Refusal::NotAMultiple { unit: Chips(6) }));
+    assert_eq!(game.down_by("place:6", 5), Err(TableError::NotAMultiple { unit: Chips(6) }));
     let minimum = Chips(12);
-    assert_eq!(game.down_by("place:6", 18), Err(Refusal::UnderMinimum { minimum }));
-    assert_eq!(game.down_by("place:6", 0), Err(Refusal::NoChips));
+    assert_eq!(game.down_by("place:6", 18), Err(TableError::UnderMinimum { minimum }));
+    assert_eq!(game.down_by("place:6", 0), Err(TableError::NoChips));
     let stake = Chips(24);
-    assert_eq!(game.down_by("place:6", 30), Err(Refusal::MoreThanIsUp { stake }));
+    assert_eq!(game.down_by("place:6", 30), Err(TableError::MoreThanIsUp { stake }));
     assert_eq!(game.down_by("buy:10", 20), Ok(Chips(21)), "with its share of the vig");
     assert_eq!(game.down_by("horn", 4), Ok(Chips(4)));
-    assert_eq!(game.down_by("pass", 5), Err(Refusal::ContractBet { bet: Bet::Pass }));
-    assert_eq!(game.down_by("yo", 1), Err(Refusal::NoSuchBet { bet: Bet::Yo }));
+    assert_eq!(game.down_by("pass", 5), Err(TableError::ContractBet { bet: Bet::Pass }));
+    assert_eq!(game.down_by("yo", 1), Err(TableError::NoSuchBet { bet: Bet::Yo }));
     assert_eq!(game.up(), ["pass 10", "horn 4", "place:6 24", "buy:10 40"]);
     assert_eq!(game.down("place:6"), Ok(Chips(24)));
 }
@@ -286,13 +286,13 @@ fn a_part_comes_down_if_what_stays_is_a_bet_that_could_be_made() {
 fn a_table_opens_with_a_bank_and_sound_rules_and_closes_without_bets() {
     let at = moment(0, 0);
     let open = |rules, bank| Table::open(rules, OWNER, Chips(bank), at);
-    assert_eq!(open(Rules::default(), 0), Err(Refusal::EmptyBank));
+    assert_eq!(open(Rules::default(), 0), Err(TableError::EmptyBank));
     let rules = Rules { window_blocks: 1, ..Rules::default() };
-    assert_eq!(open(rules, 1), Err(Refusal::Rules(RulesRefusal::WindowBlocks)));
+    assert_eq!(open(rules, 1), Err(TableError::Rules(RulesError::WindowBlocks)));
     let mut game = Game::new();
-    assert_eq!(game.table.close(ANNA), Err(Refusal::NotTheOwner));
+    assert_eq!(game.table.close(ANNA), Err(TableError::NotTheOwner));
     game.bet("field", 10);
-    assert_eq!(game.table.close(OWNER), Err(Refusal::BetsUp));
+    assert_eq!(game.table.close(OWNER), Err(TableError::BetsUp));
     game.throw(3, 3);
     assert_eq!(game.table.close(OWNER), Ok(Chips(1_000_010)));
     assert_eq!(game.table.held(), Chips(0));
@@ -305,10 +305,10 @@ fn more_chips_than_fit_are_refused() {
     let mut table = Table::open(rules, OWNER, Chips(u64::MAX - 10), moment(0, 0)).unwrap();
     table.sit(ANNA).unwrap();
     let mut game = Game { table, hours: 0 };
-    assert_eq!(game.try_bet("pass", u64::MAX), Err(Refusal::TooManyChips));
+    assert_eq!(game.try_bet("pass", u64::MAX), Err(TableError::TooManyChips));
     game.bet("pass", 10);
-    assert_eq!(game.try_bet("pass", u64::MAX), Err(Refusal::TooManyChips));
-    assert_eq!(game.try_bet("dont_pass", 1), Err(Refusal::TooManyChips));
+    assert_eq!(game.try_bet("pass", u64::MAX), Err(TableError::TooManyChips));
+    assert_eq!(game.try_bet("dont_pass", 1), Err(TableError::TooManyChips));
     assert_eq!(game.throw(3, 4), ["pass win 20 down"]);
 }
 
@@ -326,21 +326,21 @@ fn the_last_rolls_are_remembered_and_older_ones_forgotten() {
 
 #[test]
 fn refusals_say_what_to_do() {
-    let say = |refusal: Refusal| refusal.to_string();
+    let say = |refusal: TableError| refusal.to_string();
     assert_eq!(
-        say(Refusal::NotAMultiple { unit: Chips(6) }),
+        say(TableError::NotAMultiple { unit: Chips(6) }),
         "the stake must be a multiple of 6, so that it can be paid exactly"
     );
     assert_eq!(
-        say(Refusal::WrongRound { current: Round(9) }),
+        say(TableError::WrongRound { current: Round(9) }),
         "that round is not open: the next roll is round 9. Try again"
     );
     assert_eq!(
-        say(Refusal::BankCannotCover { needed: Chips(130), bank: Chips(100) }),
+        say(TableError::BankCannotCover { needed: Chips(130), bank: Chips(100) }),
         "the bank of 100 cannot cover this: the worst case would cost 130. Bet less"
     );
     assert_eq!(
-        say(Refusal::ContractBet { bet: bet("come:6") }),
+        say(TableError::ContractBet { bet: bet("come:6") }),
         "come:6 is a contract bet now: it stays up until it wins or loses"
     );
 }
@@ -351,9 +351,9 @@ fn bets_are_called_on_and_off_until_their_player_says_otherwise() {
     let call =
         |game: &mut Game, key, on| game.table.set_working(ANNA, game.table.round(), bet(key), on);
     game.bet("place:6", 12).bet("hard:8", 1).bet("pass", 10).bet("field", 1);
-    assert_eq!(call(&mut game, "pass", false), Err(Refusal::AlwaysOn { bet: Bet::Pass }));
-    assert_eq!(call(&mut game, "field", false), Err(Refusal::AlwaysOn { bet: Bet::Field }));
-    assert_eq!(call(&mut game, "yo", false), Err(Refusal::NoSuchBet { bet: Bet::Yo }));
+    assert_eq!(call(&mut game, "pass", false), Err(TableError::AlwaysOn { bet: Bet::Pass }));
+    assert_eq!(call(&mut game, "field", false), Err(TableError::AlwaysOn { bet: Bet::Field }));
+    assert_eq!(call(&mut game, "yo", false), Err(TableError::NoSuchBet { bet: Bet::Yo }));
     assert_eq!(game.table.is_working(ANNA, bet("place:6")), Some(false));
     call(&mut game, "place:6", true).unwrap();
     assert_eq!(game.table.is_working(ANNA, bet("place:6")), Some(true));
@@ -368,11 +368,11 @@ fn bets_are_called_on_and_off_until_their_player_says_otherwise() {
 #[test]
 fn a_bank_is_funded_and_drawn_from_and_waits_while_the_dice_roll() {
     let mut game = Game::new();
-    assert_eq!(game.table.fund(Chips(0)), Err(Refusal::NoChips));
-    assert_eq!(game.table.draw(ANNA, Chips(1)), Err(Refusal::NotTheOwner));
+    assert_eq!(game.table.fund(Chips(0)), Err(TableError::NoChips));
+    assert_eq!(game.table.draw(ANNA, Chips(1)), Err(TableError::NotTheOwner));
     game.bet("pass", 10);
     let free = Chips(999_990);
-    assert_eq!(game.table.draw(OWNER, Chips(999_991)), Err(Refusal::Reserved { free }));
+    assert_eq!(game.table.draw(OWNER, Chips(999_991)), Err(TableError::Reserved { free }));
     assert_eq!(game.table.draw(OWNER, Chips(999_900)), Ok(Chips(999_900)));
     assert_eq!(game.table.fund(Chips(5)), Ok(()));
     assert_eq!(game.table.bank(), Chips(105));
@@ -391,7 +391,7 @@ fn a_bank_is_funded_and_drawn_from_and_waits_while_the_dice_roll() {
 #[test]
 fn long_shots_are_capped_by_what_they_could_win() {
     let mut game = Game::with(|rules| rules.limits.sides.max_win = Chips(2000));
-    let over = Err(Refusal::OverMaximumPayout { maximum: Chips(2000) });
+    let over = Err(TableError::OverMaximumPayout { maximum: Chips(2000) });
     assert_eq!(game.try_bet("fire", 3), over);
     game.bet("fire", 1).bet("fire", 1);
     assert_eq!(game.try_bet("fire", 1), over);
@@ -402,7 +402,7 @@ fn long_shots_of_all_players_are_capped_together_bet_by_bet() {
     let mut game = Game::with(|rules| rules.limits.sides.max_win_of_all = Chips(2000));
     game.table.sit(BERT).unwrap();
     game.bet("fire", 1).bet_of(BERT, "fire", 1);
-    let over = Err(Refusal::OverMaximumPayoutOfAll { maximum: Chips(2000) });
+    let over = Err(TableError::OverMaximumPayoutOfAll { maximum: Chips(2000) });
     assert_eq!(game.try_bet("fire", 1), over);
     assert_eq!(game.try_bet_of(BERT, "fire", 1), over);
     game.bet("all", 5).bet_of(BERT, "all", 5);
@@ -411,7 +411,7 @@ fn long_shots_of_all_players_are_capped_together_bet_by_bet() {
 
 #[test]
 fn what_a_table_does_not_offer_is_refused_by_name() {
-    let not_offered = |key| Err(Refusal::NotOffered { bet: bet(key) });
+    let not_offered = |key| Err(TableError::NotOffered { bet: bet(key) });
     let mut game = Game::new();
     assert_eq!(game.try_bet("place:2", 2), not_offered("place:2"));
     assert_eq!(game.try_bet("place_to_lose:11", 11), not_offered("place_to_lose:11"));
@@ -451,7 +451,7 @@ fn odds_and_refusals_name_only_stakes_that_the_table_takes() {
             let mut game = Game::with(change);
             assert_eq!(game.try_bet(&bet.to_string(), stake.0), Ok(()), "{stake} on {bet}");
         }
-        let less = Err(Refusal::UnderMinimum { minimum: offer.minimum });
+        let less = Err(TableError::UnderMinimum { minimum: offer.minimum });
         let mut game = Game::with(change);
         assert_eq!(game.try_bet(&bet.to_string(), offer.minimum.0 - offer.unit.0), less, "{bet}");
         taken += 1;

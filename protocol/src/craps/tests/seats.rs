@@ -30,12 +30,15 @@ fn the_window_is_blocks_and_time_from_the_first_bet() {
     put(&mut table, ANNA, "pass", moment(200, 50_000));
     put(&mut table, BERT, "pass", moment(201, 51_000));
     assert_eq!(table.phase(), Phase::Betting { opened: moment(200, 50_000) });
-    let open = Some(Refusal::BettingOpen { until: moment(202, 70_000) });
+    let open = Some(TableError::BettingOpen { until: moment(202, 70_000) });
     assert_eq!(table.roll_refusal(Some(ANNA), moment(201, 70_000)), open);
     assert_eq!(table.roll_refusal(Some(ANNA), moment(202, 69_999)), open);
     assert_eq!(table.roll_refusal(Some(ANNA), moment(202, 70_000)), None);
-    assert_eq!(table.roll_refusal(Some(BERT), moment(202, 70_000)), Some(Refusal::NotTheShooter));
-    assert_eq!(table.roll_refusal(Some(OWNER), moment(202, 70_000)), Some(Refusal::NotSeated));
+    assert_eq!(
+        table.roll_refusal(Some(BERT), moment(202, 70_000)),
+        Some(TableError::NotTheShooter)
+    );
+    assert_eq!(table.roll_refusal(Some(OWNER), moment(202, 70_000)), Some(TableError::NotSeated));
 }
 
 #[test]
@@ -53,14 +56,14 @@ fn everybody_with_bets_being_ready_ends_the_window_early() {
     table.ready(CARA, Round(1)).unwrap();
     roll(&mut table, Some(ANNA), 3, 3, at);
     assert!(table.seats().iter().all(|seat| !seat.ready), "readiness is for one round");
-    assert_eq!(table.ready(OWNER, Round(2)), Err(Refusal::NotSeated));
+    assert_eq!(table.ready(OWNER, Round(2)), Err(TableError::NotSeated));
 }
 
 #[test]
 fn the_shooter_needs_a_line_bet_on_the_come_out_only() {
     let mut table = three();
     let at = moment(200, 50_000);
-    let needs_line_bet = Some(Refusal::ShooterNeedsLineBet);
+    let needs_line_bet = Some(TableError::ShooterNeedsLineBet);
     assert_eq!(table.roll_refusal(Some(ANNA), at), needs_line_bet);
     put(&mut table, ANNA, "field", at);
     assert_eq!(table.roll_refusal(Some(ANNA), at), needs_line_bet);
@@ -82,7 +85,7 @@ fn the_shooter_may_throw_without_a_line_bet_when_only_contract_bets_wait() {
     assert_eq!((table.point(), table.bets().count()), (None, 1));
     assert_eq!(table.roll_refusal(Some(ANNA), at), None);
     put(&mut table, ANNA, "field", at);
-    assert_eq!(table.roll_refusal(Some(ANNA), at), Some(Refusal::ShooterNeedsLineBet));
+    assert_eq!(table.roll_refusal(Some(ANNA), at), Some(TableError::ShooterNeedsLineBet));
 }
 
 #[test]
@@ -109,7 +112,7 @@ fn a_timeout_moves_the_dice_and_never_the_bets() {
     let mut table = three();
     put(&mut table, BERT, "pass", moment(200, 50_000));
     assert_eq!(table.deadline(), Some(BlockTime(110_000)));
-    let has_time = Some(Refusal::ShooterHasTime { until: BlockTime(110_000) });
+    let has_time = Some(TableError::ShooterHasTime { until: BlockTime(110_000) });
     assert_eq!(table.roll_refusal(None, moment(300, 109_999)), has_time);
     assert!(!table.system_roll_due(moment(201, 110_000)), "the window is blocks, too");
     assert!(table.system_roll_due(moment(300, 110_000)));
@@ -128,9 +131,9 @@ fn the_shooter_passes_the_dice_after_any_roll_and_nothing_else_moves() {
     put(&mut table, ANNA, "pass", at);
     roll(&mut table, Some(ANNA), 2, 2, at);
     let later = moment(201, 60_000);
-    assert_eq!(table.pass_dice(BERT, Round(2), later), Err(Refusal::NotTheShooter));
-    assert_eq!(table.pass_dice(OWNER, Round(2), later), Err(Refusal::NotSeated));
-    let wrong = Err(Refusal::WrongRound { current: Round(2) });
+    assert_eq!(table.pass_dice(BERT, Round(2), later), Err(TableError::NotTheShooter));
+    assert_eq!(table.pass_dice(OWNER, Round(2), later), Err(TableError::NotSeated));
+    let wrong = Err(TableError::WrongRound { current: Round(2) });
     assert_eq!(table.pass_dice(ANNA, Round(1), later), wrong);
     assert_eq!(table.pass_dice(ANNA, Round(2), later), Ok(()));
     assert_eq!((table.shooter(), table.point()), (Some(BERT), dice(2, 2).number()));
@@ -140,7 +143,7 @@ fn the_shooter_passes_the_dice_after_any_roll_and_nothing_else_moves() {
     assert_eq!(table.roll_refusal(Some(CARA), moment(300, 90_000)), None, "the point is on");
     table.stand(ANNA, later).unwrap();
     table.stand(BERT, later).unwrap();
-    assert_eq!(table.pass_dice(CARA, Round(2), later), Err(Refusal::NobodyElse));
+    assert_eq!(table.pass_dice(CARA, Round(2), later), Err(TableError::NobodyElse));
     assert_eq!(roll(&mut table, Some(CARA), 1, 3, moment(300, 90_000)).payouts[&ANNA], Chips(20));
 }
 
@@ -162,12 +165,12 @@ fn a_spectator_sees_everything_and_touches_nothing() {
     put(&mut table, ANNA, "pass", at);
     let seen = table.clone();
     let (round, spectator) = (Round(1), OWNER);
-    let not_seated = Err(Refusal::NotSeated);
+    let not_seated = Err(TableError::NotSeated);
     assert_eq!(table.bet(spectator, round, Bet::Field, Chips(1), at), not_seated);
     assert_eq!(table.ready(spectator, round), not_seated);
     assert_eq!(table.roll(Some(spectator), round, at, TICKET), not_seated);
-    assert_eq!(table.stand(spectator, at), Err(Refusal::NotSeated));
-    let no_bet = Refusal::NoSuchBet { bet: Bet::Pass };
+    assert_eq!(table.stand(spectator, at), Err(TableError::NotSeated));
+    let no_bet = TableError::NoSuchBet { bet: Bet::Pass };
     assert_eq!(table.take_down(spectator, round, Bet::Pass, None), Err(no_bet));
     assert_eq!(table.set_working(spectator, round, Bet::Pass, false), Err(no_bet));
     assert_eq!(table, seen);
@@ -179,7 +182,7 @@ fn an_idle_table_owes_nobody_a_roll() {
     let table = three();
     let late = moment(10_000, 1_000_000_000);
     assert_eq!((table.deadline(), table.system_roll_due(late)), (None, false));
-    assert_eq!(table.roll_refusal(None, late), Some(Refusal::NothingToRoll));
+    assert_eq!(table.roll_refusal(None, late), Some(TableError::NothingToRoll));
 }
 
 #[test]
@@ -217,8 +220,8 @@ fn who_leaves_takes_removable_bets_and_waits_for_the_others() {
     assert_eq!(table.stand(ANNA, at), Ok(Chips(50)));
     assert_eq!(table.shooter(), Some(BERT));
     assert_eq!(table.seats()[0], Seat { player: ANNA, ready: false, leaving: true });
-    assert_eq!(table.stand(ANNA, at), Err(Refusal::NotSeated));
-    assert_eq!(table.bet(ANNA, Round(2), Bet::Field, Chips(1), at), Err(Refusal::NotSeated));
+    assert_eq!(table.stand(ANNA, at), Err(TableError::NotSeated));
+    assert_eq!(table.bet(ANNA, Round(2), Bet::Field, Chips(1), at), Err(TableError::NotSeated));
     assert_eq!(table.roll_refusal(Some(BERT), at), None, "nobody waits for who has left");
     let settlement = roll(&mut table, Some(BERT), 1, 3, at);
     assert_eq!(settlement.payouts, [(ANNA, Chips(20)), (BERT, Chips(20))].into());
@@ -234,7 +237,7 @@ fn who_leaves_without_contract_bets_is_gone_at_once_and_may_come_back() {
     assert_eq!(table.stand(BERT, at), Ok(Chips(10)));
     assert_eq!(table.seats().len(), 2);
     table.sit(BERT).unwrap();
-    assert_eq!(table.sit(BERT), Err(Refusal::AlreadySeated));
+    assert_eq!(table.sit(BERT), Err(TableError::AlreadySeated));
     let order: Vec<Player> = table.seats().iter().map(|seat| seat.player).collect();
     assert_eq!(order, [ANNA, CARA, BERT]);
 }
@@ -268,7 +271,7 @@ fn an_empty_table_with_contract_bets_rolls_by_itself_until_they_are_decided() {
     assert_eq!(settlement.payouts, [(ANNA, Chips(20))].into());
     assert_eq!((settlement.left, settlement.shooter), (std::vec![ANNA], None));
     assert!(table.seats().is_empty());
-    assert_eq!(table.roll_refusal(None, at), Some(Refusal::NothingToRoll));
+    assert_eq!(table.roll_refusal(None, at), Some(TableError::NothingToRoll));
     table.sit(CARA).unwrap();
     assert_eq!(table.shooter(), Some(CARA));
 }
@@ -293,7 +296,7 @@ fn a_full_table_counts_those_who_wait_for_a_decision() {
     put(&mut table, ANNA, "pass", at);
     roll(&mut table, Some(ANNA), 2, 2, at);
     table.stand(ANNA, at).unwrap();
-    assert_eq!(table.sit(BERT), Err(Refusal::TableFull { seats: 1 }));
+    assert_eq!(table.sit(BERT), Err(TableError::TableFull { seats: 1 }));
     roll(&mut table, None, 3, 4, at);
     assert_eq!(table.sit(BERT), Ok(()));
 }

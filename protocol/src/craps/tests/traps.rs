@@ -167,24 +167,24 @@ fn pass_and_travelled_come_stay_up_and_dont_bets_do_not_go_back_up() {
     game.bet("pass", 10).bet("dont_pass", 10).throw(3, 3);
     game.bet("come", 10).bet("dont_come", 10).throw(2, 2);
     for key in ["pass", "come:4"] {
-        assert_eq!(game.down(key), Err(Refusal::ContractBet { bet: bet(key) }));
+        assert_eq!(game.down(key), Err(TableError::ContractBet { bet: bet(key) }));
     }
     assert_eq!(game.table.stand(ANNA, game.at()), Ok(Chips(20)), "not even by leaving");
     assert_eq!(game.up(), ["pass 10", "come:4 10"]);
     game.table.sit(ANNA).unwrap();
-    assert_eq!(game.try_bet("dont_pass", 10), Err(Refusal::PuckOn { point: Number::Six }));
+    assert_eq!(game.try_bet("dont_pass", 10), Err(TableError::PuckOn { point: Number::Six }));
     let dont_come = bet("dont_come:4");
-    assert_eq!(game.try_bet("dont_come:4", 10), Err(Refusal::OnlyTravels { bet: dont_come }));
+    assert_eq!(game.try_bet("dont_come:4", 10), Err(TableError::OnlyTravels { bet: dont_come }));
 }
 
 #[test]
 fn a_put_bet_is_refused() {
     let mut game = Game::new();
     game.bet("pass", 10).throw(3, 3);
-    assert_eq!(game.try_bet("pass", 10), Err(Refusal::PuckOn { point: Number::Six }));
+    assert_eq!(game.try_bet("pass", 10), Err(TableError::PuckOn { point: Number::Six }));
     game.bet("come", 10).throw(2, 2);
-    assert_eq!(game.try_bet("come:4", 10), Err(Refusal::OnlyTravels { bet: bet("come:4") }));
-    assert_eq!(game.try_bet("come:5", 10), Err(Refusal::OnlyTravels { bet: bet("come:5") }));
+    assert_eq!(game.try_bet("come:4", 10), Err(TableError::OnlyTravels { bet: bet("come:4") }));
+    assert_eq!(game.try_bet("come:5", 10), Err(TableError::OnlyTravels { bet: bet("come:5") }));
 }
 
 #[test]
@@ -284,14 +284,14 @@ fn what_was_rolled_before_a_bet_was_made_does_not_count_for_it() {
         assert_eq!(game.throw(first, second), NOTHING);
     }
     let late = game.try_bet_of(BERT, "small", 1);
-    assert_eq!(late, Err(Refusal::PuckOn { point: Number::Four }));
+    assert_eq!(late, Err(TableError::PuckOn { point: Number::Four }));
     assert_eq!(game.throw(3, 3), ["small win 35 down"]);
     game.bet("any7", 1).throw(2, 2);
-    assert_eq!(game.try_bet("small", 1), Err(Refusal::NoSevenBefore));
+    assert_eq!(game.try_bet("small", 1), Err(TableError::NoSevenBefore));
     game.bet("pass", 1).throw(3, 4);
     game.bet("small", 1).bet_of(BERT, "small", 1).throw(5, 6);
-    assert_eq!(game.try_bet("small", 1), Err(Refusal::NoSevenBefore));
-    assert_eq!(game.try_bet("fire", 1), Err(Refusal::HandUnderway));
+    assert_eq!(game.try_bet("small", 1), Err(TableError::NoSevenBefore));
+    assert_eq!(game.try_bet("fire", 1), Err(TableError::HandUnderway));
 }
 
 #[test]
@@ -299,17 +299,17 @@ fn a_bet_that_has_seen_a_roll_is_not_added_to_and_does_not_come_down() {
     let mut game = Game::new();
     game.bet("muggsy", 1).bet("muggsy", 1).throw(2, 2);
     assert_eq!(game.up(), ["muggsy 2"]);
-    assert_eq!(game.down("muggsy"), Err(Refusal::ContractBet { bet: Bet::Muggsy }));
+    assert_eq!(game.down("muggsy"), Err(TableError::ContractBet { bet: Bet::Muggsy }));
     assert_eq!(game.throw(3, 4), ["muggsy win 8 down"]);
     game.bet("seven_point", 1).throw(3, 4);
     let again = game.try_bet("seven_point", 1);
-    assert_eq!(again, Err(Refusal::ContractBet { bet: Bet::SevenPoint }));
+    assert_eq!(again, Err(TableError::ContractBet { bet: Bet::SevenPoint }));
 }
 
 #[test]
 fn composite_bets_are_split_exactly_or_refused() {
     let mut game = Game::new();
-    let unit = |unit| Err(Refusal::NotAMultiple { unit: Chips(unit) });
+    let unit = |unit| Err(TableError::NotAMultiple { unit: Chips(unit) });
     for (key, odd, units) in [
         ("horn", 5, 4),
         ("horn", 7, 4),
@@ -372,13 +372,19 @@ fn the_odds_cap_looks_at_the_flat_bet_on_that_number() {
     game.bet("dont_pass", 100).throw(3, 3);
     game.bet("dont_come", 5).throw(2, 2);
     game.bet("dont_come", 50).throw(4, 5);
-    assert_eq!(game.try_bet("odds:dont_come:4", 32), Err(Refusal::OverOddsCap { cap: Chips(30) }));
+    assert_eq!(
+        game.try_bet("odds:dont_come:4", 32),
+        Err(TableError::OverOddsCap { cap: Chips(30) })
+    );
     game.bet("odds:dont_come:4", 30);
-    assert_eq!(game.try_bet("odds:dont_come:4", 2), Err(Refusal::OverOddsCap { cap: Chips(30) }));
+    assert_eq!(
+        game.try_bet("odds:dont_come:4", 2),
+        Err(TableError::OverOddsCap { cap: Chips(30) })
+    );
     game.bet("odds:dont_come:9", 300);
     assert_eq!(
         game.try_bet("odds:dont_come:5", 3),
-        Err(Refusal::NoFlatBet { flat: bet("dont_come:5") })
+        Err(TableError::NoFlatBet { flat: bet("dont_come:5") })
     );
 }
 
@@ -387,7 +393,7 @@ fn the_same_bet_twice_is_one_bet_of_both_stakes() {
     let mut game = Game::new();
     game.bet("pass", 10).bet("pass", 5).throw(3, 3);
     game.bet("odds:pass", 25).bet("odds:pass", 50);
-    assert_eq!(game.try_bet("odds:pass", 5), Err(Refusal::OverOddsCap { cap: Chips(75) }));
+    assert_eq!(game.try_bet("odds:pass", 5), Err(TableError::OverOddsCap { cap: Chips(75) }));
     assert_eq!(game.up(), ["pass 15", "odds:pass 75"]);
 }
 
@@ -430,7 +436,7 @@ fn settlements_come_in_canonical_order_whoever_bet_first() {
 #[test]
 fn a_pay_that_needs_units_refuses_stakes_between_them_and_names_the_unit() {
     let mut game = Game::with(|rules| rules.hardways.four_ten = Ratio::to(15, 2));
-    let unit = |unit| Err(Refusal::NotAMultiple { unit: Chips(unit) });
+    let unit = |unit| Err(TableError::NotAMultiple { unit: Chips(unit) });
     for (key, below) in [("place:4", 7), ("place:5", 9), ("place:10", 1), ("place:9", 11)] {
         assert_eq!(game.try_bet(key, below), unit(5), "{key}");
     }

@@ -1,7 +1,7 @@
 //! A light node among neighbours that lie.
 
+pub(crate) mod cluster;
 mod pushes;
-pub(crate) mod world;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -19,15 +19,17 @@ use crate::craps::{Chips, Round};
 use crate::event::{Action, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::ledger::Account;
-use crate::light::{Found, Lack, LightAnswer, Proven, Question, Recent, Subject, TRAIL, Trail};
+use crate::light::{
+    Found, HeaderChain, MAX_HEADERS, Proven, Query, Recent, Request, Response, Unavailable,
+};
 use crate::mesh::PAYLOAD_BYTES;
-use crate::node::{LightOutput, NoProof, Packet, QuestionId};
+use crate::node::{LightOutput, Packet, QueryError, RequestId};
 use crate::receipt::Receipt;
 use crate::receipt::model::{Net, keypair};
 use crate::testing::{TABLE, address};
 use crate::wire::{Hash, List, decode, encode};
+use cluster::{LightCluster, answer, found};
 pub(super) use pushes::sample_push;
-use world::{World, answer, found};
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 64;
@@ -49,7 +51,7 @@ struct Moment {
     header: Header,
     recent: Recent,
     state: State,
-    receipts: BTreeMap<(Round, Option<PeerId>), Result<Box<Receipt>, Lack>>,
+    receipts: BTreeMap<(Round, Option<PeerId>), Result<Box<Receipt>, Unavailable>>,
 }
 
 /// Two chains on one genesis: the first is the one that a quorum signs.
@@ -63,10 +65,10 @@ struct History {
 static HISTORY: LazyLock<History> = LazyLock::new(|| {
     let mut headers = BTreeSet::new();
     let (net, moments) = record(false, &mut headers);
-    let (_, lies) = record(true, &mut BTreeSet::new());
+    let (_, forgeries) = record(true, &mut BTreeSet::new());
     let receipts = moments.iter().flat_map(|it| it.receipts.values().flatten());
     let receipts = receipts.map(|receipt| receipt.encode()).collect();
-    History { net, true_and_false: [moments, lies], headers, receipts }
+    History { net, true_and_false: [moments, forgeries], headers, receipts }
 });
 
 /// Two rolls, then more blocks than one answer shows, then another roll. What is false has the
@@ -76,8 +78,8 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
     let signers = if is_false { HOSTILE } else { net.ledger.genesis.dice_threshold() };
     let (mut recent, mut known) = (Recent::default(), Height(0));
     let mut follow = |net: &Net| {
-        let trail = world::recent(net).above(known).expect("every block is signed");
-        for header in trail.headers.iter() {
+        let header_chain = cluster::recent(net).above(known).expect("every block is signed");
+        for header in header_chain.headers.iter() {
             recent.note(header, Some(&net.sign_with(header, signers)));
             headers.insert(header.hash());
             known = header.height;
@@ -90,7 +92,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
             let to = address(&keypair(2));
             net.act(1, Operation::Transfer { to, amount: Chips(1_000 + step) });
         }
-        for _ in 0..if step == 3 { TRAIL + 4 } else { 1 } {
+        for _ in 0..if step == 3 { MAX_HEADERS + 4 } else { 1 } {
             net.advance();
             follow(&net);
         }
@@ -108,7 +110,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
                     receipt.finalization = net.sign_with(&last, signers);
                     Box::new(receipt)
                 });
-                receipts.insert((round, player), receipt.map_err(Lack::from));
+                receipts.insert((round, player), receipt.map_err(Unavailable::from));
             }
         }
         let (header, state) = (newest.headers[0], net.ledger.state().clone());
@@ -118,18 +120,18 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
 }
 
 impl Moment {
-    fn answer(&self, question: Question) -> LightAnswer {
-        let found = found(&self.state, &question.subject).unwrap_or_else(|| {
-            let Subject::Receipt { table, round, player } = question.subject else {
+    fn answer(&self, request: Request) -> Response {
+        let found = found(&self.state, &request.subject).unwrap_or_else(|| {
+            let Query::Receipt { table, round, player } = request.subject else {
                 return Found::Headers;
             };
             let receipt = self.receipts.get(&(round, player)).filter(|_| table == TABLE);
-            match receipt.cloned().unwrap_or(Err(Lack::Unknown)) {
+            match receipt.cloned().unwrap_or(Err(Unavailable::Unknown)) {
                 Ok(receipt) => Found::Receipt(receipt),
-                Err(lack) => Found::Nothing(lack),
+                Err(reason) => Found::Nothing(reason),
             }
         });
-        answer(&self.recent, question, found)
+        answer(&self.recent, request, found)
     }
 }
 
@@ -156,12 +158,12 @@ pub fn light(bytes: &[u8]) {
 }
 
 struct Play {
-    world: World,
+    cluster: LightCluster,
     /// The moment at which the honest network is.
     newest: usize,
     honest: BTreeSet<LinkId>,
     /// What waits for an answer, with the height that was known, and until when.
-    waiting: BTreeMap<QuestionId, (Subject, Height, crate::time::Time)>,
+    waiting: BTreeMap<RequestId, (Query, Height, crate::time::Time)>,
     /// The greatest height that was known.
     height: Height,
     /// The height of the newest pushed entries.
@@ -173,7 +175,7 @@ struct Play {
 impl Play {
     fn new() -> Self {
         Self {
-            world: World::new(HISTORY.net.ledger.genesis.clone(), None),
+            cluster: LightCluster::new(HISTORY.net.ledger.genesis.clone(), None),
             newest: 0,
             honest: BTreeSet::new(),
             waiting: BTreeMap::new(),
@@ -190,17 +192,17 @@ impl Play {
 
     fn step(&mut self, choices: &mut Choices<'_>) {
         match choices.below(KINDS) {
-            0 | 1 if self.world.neighbours.len() < NEIGHBOURS => {
-                let link = self.world.link();
+            0 | 1 if self.cluster.neighbours.len() < NEIGHBOURS => {
+                let link = self.cluster.link();
                 if choices.rarely(3) {
                     self.honest.insert(link);
                 }
             }
             0..=2 => {
-                let subject = subject(choices);
-                let (until, height) = (self.world.now + QUERY_TIMEOUT, self.height);
-                if let Ok(id) = self.world.ask(subject) {
-                    self.waiting.insert(id, (subject, height, until));
+                let query = query(choices);
+                let (until, height) = (self.cluster.now + QUERY_TIMEOUT, self.height);
+                if let Ok(id) = self.cluster.ask(query) {
+                    self.waiting.insert(id, (query, height, until));
                 }
             }
             3 => self.newest = (self.newest + 1).min(Self::moments().len() - 1),
@@ -209,17 +211,17 @@ impl Play {
                 self.pass(Duration::from_millis(span));
             }
             5 => {
-                let links: Vec<LinkId> = self.world.neighbours.keys().copied().collect();
+                let links: Vec<LinkId> = self.cluster.neighbours.keys().copied().collect();
                 if !links.is_empty() {
-                    self.world.unlink(choices.pick(&links));
+                    self.cluster.unlink(choices.pick(&links));
                 }
             }
             6 => {
                 let kept = self.kept.clone().map(|kept| changed(&kept, choices));
                 self.waiting.clear();
-                self.world.restart(kept);
+                self.cluster.restart(kept);
                 self.pushed = Height(0);
-                self.height = self.world.light.follower().height();
+                self.height = self.cluster.light.follower().height();
             }
             7 => self.babble(choices),
             13 => self.subscribe(choices),
@@ -230,53 +232,53 @@ impl Play {
 
     /// The oldest question has its answer.
     fn reply(&mut self, choices: &mut Choices<'_>) {
-        let Some((link, question)) = self.world.asked.pop_front() else {
+        let Some((link, request)) = self.cluster.asked.pop_front() else {
             return self.babble(choices);
         };
         if self.honest.contains(&link) {
-            let answer = Self::moments()[self.newest].answer(question);
-            return self.world.tell(link, Packet::Light(answer).encode());
+            let answer = Self::moments()[self.newest].answer(request);
+            return self.cluster.tell(link, Packet::Light(answer).encode());
         }
-        self.lie(link, question, choices);
+        self.forgery(link, request, choices);
     }
 
-    fn lie(&mut self, link: LinkId, question: Question, choices: &mut Choices<'_>) {
-        let mut lie = any_moment(choices).answer(question);
+    fn forgery(&mut self, link: LinkId, request: Request, choices: &mut Choices<'_>) {
+        let mut forgery = any_moment(choices).answer(request);
         for _ in 0..choices.below(4) {
-            bend(&mut lie, question, choices);
+            bend(&mut forgery, request, choices);
         }
-        let message = Packet::Light(lie).encode();
+        let message = Packet::Light(forgery).encode();
         let message = if choices.rarely(8) { changed(&message, choices) } else { message };
-        self.world.tell(link, message);
+        self.cluster.tell(link, message);
     }
 
     /// Somebody says what nobody asked.
     fn babble(&mut self, choices: &mut Choices<'_>) {
-        let hostile = self.world.neighbours.keys().filter(|link| !self.honest.contains(link));
+        let hostile = self.cluster.neighbours.keys().filter(|link| !self.honest.contains(link));
         let hostile: Vec<LinkId> = hostile.copied().collect();
         if hostile.is_empty() {
             return;
         }
         let link = choices.pick(&hostile);
-        let question = Question { above: Height(choices.below(4)), subject: subject(choices) };
+        let request = Request { above: Height(choices.below(4)), subject: query(choices) };
         let packet = match choices.below(4) {
             0 => {
                 let status = consensus::Status { view: View(9), finalized: Height(u64::MAX) };
                 Packet::Consensus(consensus::Message::Status(status))
             }
-            1 => Packet::AskLight(question),
-            2 => return self.lie(link, question, choices),
+            1 => Packet::AskLight(request),
+            2 => return self.forgery(link, request, choices),
             _ => {
                 let bytes = choices.bytes(64);
-                return self.world.tell(link, bytes.into());
+                return self.cluster.tell(link, bytes.into());
             }
         };
-        self.world.tell(link, packet.encode());
+        self.cluster.tell(link, packet.encode());
     }
 
     fn pass(&mut self, span: Duration) {
-        let end = self.world.now + span;
-        while self.world.tick(end) {
+        let end = self.cluster.now + span;
+        while self.cluster.tick(end) {
             self.check();
         }
     }
@@ -299,22 +301,22 @@ impl Play {
     /// Everything that was said is so.
     fn check(&mut self) {
         self.check_pushes();
-        for output in core::mem::take(&mut self.world.said) {
+        for output in core::mem::take(&mut self.cluster.said) {
             match output {
-                LightOutput::Answer { question, answer } => {
-                    let waited = self.waiting.remove(&question);
-                    let Some((subject, height, until)) = waited else {
-                        panic!("{question:?} is answered once")
+                LightOutput::Answer { question: request, answer } => {
+                    let waited = self.waiting.remove(&request);
+                    let Some((query, height, until)) = waited else {
+                        panic!("{request:?} is answered once")
                     };
-                    assert!(self.world.now <= until, "{question:?} is answered in time");
+                    assert!(self.cluster.now <= until, "{request:?} is answered in time");
                     match answer {
-                        Ok(proven) => self.judge(&subject, height, proven),
-                        Err(NoProof::Halted | NoProof::Full) => panic!("it goes on"),
+                        Ok(proven) => self.judge(&query, height, proven),
+                        Err(QueryError::Halted | QueryError::Full) => panic!("it goes on"),
                         Err(
-                            NoProof::NoNeighbour
-                            | NoProof::Lack(_)
-                            | NoProof::TooSlow
-                            | NoProof::Lied,
+                            QueryError::NoNeighbour
+                            | QueryError::Lack(_)
+                            | QueryError::TooSlow
+                            | QueryError::Lied,
                         ) => {}
                     }
                 }
@@ -323,39 +325,39 @@ impl Play {
                 LightOutput::Submitted { .. } => panic!("nothing was submitted"),
             }
         }
-        let follower = self.world.light.follower();
+        let follower = self.cluster.light.follower();
         if let Some(tip) = follower.tip() {
             assert!(HISTORY.headers.contains(&tip.hash()), "{tip:?} is believed");
         }
         assert!(follower.height() >= self.height, "it goes back");
         self.height = follower.height();
-        for (subject, _, until) in self.waiting.values() {
-            assert!(self.world.now <= *until, "{subject:?} is never answered");
+        for (query, _, until) in self.waiting.values() {
+            assert!(self.cluster.now <= *until, "{query:?} is never answered");
         }
-        let held = self.world.light.held();
+        let held = self.cluster.light.held();
         assert!(held <= HELD, "{held} bytes are held");
     }
 
-    fn judge(&mut self, subject: &Subject, known: Height, proven: Proven) {
+    fn judge(&mut self, query: &Query, known: Height, proven: Proven) {
         let at = |header: &Header| {
             assert!(HISTORY.headers.contains(&header.hash()), "{header:?} is believed");
             assert!(header.height >= known, "{header:?} is older than what was known");
             let root = header.commitments.state;
             Self::moments().iter().find(move |it| it.header.commitments.state == root)
         };
-        match (subject, &proven) {
-            (Subject::Headers, Proven::Headers(header)) => _ = at(header),
-            (Subject::Entry(key), Proven::Entry(header, entry)) => {
+        match (query, &proven) {
+            (Query::Headers, Proven::Headers(header)) => _ = at(header),
+            (Query::Entry(key), Proven::Entry(header, entry)) => {
                 let moment = at(header).expect("whoever lies knows of no other state");
                 let true_entry = moment.state.prove(key).map(|(entry, _)| entry);
                 assert_eq!(entry.as_deref(), true_entry, "{key:?} at {header:?}");
             }
-            (Subject::Receipt { table, round, player }, Proven::Receipt(receipt, shown)) => {
+            (Query::Receipt { table, round, player }, Proven::Receipt(receipt, shown)) => {
                 assert!(HISTORY.receipts.contains(&receipt.encode()), "{receipt:?} is believed");
                 assert_eq!((*table, *round, *player), (shown.table, shown.round, shown.player));
             }
-            (Subject::Headers | Subject::Entry(_) | Subject::Receipt { .. }, _) => {
-                panic!("{subject:?} is answered with {proven:?}")
+            (Query::Headers | Query::Entry(_) | Query::Receipt { .. }, _) => {
+                panic!("{query:?} is answered with {proven:?}")
             }
         }
         self.proven.push(proven);
@@ -363,28 +365,28 @@ impl Play {
 
     /// Only one neighbour is left, which is honest: what it is asked is proved.
     fn end(&mut self) {
-        for link in self.world.neighbours.keys().copied().collect::<Vec<_>>() {
-            self.world.unlink(link);
+        for link in self.cluster.neighbours.keys().copied().collect::<Vec<_>>() {
+            self.cluster.unlink(link);
         }
         self.pass(QUERY_TIMEOUT);
         assert!(self.waiting.is_empty(), "nobody is left who could answer {:?}", self.waiting);
         self.newest = Self::moments().len() - 1;
         let newest = &Self::moments()[self.newest];
-        let link = self.world.link();
+        let link = self.cluster.link();
         self.honest.insert(link);
-        self.world.asked.retain(|(asked, _)| *asked == link);
+        self.cluster.asked.retain(|(asked, _)| *asked == link);
         let round = newest.receipts.keys().next().expect("there was a roll").0;
         let key = StateKey::Account(PEERS[2]);
-        let receipt = Subject::Receipt { table: TABLE, round, player: None };
-        for subject in [Subject::Entry(key), receipt] {
-            let id = self.world.ask(subject).expect("there is room");
-            self.waiting.insert(id, (subject, self.height, self.world.now + QUERY_TIMEOUT));
-            while let Some((_, question)) = self.world.asked.pop_front() {
-                self.world.tell(link, Packet::Light(newest.answer(question)).encode());
+        let receipt = Query::Receipt { table: TABLE, round, player: None };
+        for query in [Query::Entry(key), receipt] {
+            let id = self.cluster.ask(query).expect("there is room");
+            self.waiting.insert(id, (query, self.height, self.cluster.now + QUERY_TIMEOUT));
+            while let Some((_, request)) = self.cluster.asked.pop_front() {
+                self.cluster.tell(link, Packet::Light(newest.answer(request)).encode());
             }
             let before = self.proven.len();
             self.check();
-            assert_eq!(self.proven.len(), before + 1, "{subject:?} is proved");
+            assert_eq!(self.proven.len(), before + 1, "{query:?} is proved");
         }
         assert_eq!(self.height, newest.header.height, "it knows what there is to know");
     }
@@ -408,50 +410,54 @@ fn key(choices: &mut Choices<'_>) -> StateKey {
     }
 }
 
-fn subject(choices: &mut Choices<'_>) -> Subject {
+fn query(choices: &mut Choices<'_>) -> Query {
     match choices.below(6) {
-        0 => Subject::Headers,
-        1..=3 => Subject::Entry(key(choices)),
+        0 => Query::Headers,
+        1..=3 => Query::Entry(key(choices)),
         _ => {
             let player = choices.pick(&[None, Some(PEERS[2]), Some(PEERS[3])]);
-            Subject::Receipt { table: TABLE, round: Round(choices.below(5)), player }
+            Query::Receipt { table: TABLE, round: Round(choices.below(5)), player }
         }
     }
 }
 
 /// Makes an answer another one.
-fn bend(answer: &mut LightAnswer, question: Question, choices: &mut Choices<'_>) {
+fn bend(answer: &mut Response, request: Request, choices: &mut Choices<'_>) {
     match choices.below(10) {
         0 => answer.trail = None,
-        1 => answer.trail = any_moment(choices).recent.above(question.above),
+        1 => answer.trail = any_moment(choices).recent.above(request.above),
         2 | 3 => {
-            if let Some(trail) = &mut answer.trail {
-                let headers = &trail.headers;
+            if let Some(header_chain) = &mut answer.trail {
+                let headers = &header_chain.headers;
                 if let Some(last) = headers.last().copied() {
-                    trail.finalization = forged(&last, choices);
+                    header_chain.finalization = forged(&last, choices);
                 }
             }
         }
         4 => {
-            if let Some(trail) = &mut answer.trail {
-                reorder(trail, choices);
+            if let Some(header_chain) = &mut answer.trail {
+                reorder(header_chain, choices);
             }
         }
         5 => {
-            if let Some(trail) = &mut answer.trail {
-                rewrite(trail, choices);
+            if let Some(header_chain) = &mut answer.trail {
+                rewrite(header_chain, choices);
             }
         }
-        6 => answer.found = any_moment(choices).answer(question).found,
+        6 => answer.found = any_moment(choices).answer(request).found,
         7 => {
-            let subject = subject(choices);
-            answer.found = any_moment(choices).answer(Question { subject, ..question }).found;
+            let query = query(choices);
+            answer.found = any_moment(choices).answer(Request { subject: query, ..request }).found;
         }
         8 => enrich(&mut answer.found, choices),
         _ => {
             answer.found = match choices.below(3) {
                 0 => Found::Headers,
-                1 => Found::Nothing(choices.pick(&[Lack::Behind, Lack::Unknown, Lack::NoBet])),
+                1 => Found::Nothing(choices.pick(&[
+                    Unavailable::Behind,
+                    Unavailable::Unknown,
+                    Unavailable::NoBet,
+                ])),
                 _ => {
                     let id = PartId::holding(&key(choices));
                     let part = any_moment(choices).state.part(id, 0);
@@ -481,8 +487,8 @@ fn forged(header: &Header, choices: &mut Choices<'_>) -> Finalization {
     decode(&encode(&(header.view, header.hash(), votes)), PAYLOAD_BYTES).expect("few enough")
 }
 
-fn reorder(trail: &mut Trail, choices: &mut Choices<'_>) {
-    let mut headers = trail.headers.to_vec();
+fn reorder(header_chain: &mut HeaderChain, choices: &mut Choices<'_>) {
+    let mut headers = header_chain.headers.to_vec();
     if headers.is_empty() {
         return;
     }
@@ -493,12 +499,12 @@ fn reorder(trail: &mut Trail, choices: &mut Choices<'_>) {
         2 => _ = headers.drain(..one),
         _ => headers[one] = any_moment(choices).header,
     }
-    trail.headers = List::new(headers).expect("no more than there were");
+    header_chain.headers = List::new(headers).expect("no more than there were");
 }
 
 /// Changes a header, and what is above it so that each stands on the one before.
-fn rewrite(trail: &mut Trail, choices: &mut Choices<'_>) {
-    let mut headers = trail.headers.to_vec();
+fn rewrite(header_chain: &mut HeaderChain, choices: &mut Choices<'_>) {
+    let mut headers = header_chain.headers.to_vec();
     if headers.is_empty() {
         return;
     }
@@ -517,12 +523,13 @@ fn rewrite(trail: &mut Trail, choices: &mut Choices<'_>) {
         headers[above].parent.view = below.view;
     }
     if let Some(last) = headers.last() {
-        (trail.finalization.view, trail.finalization.block) = (last.view, last.hash());
+        (header_chain.finalization.view, header_chain.finalization.block) =
+            (last.view, last.hash());
         if choices.rarely(2) {
-            trail.finalization = forged(last, choices);
+            header_chain.finalization = forged(last, choices);
         }
     }
-    trail.headers = List::new(headers).expect("as many as there were");
+    header_chain.headers = List::new(headers).expect("as many as there were");
 }
 
 /// Says that an account holds something else, or that a roll paid something else.
@@ -560,14 +567,14 @@ fn changed(bytes: &Bytes, choices: &mut Choices<'_>) -> Bytes {
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for bent in 0..11 {
-        for subject in [0, 1, 4] {
+        for query in [0, 1, 4] {
             let mut decisions = Decisions::default();
             for honest in [0, 0, 2] {
                 decisions.put(0, KINDS).put(honest, 3);
             }
             for step in 0..5 {
-                decisions.put(2, KINDS).put(subject, 6);
-                match subject {
+                decisions.put(2, KINDS).put(query, 6);
+                match query {
                     0 => {}
                     1 => _ = decisions.put(step % 6, 6),
                     _ => _ = decisions.put(1, 3).put(1 + step % 3, 5),

@@ -9,7 +9,7 @@ use crate::chain::StateKey;
 use crate::choices::{Choices, Decisions};
 use crate::craps::Round;
 use crate::event::LinkId;
-use crate::light::{EntryProof, Found, Proven, Push, PushMessage, Question, Subject, Subscription};
+use crate::light::{EntryProof, Found, Proven, Push, PushMessage, Query, Request, Subscription};
 use crate::testing::TABLE;
 use crate::wire::List;
 
@@ -17,19 +17,19 @@ impl Play {
     pub(super) fn subscribe(&mut self, choices: &mut Choices<'_>) {
         let keys = (0..choices.below(4)).map(|_| key(choices)).collect();
         let table = choices.pick(&[Some(TABLE), None]);
-        self.world.light.subscribe(self.world.now, List::new(keys).expect("few enough"), table);
-        self.world.carry();
+        self.cluster.light.subscribe(self.cluster.now, List::new(keys).expect("few enough"), table);
+        self.cluster.carry();
     }
 
     /// A neighbour offers pushes, or sends the next one.
     pub(super) fn push(&mut self, choices: &mut Choices<'_>) {
-        let links: Vec<LinkId> = self.world.neighbours.keys().copied().collect();
+        let links: Vec<LinkId> = self.cluster.neighbours.keys().copied().collect();
         if links.is_empty() {
             return;
         }
         let link = choices.pick(&links);
-        let Some((subscription, count)) = self.world.subscriptions.get_mut(&link) else {
-            return self.world.tell(link, PushMessage::Offer.encode());
+        let Some((subscription, count)) = self.cluster.subscriptions.get_mut(&link) else {
+            return self.cluster.tell(link, PushMessage::Offer.encode());
         };
         let sequence = core::mem::replace(count, *count + 1);
         let is_honest = self.honest.contains(&link);
@@ -37,17 +37,17 @@ impl Play {
         let push = build(moment, subscription, sequence, (!is_honest).then_some(&mut *choices));
         let message = PushMessage::Push(Box::new(push)).encode();
         let is_damaged = !is_honest && choices.rarely(8);
-        self.world.tell(link, if is_damaged { changed(&message, choices) } else { message });
+        self.cluster.tell(link, if is_damaged { changed(&message, choices) } else { message });
     }
 
     /// Everything that was pushed is true, and no entry is older than an earlier one.
     pub(super) fn check_pushes(&mut self) {
-        while let Some((subject, proven)) = self.world.light.poll_update() {
+        while let Some((query, proven)) = self.cluster.light.poll_update() {
             let least = self.pushed;
             if let Proven::Entry(header, _) = &proven {
                 self.pushed = header.height;
             }
-            self.judge(&subject, least, proven);
+            self.judge(&query, least, proven);
         }
     }
 }
@@ -59,20 +59,20 @@ fn build(
     sequence: u64,
     mut choices: Option<&mut Choices<'_>>,
 ) -> Push {
-    let mut answer = |subject| {
-        let question = Question { above: subscription.above, subject };
-        let (mut answer, mut claims_unchanged) = (moment.answer(question), false);
+    let mut answer = |query| {
+        let request = Request { above: subscription.above, subject: query };
+        let (mut answer, mut claims_unchanged) = (moment.answer(request), false);
         match choices.as_deref_mut().map(|it| (it.below(6), it)) {
-            Some((1, choices)) => bend(&mut answer, question, choices),
+            Some((1, choices)) => bend(&mut answer, request, choices),
             Some((2, _)) => claims_unchanged = true,
             Some(_) | None => {}
         }
         (answer, claims_unchanged)
     };
     let honest = || moment.recent.above(subscription.above).expect("every block is signed");
-    let trail = answer(Subject::Headers).0.trail.unwrap_or_else(honest);
+    let header_chain = answer(Query::Headers).0.trail.unwrap_or_else(honest);
     let entries = subscription.keys.iter().map(|key| {
-        let (answer, claims_unchanged) = answer(Subject::Entry(*key));
+        let (answer, claims_unchanged) = answer(Query::Entry(*key));
         match answer.found {
             Found::Entry(_, proof) if claims_unchanged => EntryProof::SameEntry(proof),
             Found::Entry(entry, proof) => EntryProof::Entry(entry, proof),
@@ -85,11 +85,11 @@ fn build(
     let entries = List::new(entries.collect()).expect("one for each key");
     let rolls = subscription.table.into_iter().flat_map(|table| (1..4).map(move |it| (table, it)));
     let receipts = rolls.filter_map(|(table, round)| {
-        let found = answer(Subject::Receipt { table, round: Round(round), player: None }).0.found;
+        let found = answer(Query::Receipt { table, round: Round(round), player: None }).0.found;
         if let Found::Receipt(receipt) = found { Some(*receipt) } else { None }
     });
     let receipts = List::new(receipts.collect()).expect("at most three");
-    Push { id: subscription.id, sequence, trail, entries, receipts }
+    Push { id: subscription.id, sequence, trail: header_chain, entries, receipts }
 }
 
 /// Returns an honest push with an entry, an absence and a receipt.

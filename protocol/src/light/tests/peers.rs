@@ -6,11 +6,11 @@ use crate::event::Command;
 use crate::identity::Context;
 use crate::keyring::{Keyring, NetworkKey, StoredKeys};
 use crate::mesh::Lane;
-use crate::node::{LightNode, LightSetup, NotTaken};
+use crate::node::{LightNode, LightSetup, SubmitError};
 use crate::rng::Rng;
 use crate::testing::address;
 
-impl World {
+impl LightFixture {
     /// Lets a minute pass with one more peer, which never responds, and reconnects before a request
     /// times out.
     fn pass_with_reconnecting_peer(&mut self, mut every_step: impl FnMut(&mut Self, usize)) {
@@ -30,68 +30,68 @@ impl World {
 
 #[test]
 fn a_peer_that_keeps_reconnecting_does_not_get_every_header_request() {
-    let mut world = World::new(&[honestly]);
-    world.pass_with_reconnecting_peer(|world, step| {
+    let mut fixture = LightFixture::new(&[honestly]);
+    fixture.pass_with_reconnecting_peer(|fixture, step| {
         if step == 4 {
-            world.net.advance();
+            fixture.net.advance();
         }
     });
-    assert_eq!(world.status().block, world.net.ledger.tip.hash);
+    assert_eq!(fixture.status().block, fixture.net.ledger.tip.hash);
 }
 
 #[test]
 fn a_new_peer_is_not_preferred_to_one_that_once_timed_out() {
-    let mut world = World::new(&[honestly]);
-    let end = world.light.now + Duration::from_secs(20);
-    while world.light.tick(end) {
-        world.light.tick_neighbours();
+    let mut fixture = LightFixture::new(&[honestly]);
+    let end = fixture.light.now + Duration::from_secs(20);
+    while fixture.light.tick(end) {
+        fixture.light.tick_neighbours();
     }
-    world.settle();
-    world.light.link();
-    world.light.ask(account(2)).unwrap();
-    assert_eq!(world.light.asked.back().unwrap().0, LinkId(1));
+    fixture.settle();
+    fixture.light.link();
+    fixture.light.ask(account(2)).unwrap();
+    assert_eq!(fixture.light.asked.back().unwrap().0, LinkId(1));
 }
 
 #[test]
 fn a_peer_that_lacks_an_answer_is_not_asked_first_again() {
-    let lacking: Bend = |answer| LightAnswer { found: Found::Nothing(Lack::Behind), ..answer };
-    let mut world = World::new(&[lacking, honestly]);
-    assert!(matches!(world.ask(account(2))[..], [Ok(_)]));
-    world.light.ask(account(2)).unwrap();
-    assert_eq!(world.light.asked.back().unwrap().0, LinkId(2));
+    let lacking: Bend = |answer| Response { found: Found::Nothing(Unavailable::Behind), ..answer };
+    let mut fixture = LightFixture::new(&[lacking, honestly]);
+    assert!(matches!(fixture.ask(account(2))[..], [Ok(_)]));
+    fixture.light.ask(account(2)).unwrap();
+    assert_eq!(fixture.light.asked.back().unwrap().0, LinkId(2));
 }
 
 #[test]
 fn false_claims_of_a_later_epoch_do_not_delay_transactions() {
     let claiming: Bend = |mut answer| {
-        let trail = answer.trail.as_mut().unwrap();
-        let mut last = *trail.headers.last().unwrap();
+        let header_chain = answer.trail.as_mut().unwrap();
+        let mut last = *header_chain.headers.last().unwrap();
         last.epoch.0 += 1;
-        trail.headers = List::new(vec![last]).unwrap();
+        header_chain.headers = List::new(vec![last]).unwrap();
         answer
     };
-    let mut world = World::new(&[honestly, claiming]);
+    let mut fixture = LightFixture::new(&[honestly, claiming]);
     let sit = Command::Operate(Operation::Sit { table: TABLE });
-    let submission = world.light.light.submit(world.light.now, sit).unwrap();
-    world.pass(Duration::from_secs(2));
-    let answer = Err(NotTaken::Refused(Rejection::NoAccount.into()));
-    assert!(world.light.said.contains(&LightOutput::Submitted { submission, answer }));
+    let submission = fixture.light.light.submit(fixture.light.now, sit).unwrap();
+    fixture.pass(Duration::from_secs(2));
+    let answer = Err(SubmitError::Refused(Rejection::NoAccount.into()));
+    assert!(fixture.light.said.contains(&LightOutput::Submitted { submission, answer }));
 }
 
 #[test]
 fn unknown_key_is_requested_once_per_peer() {
-    let (mut world, own) = (World::new(&[]), keypair(STRANGER));
+    let (mut fixture, own) = (LightFixture::new(&[]), keypair(STRANGER));
     let keys = |seed| StoredKeys::of(NetworkKey::first(&mut Rng::new([seed; 32])));
-    let genesis = world.net.ledger.genesis.clone();
+    let genesis = fixture.net.ledger.genesis.clone();
     let context = Context { network: genesis.network(), epoch: crate::identity::Epoch(0) };
     let setup = LightSetup::new(genesis, own.clone(), address(&own).proof, [1; 32]);
-    world.light.light = LightNode::new(LightSetup { keys: keys(1), ..setup }, world.light.now);
+    fixture.light.light = LightNode::new(LightSetup { keys: keys(1), ..setup }, fixture.light.now);
     let other = Keyring::new(keys(2), own, context, Vec::new(), 0);
     let envelope = other.seal(None, &[], &Packet::Hello.encode()).unwrap();
     let sealed = Packet::Sealed { lane: Lane::Sync, envelope }.encode();
-    let links = [(); 2].map(|()| world.light.link());
+    let links = [(); 2].map(|()| fixture.light.link());
     for link in links.into_iter().chain(links) {
-        world.light.tell(link, sealed.clone());
+        fixture.light.tell(link, sealed.clone());
     }
-    assert_eq!(world.light.key_requests, links);
+    assert_eq!(fixture.light.key_requests, links);
 }

@@ -124,7 +124,7 @@ impl Missing {
     /// are announced again.
     pub(super) fn overdue(&mut self, now: Time) -> BTreeMap<LinkId, Vec<MessageId>> {
         let request_delay = self.request_delay();
-        let mut questions: BTreeMap<LinkId, Vec<MessageId>> = BTreeMap::new();
+        let mut requests: BTreeMap<LinkId, Vec<MessageId>> = BTreeMap::new();
         while let Some(&(due, id)) = self.due.first()
             && due <= now
         {
@@ -138,9 +138,9 @@ impl Missing {
             let due = mem::replace(&mut wanted.due, next);
             self.due.remove(&(due, id));
             self.due.insert((next, id));
-            questions.entry(holder).or_default().push(id);
+            requests.entry(holder).or_default().push(id);
         }
-        questions
+        requests
     }
 
     /// Notes that a link went down.
@@ -200,8 +200,8 @@ mod tests {
         missing.announced(at(0), LinkId(2), id(20_000));
         assert_eq!(missing.messages.len(), usize::from(FIRST_ANNOUNCED) + 1);
         missing.link_down(LinkId(1));
-        let questions = missing.overdue(at(1000));
-        assert_eq!(questions, BTreeMap::from([(LinkId(2), vec![id(20_000)])]));
+        let requests = missing.overdue(at(1000));
+        assert_eq!(requests, BTreeMap::from([(LinkId(2), vec![id(20_000)])]));
         assert_eq!(missing.messages.len(), 1);
     }
 

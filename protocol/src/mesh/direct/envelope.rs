@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::conversation::{ConversationId, PublicKey};
-use crate::identity::{Address, BadSignature, Context, Domain, Keypair, PeerId, Signature};
+use crate::identity::{Address, Context, Domain, Keypair, PeerId, Signature, SignatureError};
 use crate::wire::{List, encode};
 
 /// Maximum size of a direct message, in bytes.
@@ -60,13 +60,13 @@ pub(super) struct Envelope {
 
 /// A message as neighbours relay it; not yet verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Parcel {
+pub struct DirectMessage {
     pub(super) hops: HopsLeft,
     pub(super) envelope: Envelope,
     pub(super) signature: Signature,
 }
 
-impl Parcel {
+impl DirectMessage {
     pub(super) fn new(envelope: Envelope, keypair: &Keypair, context: &Context) -> Self {
         let signature = keypair.sign(Domain::Letter, context, &encode(&envelope));
         Self { hops: HopsLeft::MOST, envelope, signature }
@@ -74,7 +74,7 @@ impl Parcel {
 
     /// Checks the author's signature. A value has only one encoding, so encoding it again gives the
     /// received bytes.
-    pub(super) fn check(&self, context: &Context) -> Result<(), BadSignature> {
+    pub(super) fn check(&self, context: &Context) -> Result<(), SignatureError> {
         let peer = self.envelope.from.peer;
         peer.verify(Domain::Letter, context, &encode(&self.envelope), &self.signature)
     }

@@ -14,13 +14,13 @@
 //! accept its messages after a restart. A node whose clock was set back is ignored by relays for
 //! as long as they remember it.
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod cluster;
 mod conversation;
 mod correspondent;
 mod envelope;
 #[cfg(test)]
 mod tests;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod world;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -30,7 +30,7 @@ use self::conversation::{Secret, Side};
 pub use self::correspondent::MessageId;
 use self::correspondent::{Correspondent, Inner, Message};
 use self::envelope::{Content, Envelope, Spread};
-pub use self::envelope::{Parcel, TEXT_BYTES};
+pub use self::envelope::{DirectMessage, TEXT_BYTES};
 use super::authors::Authors;
 use super::budget::{Bucket, Buckets, Rate};
 use crate::identity::{Address, Context, Epoch, Keypair, NetworkId, PeerId};
@@ -38,6 +38,9 @@ use crate::link::{Fault, LinkId};
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{List, decode, encode};
+
+#[doc(hidden)]
+pub use crate::compat::names::direct::*;
 
 /// Each author's rate limit at a relay: a burst of 16 floods, then one per second.
 const PER_AUTHOR: Rate = Rate { burst: 64, per_second: 4 };
@@ -74,7 +77,7 @@ pub(crate) enum Input {
     /// This link was the first to deliver a verified message of this author.
     Heard { link: LinkId, author: PeerId },
     /// A neighbour delivered a message.
-    Received { link: LinkId, parcel: Parcel },
+    Received { link: LinkId, direct_message: DirectMessage },
     /// The deadline has passed.
     Tick,
 }
@@ -83,7 +86,7 @@ pub(crate) enum Input {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Output {
     /// Send a message to a neighbour.
-    Send { link: LinkId, parcel: Parcel },
+    Send { link: LinkId, direct_message: DirectMessage },
     /// A message for this node arrived.
     Deliver { from: PeerId, message: Vec<u8> },
     /// A message from this node was delivered.
@@ -194,7 +197,7 @@ impl DirectMessages {
                     self.authors.heard(now, author, link);
                 }
             }
-            Input::Received { link, parcel } => self.received(now, link, parcel),
+            Input::Received { link, direct_message } => self.received(now, link, direct_message),
             Input::Tick => {}
         }
         self.keep_time(now);
@@ -212,8 +215,8 @@ impl DirectMessages {
 
     /// Handles a message from a neighbour. Cheap checks come first: duplicates, rate limits and
     /// the hop limit need no signature check.
-    fn received(&mut self, now: Time, link: LinkId, parcel: Parcel) {
-        let Envelope { from: Address { peer: from, .. }, to, number, .. } = parcel.envelope;
+    fn received(&mut self, now: Time, link: LinkId, direct_message: DirectMessage) {
+        let Envelope { from: Address { peer: from, .. }, to, number, .. } = direct_message.envelope;
         if !self.links.contains_key(&link)
             || from == self.own.address.peer
             || !self.authors.awaits(from, number)
@@ -221,8 +224,8 @@ impl DirectMessages {
             return;
         }
         self.outputs.push_back(Output::Spend { link, work: MESSAGE_WORK });
-        let way = self.way(to, parcel.envelope.spread, Some(link));
-        let next = parcel.hops.next();
+        let way = self.way(to, direct_message.envelope.spread, Some(link));
+        let next = direct_message.hops.next();
         let (cost, goes_on) = match way {
             Way::Here => (PATH_COSTS, true),
             Way::Over(_) => (PATH_COSTS, next.is_some()),
@@ -234,20 +237,20 @@ impl DirectMessages {
         if matches!(way, Way::Everywhere) && !self.floods.take(now, &link, 1) {
             return;
         }
-        if !parcel.envelope.from.is_worth(self.own.work_bits) {
+        if !direct_message.envelope.from.is_worth(self.own.work_bits) {
             let fault = Fault::TooLittleWork;
             return self.outputs.push_back(Output::Blame { link, fault });
         }
-        if parcel.check(&self.context).is_err() {
+        if direct_message.check(&self.context).is_err() {
             let fault = Fault::BadSignature;
             return self.outputs.push_back(Output::Blame { link, fault });
         }
         self.authors.came(now, from, link, number, cost);
         match (way, next) {
-            (Way::Here, _) => self.read(now, link, parcel.envelope),
+            (Way::Here, _) => self.read(now, link, direct_message.envelope),
             (Way::Over(_) | Way::Everywhere, None) => {}
             (way @ (Way::Over(_) | Way::Everywhere), Some(hops)) => {
-                self.pass_on(now, &way, Some(link), Parcel { hops, ..parcel });
+                self.pass_on(now, &way, Some(link), DirectMessage { hops, ..direct_message });
             }
         }
     }
@@ -269,22 +272,28 @@ impl DirectMessages {
         }
     }
 
-    fn pass_on(&mut self, now: Time, way: &Way, from: Option<LinkId>, parcel: Parcel) {
-        let mut send = |link, parcel| {
+    fn pass_on(
+        &mut self,
+        now: Time,
+        way: &Way,
+        from: Option<LinkId>,
+        direct_message: DirectMessage,
+    ) {
+        let mut send = |link, direct_message| {
             if from.is_none() || self.forwards.take(now, &link, 1) {
-                self.outputs.push_back(Output::Send { link, parcel });
+                self.outputs.push_back(Output::Send { link, direct_message });
             }
         };
         match way {
             Way::Here => {}
-            Way::Over(link) => send(*link, parcel),
+            Way::Over(link) => send(*link, direct_message),
             Way::Everywhere => {
-                let author = parcel.envelope.from.peer;
+                let author = direct_message.envelope.from.peer;
                 let giver = from.and_then(|link| self.links.get(&link)).copied();
                 let mut told: BTreeSet<PeerId> = giver.into_iter().chain([author]).collect();
                 for (&link, peer) in self.links.iter().rev() {
                     if told.insert(*peer) {
-                        send(link, parcel.clone());
+                        send(link, direct_message.clone());
                     }
                 }
             }
@@ -304,8 +313,8 @@ impl DirectMessages {
         }
         self.next_number = Some(number + 1);
         let envelope = Envelope { from: self.own.address, to, number, spread, content };
-        let parcel = Parcel::new(envelope, &self.own.keypair, &self.context);
-        self.pass_on(now, &way, None, parcel);
+        let direct_message = DirectMessage::new(envelope, &self.own.keypair, &self.context);
+        self.pass_on(now, &way, None, direct_message);
     }
 
     /// Handles a message for this node. Its author is charged regardless of the content.

@@ -1,7 +1,7 @@
 use alloc::vec;
 
+use super::cluster::{DirectCluster, author, node, peer, text};
 use super::envelope::HopsLeft;
-use super::world::{World, author, node, peer, text};
 use super::*;
 use crate::identity::ProofOfWork;
 
@@ -11,130 +11,133 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 #[test]
 fn relayed_message_is_encrypted_and_delivered_once() {
-    let mut world = World::line(5);
-    let ids = ["first words", "second words"].map(|words| world.say(0, 4, words));
-    world.run(Duration::from_millis(200));
-    assert_eq!(world.heard(4), ["first words", "second words"]);
-    assert_eq!(world.delivered[0].1, peer(0));
-    assert_eq!(world.ends, ids.map(|id| (0, id, true)));
-    let seen = world.carried.iter().map(|(_, _, parcel)| encode(parcel));
+    let mut cluster = DirectCluster::line(5);
+    let ids = ["first words", "second words"].map(|words| cluster.say(0, 4, words));
+    cluster.run(Duration::from_millis(200));
+    assert_eq!(cluster.heard(4), ["first words", "second words"]);
+    assert_eq!(cluster.delivered[0].1, peer(0));
+    assert_eq!(cluster.ends, ids.map(|id| (0, id, true)));
+    let seen = cluster.carried.iter().map(|(_, _, direct_message)| encode(direct_message));
     assert!(seen.flatten().collect::<Vec<u8>>().windows(5).all(|bytes| bytes != b"words"));
     // A call and its answer; then each message and its receipt.
-    assert_eq!(world.carried.len(), 6 * 4);
-    assert!(world.faults.is_empty() && (1..4).all(|index| world.heard(index).is_empty()));
+    assert_eq!(cluster.carried.len(), 6 * 4);
+    assert!(cluster.faults.is_empty() && (1..4).all(|index| cluster.heard(index).is_empty()));
 }
 
 #[test]
 fn known_route_avoids_a_flood() {
-    let mut world = World::ring(8);
+    let mut cluster = DirectCluster::ring(8);
     for at in 0..4 {
         let (link, author) = (LinkId(2 * at as u64), peer(4));
-        world.handle(at, Input::Heard { link, author });
+        cluster.handle(at, Input::Heard { link, author });
     }
-    world.say(0, 4, "hello");
-    world.run(Duration::from_millis(200));
-    assert_eq!(world.heard(4), ["hello"]);
+    cluster.say(0, 4, "hello");
+    cluster.run(Duration::from_millis(200));
+    assert_eq!(cluster.heard(4), ["hello"]);
     // A call, its answer, the message and its receipt, four links each.
-    assert_eq!(world.carried.len(), 4 * 4);
+    assert_eq!(cluster.carried.len(), 4 * 4);
 }
 
 #[test]
 fn a_relay_that_loses_everything_is_got_around() {
-    let mut world = World::ring(6);
-    world.say(0, 3, "before");
-    world.run(Duration::from_secs(1));
-    assert_eq!(world.heard(3), ["before"]);
-    let next = |it: &&(usize, usize, Parcel)| {
+    let mut cluster = DirectCluster::ring(6);
+    cluster.say(0, 3, "before");
+    cluster.run(Duration::from_secs(1));
+    assert_eq!(cluster.heard(3), ["before"]);
+    let next = |it: &&(usize, usize, DirectMessage)| {
         it.0 == 0 && matches!(it.2.envelope.content, Content::Sealed { .. })
     };
-    let relay = world.carried.iter().find(next).unwrap().1;
-    world.black_holes.insert(relay);
-    let id = world.say(0, 3, "after");
-    world.run(MINUTE);
-    assert_eq!(world.heard(3), ["before", "after"]);
-    assert_eq!(world.ends.last(), Some(&(0, id, true)));
+    let relay = cluster.carried.iter().find(next).unwrap().1;
+    cluster.black_holes.insert(relay);
+    let id = cluster.say(0, 3, "after");
+    cluster.run(MINUTE);
+    assert_eq!(cluster.heard(3), ["before", "after"]);
+    assert_eq!(cluster.ends.last(), Some(&(0, id, true)));
 }
 
 #[test]
 fn unroutable_message_does_not_block_the_next() {
-    let mut world = World::line(3);
-    let (lost, next) = (world.say(0, 7, "to nobody"), world.say(0, 7, "nor this"));
-    let other = world.say(0, 2, "to somebody");
-    world.run(2 * MINUTE);
-    assert_eq!(world.ends, [(0, other, true), (0, lost, false), (0, next, false)]);
-    assert_eq!(world.nodes[0].deadline(), None);
+    let mut cluster = DirectCluster::line(3);
+    let (lost, next) = (cluster.say(0, 7, "to nobody"), cluster.say(0, 7, "nor this"));
+    let other = cluster.say(0, 2, "to somebody");
+    cluster.run(2 * MINUTE);
+    assert_eq!(cluster.ends, [(0, other, true), (0, lost, false), (0, next, false)]);
+    assert_eq!(cluster.nodes[0].deadline(), None);
 }
 
 #[test]
 fn restarted_peer_gets_only_new_messages() {
-    let mut world = World::line(3);
-    world.say(0, 2, "before");
-    world.run(Duration::from_secs(1));
-    let old = world.carried.clone();
-    world.replace(2, node(2, 1, 1_050_000));
-    world.link(1, 2);
-    let back = world.links[&(2, 1)].0;
-    for (_, _, parcel) in old.iter().filter(|(_, to, _)| *to == 2) {
-        world.handle(2, Input::Received { link: back, parcel: parcel.clone() });
+    let mut cluster = DirectCluster::line(3);
+    cluster.say(0, 2, "before");
+    cluster.run(Duration::from_secs(1));
+    let old = cluster.carried.clone();
+    cluster.replace(2, node(2, 1, 1_050_000));
+    cluster.link(1, 2);
+    let back = cluster.links[&(2, 1)].0;
+    for (_, _, direct_message) in old.iter().filter(|(_, to, _)| *to == 2) {
+        cluster.handle(2, Input::Received { link: back, direct_message: direct_message.clone() });
     }
-    assert_eq!(world.heard(2), ["before"], "nobody repeats it");
-    world.say(0, 2, "after");
-    world.say(2, 0, "and back");
-    world.run(MINUTE);
-    assert_eq!(world.heard(2), ["before", "after"]);
-    assert_eq!(world.heard(0), ["and back"]);
+    assert_eq!(cluster.heard(2), ["before"], "nobody repeats it");
+    cluster.say(0, 2, "after");
+    cluster.say(2, 0, "and back");
+    cluster.run(MINUTE);
+    assert_eq!(cluster.heard(2), ["before", "after"]);
+    assert_eq!(cluster.heard(0), ["and back"]);
 }
 
 #[test]
 fn replays_are_dropped_and_tampering_is_a_fault() {
-    let mut world = World::line(4);
-    world.say(0, 3, "once");
-    world.run(Duration::from_secs(1));
-    let (old, before) = (world.carried.clone(), world.carried.len());
-    for (_, to, parcel) in old.clone() {
-        let links: Vec<_> = world.links.iter().filter(|((one, _), _)| *one == to).collect();
+    let mut cluster = DirectCluster::line(4);
+    cluster.say(0, 3, "once");
+    cluster.run(Duration::from_secs(1));
+    let (old, before) = (cluster.carried.clone(), cluster.carried.len());
+    for (_, to, direct_message) in old.clone() {
+        let links: Vec<_> = cluster.links.iter().filter(|((one, _), _)| *one == to).collect();
         let links: Vec<_> = links.into_iter().map(|(_, names)| names.0).collect();
         for link in links {
             let hops = HopsLeft::MOST;
-            let parcel = Parcel { hops, ..parcel.clone() };
-            world.handle(to, Input::Received { link, parcel });
+            let direct_message = DirectMessage { hops, ..direct_message.clone() };
+            cluster.handle(to, Input::Received { link, direct_message });
         }
     }
-    world.run(MINUTE);
-    assert_eq!((world.heard(3), world.carried.len()), (vec!["once"], before));
-    assert!(world.faults.is_empty(), "whoever repeats may have meant well");
+    cluster.run(MINUTE);
+    assert_eq!((cluster.heard(3), cluster.carried.len()), (vec!["once"], before));
+    assert!(cluster.faults.is_empty(), "whoever repeats may have meant well");
 
     let (_, _, genuine) = old.last().unwrap();
-    let link = world.links[&(1, 2)].0;
+    let link = cluster.links[&(1, 2)].0;
     let mut forged = genuine.clone();
     forged.envelope.number += 1000;
-    world.handle(1, Input::Received { link, parcel: forged.clone() });
-    assert_eq!(world.faults, [(1, Fault::BadSignature)]);
+    cluster.handle(1, Input::Received { link, direct_message: forged.clone() });
+    assert_eq!(cluster.faults, [(1, Fault::BadSignature)]);
     forged.envelope.from.proof = ProofOfWork(u64::MAX - 3);
     if !forged.envelope.from.is_worth(BITS) {
-        world.handle(1, Input::Received { link, parcel: forged });
-        assert_eq!(world.faults.last(), Some(&(1, Fault::TooLittleWork)));
+        cluster.handle(1, Input::Received { link, direct_message: forged });
+        assert_eq!(cluster.faults.last(), Some(&(1, Fault::TooLittleWork)));
     }
 }
 
 #[test]
 fn lowered_hop_limit_does_not_block_other_routes() {
     // 0 – 1 – 3 – 4, where 2 brings the message first, with no hops left.
-    let mut world = World::new(5, &[(0, 1), (1, 3), (2, 3), (3, 4)]);
-    world.say(0, 4, "hello");
-    let call = world.carried.last().unwrap().2.clone();
-    let link = world.links[&(3, 2)].0;
-    world.handle(3, Input::Received { link, parcel: Parcel { hops: HopsLeft(0), ..call } });
-    world.run(Duration::from_secs(1));
-    assert_eq!(world.heard(4), ["hello"]);
+    let mut cluster = DirectCluster::new(5, &[(0, 1), (1, 3), (2, 3), (3, 4)]);
+    cluster.say(0, 4, "hello");
+    let call = cluster.carried.last().unwrap().2.clone();
+    let link = cluster.links[&(3, 2)].0;
+    cluster.handle(
+        3,
+        Input::Received { link, direct_message: DirectMessage { hops: HopsLeft(0), ..call } },
+    );
+    cluster.run(Duration::from_secs(1));
+    assert_eq!(cluster.heard(4), ["hello"]);
 }
 
 #[test]
 fn flood_stops_at_the_first_relay() {
-    let mut world = World::line(4);
+    let mut cluster = DirectCluster::line(4);
     let hostile = author(9);
     let context = Context { network: hostile.network, epoch: Epoch(0) };
-    let link = world.links[&(1, 0)].0;
+    let link = cluster.links[&(1, 0)].0;
     for number in 0..500 {
         let key = Secret::new(&mut Rng::new([number as u8; 32])).public;
         let envelope = Envelope {
@@ -144,31 +147,31 @@ fn flood_stops_at_the_first_relay() {
             spread: Spread::Flood,
             content: Content::Call { key },
         };
-        let parcel = Parcel::new(envelope, &hostile.keypair, &context);
-        world.handle(1, Input::Received { link, parcel });
+        let direct_message = DirectMessage::new(envelope, &hostile.keypair, &context);
+        cluster.handle(1, Input::Received { link, direct_message });
     }
-    assert_eq!(world.carried.len() as u64, PER_AUTHOR.burst / FLOOD_COSTS);
-    world.run(Duration::from_secs(1));
-    world.say(0, 3, "hello");
-    world.run(Duration::from_secs(1));
-    assert_eq!(world.heard(3), ["hello"]);
+    assert_eq!(cluster.carried.len() as u64, PER_AUTHOR.burst / FLOOD_COSTS);
+    cluster.run(Duration::from_secs(1));
+    cluster.say(0, 3, "hello");
+    cluster.run(Duration::from_secs(1));
+    assert_eq!(cluster.heard(3), ["hello"]);
 }
 
 #[test]
 fn forwarded_handshakes_spare_the_relays_budget() {
-    let mut world = World::line(3);
-    let (link, to) = (world.links[&(1, 0)].0, peer(2));
+    let mut cluster = DirectCluster::line(3);
+    let (link, to) = (cluster.links[&(1, 0)].0, peer(2));
     let key = Secret::new(&mut Rng::new([1; 32])).public;
     for caller in (3..43).map(author) {
         let context = Context { network: caller.network, epoch: Epoch(0) };
         for number in 0..PER_AUTHOR.burst {
             let (from, content) = (caller.address, Content::Call { key });
             let envelope = Envelope { from, to, number, spread: Spread::Path, content };
-            let parcel = Parcel::new(envelope, &caller.keypair, &context);
-            world.handle(1, Input::Received { link, parcel });
+            let direct_message = DirectMessage::new(envelope, &caller.keypair, &context);
+            cluster.handle(1, Input::Received { link, direct_message });
         }
     }
-    assert_eq!(world.carried.len() as u64, FORWARDS_PER_LINK.burst);
+    assert_eq!(cluster.carried.len() as u64, FORWARDS_PER_LINK.burst);
     let (budget, work) = (crate::mesh::Config::default().allowance.work, MESSAGE_WORK + CALL_WORK);
     assert!(FORWARDS_PER_LINK.burst * work <= budget.burst / 4);
     assert!(FORWARDS_PER_LINK.per_second * work <= budget.per_second / 4);
@@ -176,8 +179,8 @@ fn forwarded_handshakes_spare_the_relays_budget() {
 
 #[test]
 fn inbound_handshakes_do_not_evict_own_conversations() {
-    let mut world = World::line(2);
-    world.nodes[0].submit(world.now, peer(200), text("waits")).unwrap();
+    let mut cluster = DirectCluster::line(2);
+    cluster.nodes[0].submit(cluster.now, peer(200), text("waits")).unwrap();
     for index in 2..2 + 2 * CORRESPONDENTS {
         let caller = author(index);
         let context = Context { network: caller.network, epoch: Epoch(0) };
@@ -185,13 +188,13 @@ fn inbound_handshakes_do_not_evict_own_conversations() {
         let (from, to) = (caller.address, peer(0));
         let content = Content::Call { key };
         let envelope = Envelope { from, to, number: 1, spread: Spread::Flood, content };
-        let parcel = Parcel::new(envelope, &caller.keypair, &context);
-        world.handle(0, Input::Received { link: LinkId(0), parcel });
+        let direct_message = DirectMessage::new(envelope, &caller.keypair, &context);
+        cluster.handle(0, Input::Received { link: LinkId(0), direct_message });
     }
-    assert_eq!(world.nodes[0].correspondents.len(), CORRESPONDENTS);
-    assert!(world.nodes[0].correspondents[&peer(200)].is_busy());
+    assert_eq!(cluster.nodes[0].correspondents.len(), CORRESPONDENTS);
+    assert!(cluster.nodes[0].correspondents[&peer(200)].is_busy());
     for _ in 0..15 {
-        world.nodes[0].submit(world.now, peer(200), text("waits")).unwrap();
+        cluster.nodes[0].submit(cluster.now, peer(200), text("waits")).unwrap();
     }
-    assert_eq!(world.nodes[0].submit(world.now, peer(200), text("too many")), Err(Full));
+    assert_eq!(cluster.nodes[0].submit(cluster.now, peer(200), text("too many")), Err(Full));
 }

@@ -4,8 +4,8 @@ use alloc::string::ToString;
 
 use super::*;
 use crate::mesh::batch::{DELAY, UNHELD};
+use crate::mesh::cluster::Wired;
 use crate::mesh::packet::BATCHED;
-use crate::mesh::world::Wired;
 use crate::wire::List;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -16,23 +16,23 @@ fn transactions(numbers: core::ops::Range<usize>) -> Vec<Bytes> {
     numbers.map(|number| words(ACCOUNT, &number.to_string())).collect()
 }
 
-fn publish(world: &mut World, node: usize, messages: &[Bytes]) {
+fn publish(cluster: &mut MeshCluster, node: usize, messages: &[Bytes]) {
     for message in messages.iter().cloned() {
         let (lane, author, attempt) = (Lane::Transactions, Some(peer(node)), Attempt(0));
         let input = Input::Broadcast { lane, author, serial: None, attempt, message, from: None };
-        world.input(node, input);
+        cluster.input(node, input);
     }
 }
 
 /// Two nodes, of which node 0 is busy and knows that node 1 reads batches, and its end.
-fn busy() -> (World, End) {
-    let mut world = World::in_the_clear(2);
-    let (near, _) = world.join(0, 1);
-    world.pass(SECOND);
-    publish(&mut world, 0, &transactions(9_000..9_020));
-    world.settle();
-    world.forget();
-    (world, near)
+fn busy() -> (MeshCluster, End) {
+    let mut cluster = MeshCluster::in_the_clear(2);
+    let (near, _) = cluster.join(0, 1);
+    cluster.pass(SECOND);
+    publish(&mut cluster, 0, &transactions(9_000..9_020));
+    cluster.settle();
+    cluster.forget();
+    (cluster, near)
 }
 
 fn batch_of(messages: &[Bytes]) -> Bytes {
@@ -42,107 +42,107 @@ fn batch_of(messages: &[Bytes]) -> Bytes {
 
 #[test]
 fn transactions_share_frames_only_under_load() {
-    let (mut world, _) = busy();
+    let (mut cluster, _) = busy();
     let many = transactions(0..2 * BATCHED + 5);
-    publish(&mut world, 0, &many);
-    assert_eq!(world.frames.len(), 2, "full batches do not wait");
-    world.pass(DELAY);
-    assert_eq!((world.frames.len(), world.read(1)), (3, many));
+    publish(&mut cluster, 0, &many);
+    assert_eq!(cluster.frames.len(), 2, "full batches do not wait");
+    cluster.pass(DELAY);
+    assert_eq!((cluster.frames.len(), cluster.read(1)), (3, many));
 
-    world.pass(SECOND / 10);
-    world.forget();
-    publish(&mut world, 0, &transactions(100..100 + UNHELD.burst as usize));
-    assert_eq!(world.frames.len() as u64, UNHELD.burst);
+    cluster.pass(SECOND / 10);
+    cluster.forget();
+    publish(&mut cluster, 0, &transactions(100..100 + UNHELD.burst as usize));
+    assert_eq!(cluster.frames.len() as u64, UNHELD.burst);
 }
 
 #[test]
 fn a_vote_neither_waits_for_held_transactions_nor_overtakes_them() {
-    let (mut world, _) = busy();
+    let (mut cluster, _) = busy();
     let mut expected = transactions(0..3);
-    publish(&mut world, 0, &expected);
-    world.say(0, 0, "vote");
+    publish(&mut cluster, 0, &expected);
+    cluster.say(0, 0, "vote");
     expected.push(words(0, "vote"));
-    assert_eq!((world.frames.len(), world.read(1)), (2, expected));
+    assert_eq!((cluster.frames.len(), cluster.read(1)), (2, expected));
 }
 
 #[test]
 fn a_vote_overtakes_a_backlog_of_batches() {
-    let (mut world, near) = busy();
-    world.stuck.insert(near, 0);
-    publish(&mut world, 0, &transactions(0..2_000));
-    world.say(0, 0, "vote");
-    let before = world.read(1);
+    let (mut cluster, near) = busy();
+    cluster.stuck.insert(near, 0);
+    publish(&mut cluster, 0, &transactions(0..2_000));
+    cluster.say(0, 0, "vote");
+    let before = cluster.read(1);
     assert_eq!(before.last(), Some(&words(0, "vote")));
     assert!(before.len() < 500, "{} are ahead of the vote", before.len());
-    world.release(near);
-    world.pass(DELAY);
-    assert_eq!(world.read(1), transactions(before.len() - 1..2_000));
+    cluster.release(near);
+    cluster.pass(DELAY);
+    assert_eq!(cluster.read(1), transactions(before.len() - 1..2_000));
 }
 
 #[test]
 fn a_peer_that_does_not_answer_gets_every_transaction_at_once() {
-    let mut world = World::in_the_clear(2);
-    world.join(0, 1);
-    world.forget();
-    publish(&mut world, 0, &transactions(0..50));
-    assert_eq!(world.frames.len(), 50 + 1, "and one announcement");
+    let mut cluster = MeshCluster::in_the_clear(2);
+    cluster.join(0, 1);
+    cluster.forget();
+    publish(&mut cluster, 0, &transactions(0..50));
+    assert_eq!(cluster.frames.len(), 50 + 1, "and one announcement");
 }
 
 #[test]
 fn datagram_links_carry_no_batches() {
-    let mut world = World::in_the_clear(2);
-    let ((_, near), _) = world.connect(0, 1, LinkKind::Datagram, 200);
-    world.pass(SECOND);
-    world.meshes[0].on_reads_batches(world.now, near);
-    world.pass(SECOND);
-    world.forget();
+    let mut cluster = MeshCluster::in_the_clear(2);
+    let ((_, near), _) = cluster.connect(0, 1, LinkKind::Datagram, 200);
+    cluster.pass(SECOND);
+    cluster.meshes[0].on_reads_batches(cluster.now, near);
+    cluster.pass(SECOND);
+    cluster.forget();
     let many = transactions(0..50);
-    publish(&mut world, 0, &many);
-    assert_eq!(world.meshes[0].batching.deadline(), None);
-    world.pass(SECOND);
-    assert_eq!(world.read(1), many);
-    assert!(world.frames.iter().filter(|((node, _), _)| *node == 0).count() >= 50);
+    publish(&mut cluster, 0, &many);
+    assert_eq!(cluster.meshes[0].batching.deadline(), None);
+    cluster.pass(SECOND);
+    assert_eq!(cluster.read(1), many);
+    assert!(cluster.frames.iter().filter(|((node, _), _)| *node == 0).count() >= 50);
 }
 
 #[test]
 fn responses_to_a_light_node_are_batched() {
-    let mut world = World::in_the_clear(2);
-    let (_, server) = world.join(1, 0);
-    world.meshes[0].accept_clients();
-    world.meshes[0].make_client(world.now, server.1);
-    let respond = |world: &mut World| {
-        world.forget();
-        transactions(0..20).into_iter().for_each(|it| world.tell(server, Lane::Control, it));
-        world.pass(DELAY);
-        assert_eq!(world.read(1), transactions(0..20));
+    let mut cluster = MeshCluster::in_the_clear(2);
+    let (_, server) = cluster.join(1, 0);
+    cluster.meshes[0].accept_clients();
+    cluster.meshes[0].make_client(cluster.now, server.1);
+    let respond = |cluster: &mut MeshCluster| {
+        cluster.forget();
+        transactions(0..20).into_iter().for_each(|it| cluster.tell(server, Lane::Control, it));
+        cluster.pass(DELAY);
+        assert_eq!(cluster.read(1), transactions(0..20));
     };
-    respond(&mut world);
-    respond(&mut world);
+    respond(&mut cluster);
+    respond(&mut cluster);
     // Four are within the rate.
-    assert_eq!(world.frames.len(), 4 + 1);
+    assert_eq!(cluster.frames.len(), 4 + 1);
 }
 
 #[test]
 fn a_fault_discards_the_rest_of_a_batch() {
-    let (mut world, _) = busy();
-    world.is_forged = |message| message == words(ACCOUNT, "2");
-    publish(&mut world, 0, &transactions(0..10));
-    world.pass(DELAY);
-    assert_eq!(world.read(1), transactions(0..2));
-    assert_eq!(world.links(1), []);
+    let (mut cluster, _) = busy();
+    cluster.is_forged = |message| message == words(ACCOUNT, "2");
+    publish(&mut cluster, 0, &transactions(0..10));
+    cluster.pass(DELAY);
+    assert_eq!(cluster.read(1), transactions(0..2));
+    assert_eq!(cluster.links(1), []);
 }
 
 #[test]
 fn each_message_of_a_batch_is_charged() {
     let burst = Config::default().allowance.frames.burst as usize;
     for (validators, is_flooding) in [(vec![], true), (vec![peer(0)], false)] {
-        let (mut world, near) = busy();
-        world.input(1, Input::Validators { peers: validators.into_iter().collect() });
+        let (mut cluster, near) = busy();
+        cluster.input(1, Input::Validators { peers: validators.into_iter().collect() });
         let batch = batch_of(&vec![Bytes::new(); BATCHED]);
-        (0..=burst / BATCHED).for_each(|_| world.inject(near, batch.clone()));
-        world.settle();
-        assert_eq!(world.read(1).len() <= burst, is_flooding);
-        assert_eq!(world.links(1).is_empty(), is_flooding);
+        (0..=burst / BATCHED).for_each(|_| cluster.inject(near, batch.clone()));
+        cluster.settle();
+        assert_eq!(cluster.read(1).len() <= burst, is_flooding);
+        assert_eq!(cluster.links(1).is_empty(), is_flooding);
     }
 }
 
@@ -150,31 +150,31 @@ fn each_message_of_a_batch_is_charged() {
 fn a_batch_contains_only_messages() {
     for inner in [batch_of(&transactions(0..2)), Packet::Ping.encode(), Bytes::new()] {
         let batch = Packet::Batch(List::new(vec![inner]).unwrap()).encode();
-        assert_eq!(Packet::decode(&batch), Err(Malformed::Undecodable));
+        assert_eq!(Packet::decode(&batch), Err(DecodeError::Undecodable));
     }
 }
 
 #[test]
 fn a_validators_transactions_are_relayed_only_to_those_without_a_link_to_it() {
     for (validators, receivers) in [(vec![peer(0)], vec![3]), (vec![], vec![2, 3])] {
-        let mut world = World::in_the_clear(4);
-        world.join_all(1, [0, 2, 3]);
-        let (_, from) = world.join(0, 2);
-        world.pass(SECOND);
-        world.input(1, Input::Validators { peers: validators.into_iter().collect() });
+        let mut cluster = MeshCluster::in_the_clear(4);
+        cluster.join_all(1, [0, 2, 3]);
+        let (_, from) = cluster.join(0, 2);
+        cluster.pass(SECOND);
+        cluster.input(1, Input::Validators { peers: validators.into_iter().collect() });
         let message = words(ACCOUNT, "transfer");
-        publish(&mut world, 0, core::slice::from_ref(&message));
-        world.transit.remove(&from);
-        let (&(_, link), frames) = world.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
+        publish(&mut cluster, 0, core::slice::from_ref(&message));
+        cluster.transit.remove(&from);
+        let (&(_, link), frames) = cluster.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
         let Some(Wired::Frame(frame)) = frames.pop_front() else { panic!("it is pushed") };
-        let (now, mesh) = (world.now, &mut world.meshes[1]);
+        let (now, mesh) = (cluster.now, &mut cluster.meshes[1]);
         mesh.handle(now, Input::Received { link, frame });
         let (lane, author, from) = (Lane::Transactions, Some(peer(ACCOUNT)), Some(link));
         let attempt = Attempt(0);
         mesh.handle(now, Input::Broadcast { lane, author, serial: None, attempt, message, from });
         let outputs: Vec<Output> = core::iter::from_fn(|| mesh.poll()).collect();
         let sent = outputs.iter().filter_map(|output| match output {
-            Output::Send { link, .. } => Some(world.opposite[&(1, *link)].0),
+            Output::Send { link, .. } => Some(cluster.opposite[&(1, *link)].0),
             _ => None,
         });
         assert_eq!(sent.collect::<Vec<_>>(), receivers);

@@ -13,10 +13,10 @@ use crate::cpu_time::thread_time;
 use crate::identity::PeerId;
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::broadcast::{Hops, MessageId, Tree};
+use crate::mesh::cluster::{End, MTU, MeshCluster, NETWORK, Wired, mesh_on, peer, words};
 use crate::mesh::datagrams;
 use crate::mesh::membership::{Contact, MembershipMessage, SAMPLE};
 use crate::mesh::packet::{IDS, Packet, Shorthand};
-use crate::mesh::world::{End, MTU, NETWORK, Wired, World, mesh_on, peer, words};
 use crate::mesh::{Attempt, Config, Input, Lane, PAYLOAD_BYTES};
 use crate::wire::List;
 use crate::wire::limits::NEIGHBOURS;
@@ -36,7 +36,7 @@ const ROUND: Duration = Duration::from_millis(50);
 const SHARE_OF_ONE_LINK_PERCENT: u32 = 10;
 
 struct Siege {
-    world: World,
+    cluster: MeshCluster,
     config: Config,
     /// The attacker's end of its link.
     link: Option<End>,
@@ -50,24 +50,24 @@ impl Siege {
     fn new(kind: LinkKind) -> Self {
         let config = Config::default();
         let meshes = (0..HOSTILE.end).map(|node| mesh_on(NETWORK, node, 0, config.clone()));
-        let mut world = World::of(meshes.collect());
-        world.is_forged = |message| message.ends_with(b"forged");
-        HONEST.into_iter().for_each(|node| world.join_all(node, [VICTIM]));
-        world.pass(Duration::from_secs(1));
+        let mut cluster = MeshCluster::of(meshes.collect());
+        cluster.is_forged = |message| message.ends_with(b"forged");
+        HONEST.into_iter().for_each(|node| cluster.join_all(node, [VICTIM]));
+        cluster.pass(Duration::from_secs(1));
         let (attacker, link) = (HOSTILE.start, None);
-        Self { world, config, link, attacker, kind, most_held: 0, most_links: 0 }
+        Self { cluster, config, link, attacker, kind, most_held: 0, most_links: 0 }
     }
 
     /// The attacker's end of a link that is up, if the victim still wants one.
     fn enter(&mut self) -> Option<End> {
-        if let Some(end) = self.link.filter(|end| self.world.open.contains_key(end)) {
+        if let Some(end) = self.link.filter(|end| self.cluster.open.contains_key(end)) {
             return Some(end);
         }
         for attacker in self.attacker..HOSTILE.end {
             self.attacker = attacker;
-            let (near, _) = self.world.connect(attacker, VICTIM, self.kind, MTU);
-            self.world.settle();
-            if self.world.meshes[attacker].is_linked(peer(VICTIM)) {
+            let (near, _) = self.cluster.connect(attacker, VICTIM, self.kind, MTU);
+            self.cluster.settle();
+            if self.cluster.meshes[attacker].is_linked(peer(VICTIM)) {
                 self.link = Some(near);
                 return self.link;
             }
@@ -77,21 +77,21 @@ impl Siege {
 
     fn inject(&mut self, packet: &Packet) {
         if let Some(end) = self.enter() {
-            self.world.inject(end, packet.encode());
+            self.cluster.inject(end, packet.encode());
         }
     }
 
     /// Bytes that reach the victim as a frame of the attacker's link.
     fn inject_frame(&mut self, frame: Bytes) {
         if let Some(end) = self.enter() {
-            let far = self.world.opposite[&end];
-            self.world.transit.entry(far).or_default().push_back(Wired::Frame(frame));
-            self.world.settle();
+            let far = self.cluster.opposite[&end];
+            self.cluster.transit.entry(far).or_default().push_back(Wired::Frame(frame));
+            self.cluster.settle();
         }
     }
 
     fn look(&mut self) {
-        let mesh = &self.world.meshes[VICTIM];
+        let mesh = &self.cluster.meshes[VICTIM];
         self.most_held = self.most_held.max(mesh.held());
         self.most_links = self.most_links.max(mesh.links.len());
     }
@@ -105,21 +105,21 @@ impl Siege {
             flood(&mut self, round);
             self.look();
             let text = format!("round {round}");
-            HONEST.into_iter().for_each(|node| self.world.say(node, 0, &text));
-            self.world.pass(ROUND);
+            HONEST.into_iter().for_each(|node| self.cluster.say(node, 0, &text));
+            self.cluster.pass(ROUND);
             self.look();
             for [node, other] in [[1, 2], [2, 1]] {
                 let said = words(other, &text);
-                heard += u32::from(self.world.read(node).contains(&said));
+                heard += u32::from(self.cluster.read(node).contains(&said));
             }
-            self.world.forget();
+            self.cluster.forget();
         }
         let (most, bound) = (self.most_held, self.config.most_bytes());
         eprintln!(
             "{what}: {most} bytes held at most, of {bound}; {} links; {heard} of {} heard; {} bans",
             self.most_links,
             2 * ROUNDS,
-            self.world.meshes[VICTIM].bans().count()
+            self.cluster.meshes[VICTIM].bans().count()
         );
         assert!(most <= bound, "{most} bytes held, {bound} allowed");
         // One hostile link at a time: the bound of one link holds, beside what is shared.
@@ -131,7 +131,7 @@ impl Siege {
     }
 
     fn bans(&self) -> usize {
-        self.world.meshes[VICTIM].bans().count()
+        self.cluster.meshes[VICTIM].bans().count()
     }
 }
 
@@ -161,11 +161,11 @@ fn forged_messages_end_with_a_ban_of_each_identity() {
 fn replayed_records_end_the_link_each_time() {
     Siege::new(LinkKind::Stream).withstands("replayed records", |siege, round| {
         siege.inject(&gossip(round, "once"));
-        siege.world.settle();
-        let sent = siege.world.frames.iter().rev().find(|(end, _)| Some(*end) == siege.link);
+        siege.cluster.settle();
+        let sent = siege.cluster.frames.iter().rev().find(|(end, _)| Some(*end) == siege.link);
         let Some((_, frame)) = sent.cloned() else { return };
         siege.inject_frame(frame);
-        let is_open = siege.link.is_some_and(|end| siege.world.open.contains_key(&end));
+        let is_open = siege.link.is_some_and(|end| siege.cluster.open.contains_key(&end));
         assert!(!is_open, "a repeated record closes the link");
     });
 }
@@ -180,8 +180,8 @@ fn replayed_messages_are_delivered_once_and_their_attempts_ever_more_rarely() {
             let attempt = Attempt(attempt.wrapping_add(round as u8));
             siege.inject(&Packet::Gossip { attempt, hops, tree, body });
         }
-        siege.world.settle();
-        delivered += siege.world.read(VICTIM).len();
+        siege.cluster.settle();
+        delivered += siege.cluster.read(VICTIM).len();
     });
     assert!(delivered <= 8, "{delivered}");
     assert_eq!(siege.bans(), 0, "an honest peer relays attempts that others forge");
@@ -263,14 +263,14 @@ fn graft_responses_are_bounded() {
                 let (serial, attempt, from) = (None, Attempt(0), None);
                 let message = body(number);
                 let said = Input::Broadcast { lane, author, serial, attempt, message, from };
-                siege.world.input(1, said);
-                siege.world.settle();
+                siege.cluster.input(1, said);
+                siege.cluster.settle();
             }
         }
         // It takes nothing of what it asks for.
         if let Some(end) = siege.enter() {
-            let far = siege.world.opposite[&end];
-            siege.world.stuck.entry(far).or_insert(0);
+            let far = siege.cluster.opposite[&end];
+            siege.cluster.stuck.entry(far).or_insert(0);
         }
         for _ in 0..10 {
             let all = (0..8).map(|number| MessageId::of(Attempt(0), &body(number)));
@@ -293,10 +293,10 @@ fn links_that_are_only_opened_are_few_at_a_time() {
                 let host = if one_address { 0 } else { next };
                 let bytes = Bytes::from(format!("{host}:{next}"));
                 let endpoint = Endpoint { transport: 0, bytes };
-                siege.world.open.insert((VICTIM, link), MTU);
-                siege.world.opposite.insert((VICTIM, link), (usize::MAX, link));
+                siege.cluster.open.insert((VICTIM, link), MTU);
+                siege.cluster.opposite.insert((VICTIM, link), (usize::MAX, link));
                 let up = Input::LinkUp { link, kind, mtu: MTU, direction, endpoint };
-                siege.world.input(VICTIM, up);
+                siege.cluster.input(VICTIM, up);
             }
         });
     }
@@ -345,15 +345,15 @@ fn invented_neighbours_cost_the_link() {
 fn cost(what: &str, rate: u64, mut packet: impl FnMut(u32) -> Packet) -> u32 {
     let mut siege = Siege::new(LinkKind::Stream);
     let end = siege.enter().unwrap();
-    let far = siege.world.opposite[&end];
-    siege.world.frames.clear();
+    let far = siege.cluster.opposite[&end];
+    siege.cluster.frames.clear();
     for number in 0..rate as u32 {
         siege.inject(&packet(number));
         // They wait on the wire until it is measured.
     }
-    let frames: Vec<Wired> = siege.world.transit.remove(&far).into_iter().flatten().collect();
-    let mesh = &mut siege.world.meshes[VICTIM];
-    let (now, start) = (siege.world.now, thread_time());
+    let frames: Vec<Wired> = siege.cluster.transit.remove(&far).into_iter().flatten().collect();
+    let mesh = &mut siege.cluster.meshes[VICTIM];
+    let (now, start) = (siege.cluster.now, thread_time());
     for wired in frames {
         let Wired::Frame(frame) = wired else { continue };
         mesh.handle(now, Input::Received { link: far.1, frame });

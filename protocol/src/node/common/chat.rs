@@ -4,11 +4,11 @@
 
 use super::signer::Signer;
 use crate::chain::TableId;
-use crate::chat::{Chat, Line, Room, SignedLine, TooMuch, Verdict, Words};
+use crate::chat::{Chat, Line, RateLimitError, Room, SignedLine, Verdict, Words};
 use crate::craps::Table;
-use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::{Context, Epoch, PeerId};
-use crate::mesh::direct::{self, DirectMessages, MessageId, Parcel};
+use crate::mesh::direct::{self, DirectMessage, DirectMessages, MessageId};
 use crate::rng::Rng;
 use crate::time::{BlockTime, Time};
 use crate::wire::{Hash, List, decode, encode};
@@ -21,7 +21,7 @@ enum Content {
 
 /// An action for the node to perform.
 pub(crate) enum Output {
-    Send(LinkId, Parcel),
+    Send(LinkId, DirectMessage),
     Notify(Notice),
     Penalise(LinkId, Fault),
     /// Charge the link for this much work.
@@ -55,7 +55,7 @@ impl Messenger {
     pub(crate) fn poll(&mut self, now: Time, at: impl Fn() -> BlockTime) -> Option<Output> {
         loop {
             return Some(match self.direct.poll()? {
-                direct::Output::Send { link, parcel } => Output::Send(link, parcel),
+                direct::Output::Send { link, direct_message } => Output::Send(link, direct_message),
                 direct::Output::Deliver { from, message } => {
                     // A malformed payload is its author's fault, not the forwarding peer's.
                     let Ok(Content::Words(words)) = decode(&message, message.len()) else {
@@ -92,7 +92,7 @@ impl Messenger {
         finalized: BlockTime,
         table: TableId,
         words: Words,
-    ) -> Result<(SignedLine, Line), Refusal> {
+    ) -> Result<(SignedLine, Line), CommandError> {
         self.chat.catch_up(now, finalized);
         let speaker = (self.signer.keypair(), self.signer.address(), &self.context());
         Ok(self.chat.say(now, at, speaker, table, words)?)
@@ -105,14 +105,14 @@ impl Messenger {
         at: BlockTime,
         to: PeerId,
         words: Words,
-    ) -> Result<(CommandId, Line), Refusal> {
+    ) -> Result<(CommandId, Line), CommandError> {
         if to == self.signer.peer() {
-            return Err(Refusal::ToOneself);
+            return Err(CommandError::ToOneself);
         }
         let text = List::new(encode(&Content::Words(words.clone())));
         let text = text.expect("a line fits in a direct message");
         self.chat.affords(now)?;
-        let id = self.direct.submit(now, to, text).map_err(|_| Refusal::TooManyLetters)?;
+        let id = self.direct.submit(now, to, text).map_err(|_| CommandError::TooManyLetters)?;
         Ok((command_id(id), self.chat.write(now, at, self.signer.peer(), to, words)?))
     }
 
@@ -142,8 +142,8 @@ fn command_id(id: MessageId) -> CommandId {
     Hash::of("bitcraps 2026 letter", &id)
 }
 
-impl From<TooMuch> for Refusal {
-    fn from(TooMuch: TooMuch) -> Self {
+impl From<RateLimitError> for CommandError {
+    fn from(RateLimitError: RateLimitError) -> Self {
         Self::TooMuchTalk
     }
 }

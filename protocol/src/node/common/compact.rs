@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::chain::{Body, Chain, Outline};
-use crate::consensus::{Block, Headline, Message, Proposal};
+use crate::consensus::{Block, CompactProposal, Message, Proposal};
 use crate::node::common::packet::{Agreement, Packet};
 
 /// The first bytes of every encoded proposal in epoch 0.
@@ -28,7 +28,7 @@ pub(crate) const COMPACT_IN_EPOCH: u8 = 2;
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub struct Compact {
     /// Everything but the body.
-    pub headline: Headline,
+    pub headline: CompactProposal,
     outline: Outline,
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
         return None;
     }
     let body = chain.fill(&compact.outline)?;
-    let Headline { header, justification, vote } = compact.headline;
+    let CompactProposal { header, justification, vote } = compact.headline;
     let block = Block { header, body, justification };
     let is_intact = block.is_intact();
     let proposal = || Message::Proposal(Proposal { block, vote });
@@ -87,7 +87,7 @@ impl Compact {
             return None;
         }
         let outline = Body::decode(&body).ok()?.outline();
-        let compact = Self { headline: Headline { header, justification, vote }, outline };
+        let compact = Self { headline: CompactProposal { header, justification, vote }, outline };
         compact.is_consistent().then_some(compact)
     }
 

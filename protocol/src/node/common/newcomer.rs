@@ -14,7 +14,7 @@ use crate::time::Time;
 /// The peer uses a key that the newcomer lacks: the network is private, and the ticket has no key
 /// or an outdated one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OldKey;
+pub struct OutdatedKeyError;
 
 /// Encodes and decodes the genesis request and response between a newcomer and a node. Both are
 /// sealed if the network is private.
@@ -63,7 +63,7 @@ impl Introduction {
     /// # Errors
     ///
     /// Fails if the message is sealed with a key that the newcomer lacks.
-    pub fn read_answer(&self, message: Bytes) -> Result<Option<Genesis>, OldKey> {
+    pub fn read_answer(&self, message: Bytes) -> Result<Option<Genesis>, OutdatedKeyError> {
         Ok(match self.open(message)? {
             Some(Packet::Genesis(bytes)) => Genesis::decode(&bytes).ok(),
             Some(_) | None => None,
@@ -80,7 +80,7 @@ impl Introduction {
         seal(&self.keyring, None, Lane::Control, scope, packet.encode())
     }
 
-    fn open(&self, message: Bytes) -> Result<Option<Packet>, OldKey> {
+    fn open(&self, message: Bytes) -> Result<Option<Packet>, OutdatedKeyError> {
         let (from, message) = match Packet::decode(&message) {
             Ok(Packet::Relayed { peer, message }) => (peer, message),
             _ => (self.peer, message),
@@ -88,7 +88,7 @@ impl Introduction {
         if self.keyring.key().is_none() {
             let packet = Packet::decode(&message);
             return if let Ok(Packet::Sealed { .. }) = packet {
-                Err(OldKey)
+                Err(OutdatedKeyError)
             } else {
                 Ok(packet.ok())
             };
@@ -96,7 +96,7 @@ impl Introduction {
         let scope = Scope::Between { from, to: self.own };
         match unseal(&self.keyring, Time::ZERO, scope, message) {
             Unsealed::Open { message, .. } => Ok(Packet::decode(&message).ok()),
-            Unsealed::Foreign => Err(OldKey),
+            Unsealed::Foreign => Err(OutdatedKeyError),
             Unsealed::Late { .. } | Unsealed::Forged | Unsealed::Clear | Unsealed::Bad(_) => {
                 Ok(None)
             }

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 
-use crate::event::{Action, CommandId, Refusal};
-use crate::light::{Lack, Proven};
+use crate::event::{Action, CommandError, CommandId};
+use crate::light::{Proven, Unavailable};
 
 /// An output of a light node or a relay, for its driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,9 +13,9 @@ pub enum LightOutput {
     /// The result of [`LightNode::ask`](crate::node::LightNode::ask).
     Answer {
         /// The query's ID.
-        question: QuestionId,
+        question: RequestId,
         /// The verified answer, or the reason why there is none.
-        answer: Result<Proven, NoProof>,
+        answer: Result<Proven, QueryError>,
     },
     /// Reports whether a submission was accepted. If a transaction was,
     /// [`Done`](crate::event::Notice::Done) or [`Failed`](crate::event::Notice::Failed) follows.
@@ -23,7 +23,7 @@ pub enum LightOutput {
         /// The submission.
         submission: SubmissionId,
         /// The transaction's ID, or the reason why it was not accepted.
-        answer: Result<CommandId, NotTaken>,
+        answer: Result<CommandId, SubmitError>,
     },
     /// Bytes to store, if storage is cheap, for [`LightSetup::kept`](crate::node::LightSetup::kept)
     /// at the next start. They replace any stored earlier.
@@ -32,7 +32,7 @@ pub enum LightOutput {
 
 /// Identifies a query to a light node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct QuestionId(pub u64);
+pub struct RequestId(pub u64);
 
 /// Identifies a submission to a light node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,13 +41,13 @@ pub struct SubmissionId(pub u64);
 /// The reason why a light node's transaction was not accepted. Refusals are claims by peers and
 /// cannot be verified.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotTaken {
+pub enum SubmitError {
     /// Refused for a reason that a full node would give its own player.
     #[error(transparent)]
-    Refused(Refusal),
+    Refused(CommandError),
     /// No proof of the sender's account could be obtained.
     #[error(transparent)]
-    Unproven(NoProof),
+    Unproven(QueryError),
     /// Refused for a reason that this version does not recognise.
     #[error("the peers refused it for a reason unknown to this release: install a newer one")]
     Unnamed,
@@ -61,13 +61,13 @@ pub enum NotTaken {
 
 /// The reason why a query returned no proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoProof {
+pub enum QueryError {
     /// No full node is connected.
     #[error("no full node is linked to query")]
     NoNeighbour,
     /// None of the queried peers had an answer. Holds the last peer's reason.
     #[error("{0}")]
-    Lack(Lack),
+    Lack(Unavailable),
     /// The query timed out.
     #[error("no peer answered in time")]
     TooSlow,

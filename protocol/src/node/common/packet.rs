@@ -12,14 +12,14 @@ use crate::beacon::{CoinShare, DiceKeyId};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::chain::{PartAnswer, PartId, SignedTransaction, TransactionId};
 use crate::chat::SignedLine;
-use crate::consensus::{Certified, Decided, Gathered, Message, Quorum, Statement, Vote, Voters};
+use crate::consensus::{Aggregate, Certified, Decided, Message, Quorum, Statement, Vote, Voters};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::{Endorsed, Envelope, SEAL_BYTES};
 use crate::light;
-use crate::mesh::direct::Parcel;
+use crate::mesh::direct::DirectMessage;
 use crate::mesh::{Lane, PAYLOAD_BYTES, Serial};
 use crate::node::common::compact::Compact;
-use crate::wire::{Hash, List, Malformed, decode, encode_exact};
+use crate::wire::{DecodeError, Hash, List, decode, encode_exact};
 
 /// The mesh series, numbered by view, of packets that advance the view. Each epoch has its own,
 /// because closing blocks and the next epoch's first blocks share view numbers.
@@ -110,11 +110,11 @@ pub enum Packet {
     },
     /// Requests headers and proofs. Also identifies the sender as a light node, which wants no
     /// gossip and serves no requests.
-    AskLight(light::Question),
+    AskLight(light::Request),
     /// The response to [`AskLight`](Self::AskLight).
-    Light(light::LightAnswer),
+    Light(light::Response),
     /// A direct message, for the receiver itself or to be forwarded.
-    Letter(Parcel),
+    Letter(DirectMessage),
     /// A line of chat at a table.
     Chat(SignedLine),
     /// A leader's proposal without its transactions.
@@ -138,7 +138,7 @@ pub enum Packet {
         /// The transaction.
         id: TransactionId,
         /// Its status.
-        reaction: light::Reaction,
+        reaction: light::SubmitStatus,
     },
     /// A consensus packet after epoch 0. Sent only to peers whose greeting has arrived.
     InEpoch {
@@ -279,17 +279,19 @@ impl Packet {
             Self::Snapshot(_) => direct(Sync),
             Self::AskPart { .. } => direct(Control).costs(1),
             Self::Part { .. } => direct(Sync),
-            Self::AskLight(question) => direct(Control).costs(match question.subject {
-                light::Subject::Headers => 1,
-                light::Subject::Entry(_) => 5,
+            Self::AskLight(request) => direct(Control).costs(match request.subject {
+                light::Query::Headers => 1,
+                light::Query::Entry(_) => 5,
                 // May combine a quorum of coin shares, and settle the roll.
-                light::Subject::Receipt { .. } => 1000,
+                light::Query::Receipt { .. } => 1000,
             }),
             Self::Light(_) => direct(Sync),
             Self::Letter(_) => direct(Talk).unsealed(),
             Self::Chat(line) => gossip(Talk).by_peer(line.author().peer),
             // The hashes were checked against the header, and the mempool lookup failed.
-            Self::Compact(Compact { headline, .. }) => proposal(&headline.vote, Epoch(0)).costs(5),
+            Self::Compact(Compact { headline: compact_proposal, .. }) => {
+                proposal(&compact_proposal.vote, Epoch(0)).costs(5)
+            }
             Self::Sealed { lane, .. } => gossip(*lane),
             Self::Hello => direct(Control).costs(1),
             Self::Rotation(_) => gossip(Control).unsealed(),
@@ -303,8 +305,8 @@ impl Packet {
             Self::InEpoch { epoch, agreement } => match agreement {
                 Agreement::Consensus(message) => of_consensus(message, *epoch),
                 Agreement::Finalize { vote, .. } => gossip(Votes).by_validator(vote.voter),
-                Agreement::Compact(Compact { headline, .. }) => {
-                    proposal(&headline.vote, *epoch).costs(5)
+                Agreement::Compact(Compact { headline: compact_proposal, .. }) => {
+                    proposal(&compact_proposal.vote, *epoch).costs(5)
                 }
             },
         }
@@ -329,9 +331,9 @@ impl Packet {
 
     /// Decodes a packet received from a peer.
     #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
-    pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let packet: Self = decode(bytes, PAYLOAD_BYTES)?;
-        if bytes.len() > packet.max_bytes() { Err(Malformed::TooLarge) } else { Ok(packet) }
+        if bytes.len() > packet.max_bytes() { Err(DecodeError::TooLarge) } else { Ok(packet) }
     }
 
     const fn max_bytes(&self) -> usize {
@@ -353,10 +355,10 @@ const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
             };
             gossip(Votes).until(series, vote.view())
         }
-        Message::Gathered(Gathered { quorum: Quorum::Notarization(it), .. }) => {
+        Message::Gathered(Aggregate { quorum: Quorum::Notarization(it), .. }) => {
             gossip(Votes).until(views(epoch), it.view)
         }
-        Message::Gathered(Gathered { quorum: Quorum::Finalization(it), .. }) => {
+        Message::Gathered(Aggregate { quorum: Quorum::Finalization(it), .. }) => {
             gossip(Votes).until(final_views(epoch), it.view)
         }
         Message::Certificate(certificate) => direct(Votes).until(views(epoch), certificate.view()),

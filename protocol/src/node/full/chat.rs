@@ -6,7 +6,7 @@ use super::Node;
 use crate::chain::TableId;
 use crate::chat::{Line, Room, SignedLine, Verdict, Words};
 use crate::craps::Player;
-use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::mesh::{Attempt, Work};
 use crate::node::common::chat::{Output, silenced};
@@ -18,12 +18,16 @@ impl Node {
         self.messenger.lines(room)
     }
 
-    pub(super) fn send_chat(&mut self, room: Room, words: Words) -> Result<CommandId, Refusal> {
+    pub(super) fn send_chat(
+        &mut self,
+        room: Room,
+        words: Words,
+    ) -> Result<CommandId, CommandError> {
         let at = self.wall_clock();
         let (id, line) = match room {
             Room::Peer(peer) => self.messenger.send_direct(self.now, at, peer, words)?,
             Room::Table(table) if self.is_silenced(table, self.signer.peer()) => {
-                return Err(Refusal::Muted);
+                return Err(CommandError::Muted);
             }
             Room::Table(table) if self.may_post(table, self.signer.peer()) => {
                 let finalized = self.chain.finalized().1.time;
@@ -33,7 +37,7 @@ impl Node {
                 self.broadcast(&Packet::Chat(signed), Attempt::default());
                 (id, line)
             }
-            Room::Table(_) => return Err(Refusal::NotAtTable),
+            Room::Table(_) => return Err(CommandError::NotAtTable),
         };
         self.notify(Notice::Said { room, line });
         Ok(id)
@@ -94,7 +98,9 @@ impl Node {
 
     pub(super) fn on_messenger(&mut self, output: Output) {
         match output {
-            Output::Send(link, parcel) => self.unicast(link, &Packet::Letter(parcel)),
+            Output::Send(link, direct_message) => {
+                self.unicast(link, &Packet::Letter(direct_message))
+            }
             Output::Notify(notice) => self.notify(notice),
             Output::Penalise(link, fault) => self.penalise(link, fault),
             Output::Charge(link, work) => self.charge_for(Work::Players, link, work),

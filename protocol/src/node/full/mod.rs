@@ -33,7 +33,9 @@ use super::simulated::{self, Variant as _};
 use crate::block::Header;
 use crate::chain::{Chain, Genesis, State, rules};
 use crate::consensus::{Consensus, ValidatorSet};
-use crate::event::{Action, Command, CommandId, Endpoint, Event, LinkId, Notice, Record, Refusal};
+use crate::event::{
+    Action, Command, CommandError, CommandId, Endpoint, Event, LinkId, Notice, Record,
+};
 use crate::hooks::Hooks;
 use crate::identity::{Address, Context, Epoch, PeerId};
 use crate::keyring::Keyring;
@@ -41,7 +43,7 @@ use crate::mesh::{self, Mesh};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::{BlockTime, Time};
-use crate::wire::Malformed;
+use crate::wire::DecodeError;
 use actions::Actions;
 use clock::Clock;
 use dice::DiceState;
@@ -51,7 +53,7 @@ use pending::Pending;
 use privacy::{Circuits, Privacy};
 use proposer::Proposer;
 use receive::Gossip;
-use setup::{CannotStart, Setup, genesis_header};
+use setup::{Setup, StartError, genesis_header};
 use sync::StateSync;
 
 /// A full node of a BitCraps network. The [crate documentation](crate) describes how to drive it.
@@ -99,13 +101,13 @@ impl Node {
         setup: Setup,
         now: Time,
         records: impl IntoIterator<Item = Record>,
-    ) -> Result<Self, CannotStart> {
-        let (past, begins) = (setup.past, setup.begins);
+    ) -> Result<Self, StartError> {
+        let (journal_state, begins) = (setup.past, setup.begins);
         let Setup { genesis, keypair, proof, .. } = &setup;
         let identity =
             LocalIdentity::new(keypair, *proof, genesis.network(), genesis.proof_of_work_bits);
         let mut node = Self::assemble(setup, identity, Hooks::default(), now);
-        node.recover(now, past, begins, records)?;
+        node.recover(now, journal_state, begins, records)?;
         Ok(node)
     }
 
@@ -191,25 +193,25 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Returns a [`Refusal`] and changes nothing if the command would fail after the transactions
+    /// Returns a [`CommandError`] and changes nothing if the command would fail after the transactions
     /// that are already pending.
-    pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
+    pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, CommandError> {
         let result = self.run_command(now, command);
         #[cfg(feature = "simulation")]
         result.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
         result
     }
 
-    fn run_command(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
+    fn run_command(&mut self, now: Time, command: Command) -> Result<CommandId, CommandError> {
         self.now = now;
         if self.actions.is_halted() {
-            return Err(Refusal::Halted);
+            return Err(CommandError::Halted);
         }
         let id = match command {
             Command::Operate(operation) => self.submit_local(self.sign(operation)?)?,
             Command::Submit(signed) => {
                 let transaction =
-                    self.chain.verify_once(&signed).map_err(|_| Refusal::NotAuthentic)?;
+                    self.chain.verify_once(&signed).map_err(|_| CommandError::NotAuthentic)?;
                 self.submit_local(transaction)?
             }
             Command::Say { room, words } => self.send_chat(room, words)?,
@@ -308,7 +310,7 @@ impl Node {
         now: Time,
         faults: &[u8],
         elapsed: Duration,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), DecodeError> {
         self.mesh.recall_faults(now, faults, elapsed)
     }
 

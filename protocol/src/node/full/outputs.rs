@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::beacon;
-use crate::chain::{Invalid, Slot};
+use crate::chain::{BlockError, Slot};
 use crate::consensus::{self, Block, Finalization, Message};
 use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
 use crate::identity::PeerId;
@@ -96,7 +96,7 @@ impl Node {
     }
 
     /// Executes a block, unless the chain has already done so.
-    pub(super) fn execute(&mut self, block: &Block) -> Result<(), Invalid> {
+    pub(super) fn execute(&mut self, block: &Block) -> Result<(), BlockError> {
         self.chain.set_clock(self.wall_clock());
         let verdict = self.chain.check(&block.header, &block.body);
         #[cfg(feature = "simulation")]
@@ -106,7 +106,7 @@ impl Node {
         verdict
     }
 
-    pub(super) fn report_verdict(&mut self, block: &Block, verdict: &Result<(), Invalid>) {
+    pub(super) fn report_verdict(&mut self, block: &Block, verdict: &Result<(), BlockError>) {
         let hash = block.hash();
         match verdict {
             Ok(()) if !self.chain.supports(block) => {

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Header, Height, View};
-use crate::chain::{Body, Chain, Invalid};
+use crate::chain::{BlockError, Body, Chain};
 use crate::consensus::{Consensus, Demand, Input};
 use crate::time::{BlockTime, Time};
 use crate::wire::Hash;
@@ -138,7 +138,7 @@ impl Proposer {
         self.deadline
     }
 
-    pub(super) fn record_failure(&mut self, view: View, invalid: &Invalid) {
+    pub(super) fn record_failure(&mut self, view: View, invalid: &BlockError) {
         self.failures += 1;
         self.last_failure =
             Some(format!("this validator built an invalid block in view {view}: {invalid}"));

@@ -195,13 +195,13 @@ impl Node {
             Packet::Snapshot(certified) => self.on_snapshot(link, certified),
             Packet::AskPart { block, part } => self.serve_part(link, block, part),
             Packet::Part { block, answer } => self.on_part(link, block, answer),
-            Packet::AskLight(question) => self.serve_query(link, question),
+            Packet::AskLight(request) => self.serve_query(link, request),
             // Only newcomers and light nodes request these.
             Packet::Genesis(_) | Packet::Light(_) | Packet::Reaction { .. } => {
                 self.penalise(link, Fault::Unsolicited);
             }
-            Packet::Letter(parcel) => {
-                self.messenger.handle(self.now, direct::Input::Received { link, parcel });
+            Packet::Letter(direct_message) => {
+                self.messenger.handle(self.now, direct::Input::Received { link, direct_message });
             }
             Packet::Chat(line) => self.on_chat(link, &line),
             Packet::Sealed { .. } => self.on_sealed(link),

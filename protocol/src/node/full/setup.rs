@@ -5,7 +5,7 @@ use alloc::string::String;
 use super::sync::SnapshotConfig;
 use crate::block::{Commitments, Header, Height, Parent, View};
 use crate::chain::{Chain, Genesis};
-use crate::consensus::{self, Past};
+use crate::consensus::{self, JournalState};
 use crate::event::Position;
 use crate::identity::{Epoch, Keypair, ProofOfWork};
 use crate::keyring::StoredKeys;
@@ -26,7 +26,7 @@ pub struct Setup {
     /// Local policy.
     pub config: Config,
     /// Whether the journal holds this node's complete history.
-    pub past: Past,
+    pub past: JournalState,
     /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
     /// The keys of a private network: those of the ticket, or the bytes of the last
@@ -55,14 +55,24 @@ pub struct Config {
 /// The reason why a node cannot start from its journal.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct CannotStart(pub String);
+pub struct StartError(pub String);
 
 impl Setup {
     /// Creates the setup for a node in an open network, with an empty journal and the default
     /// policy.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
-        let (config, past, begins) = (Config::default(), Past::default(), Position(0));
-        Self { genesis, keypair, proof, seed, config, past, begins, keys: StoredKeys::nothing() }
+        let (config, journal_state, begins) =
+            (Config::default(), JournalState::default(), Position(0));
+        Self {
+            genesis,
+            keypair,
+            proof,
+            seed,
+            config,
+            past: journal_state,
+            begins,
+            keys: StoredKeys::nothing(),
+        }
     }
 }
 

@@ -153,12 +153,12 @@ pub(super) fn describe_stranded(state: &State) -> Option<String> {
         rules::REDRAW.. => format!("approve `bitcraps network change --remove {dealer}`"),
         _ => "run `bitcraps network upgrade`".to_string(),
     };
-    if let Some((change, council)) = automatic_removal(state).zip(state.council()) {
+    if let Some((change, reconfiguration)) = automatic_removal(state).zip(state.reconfiguration()) {
         remedy.push_str(
             ". Validators do so by themselves within about two minutes, unless they run release \
              0.4.0 or `--remove-dealers off`",
         );
-        let remaining = council.after(&change).map_or(0, |cards| cards.len());
+        let remaining = reconfiguration.after(&change).map_or(0, |cards| cards.len());
         if usize::from(threshold(remaining)) == remaining {
             remedy.push_str(&format!(
                 ". The remaining {remaining} must then all stay online until you add a validator"

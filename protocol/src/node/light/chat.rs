@@ -8,9 +8,9 @@ use super::LightNode;
 use crate::block::Height;
 use crate::chain::{StateEntry, StateKey, TableId};
 use crate::chat::{Line, ROOMS, Room, SignedLine, Verdict, Words};
-use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::PeerId;
-use crate::light::{Proven, Subject};
+use crate::light::{Proven, Query};
 use crate::node::common::chat::{Output, silenced};
 use crate::node::common::packet::Packet;
 use crate::time::BlockTime;
@@ -24,8 +24,8 @@ const MUTE_BLOCKS: u64 = 32;
 pub(super) struct Mutes(BTreeMap<TableId, (Height, Vec<PeerId>)>);
 
 impl Mutes {
-    pub(super) fn note(&mut self, subject: &Subject, proven: &Proven) {
-        let (Subject::Entry(StateKey::Table(id)), Proven::Entry(header, entry)) = (subject, proven)
+    pub(super) fn note(&mut self, query: &Query, proven: &Proven) {
+        let (Query::Entry(StateKey::Table(id)), Proven::Entry(header, entry)) = (query, proven)
         else {
             return;
         };
@@ -55,12 +55,16 @@ impl LightNode {
     }
 
     /// Sends a line. Full nodes drop it if the player is neither seated at the table nor its owner.
-    pub(super) fn send_chat(&mut self, room: Room, words: Words) -> Result<CommandId, Refusal> {
+    pub(super) fn send_chat(
+        &mut self,
+        room: Room,
+        words: Words,
+    ) -> Result<CommandId, CommandError> {
         let at = self.wall_clock();
         let (id, line) = match room {
             Room::Peer(peer) => self.messenger.send_direct(self.now, at, peer, words)?,
             Room::Table(table) if self.is_silenced(table, self.signer.peer()) => {
-                return Err(Refusal::Muted);
+                return Err(CommandError::Muted);
             }
             Room::Table(table) => {
                 let finalized = self.finalized_time();
@@ -100,7 +104,9 @@ impl LightNode {
         let at = self.wall_clock();
         while let Some(output) = self.messenger.poll(self.now, || at) {
             match output {
-                Output::Send(link, parcel) => self.unicast(link, &Packet::Letter(parcel)),
+                Output::Send(link, direct_message) => {
+                    self.unicast(link, &Packet::Letter(direct_message))
+                }
                 Output::Notify(notice) => self.notify(notice),
                 Output::Penalise(link, fault) => self.penalise(link, fault),
                 Output::Charge(..) => {}

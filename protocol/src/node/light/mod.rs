@@ -18,25 +18,25 @@ use bytes::Bytes;
 
 use super::common::chat::Messenger;
 use super::common::mesh_io::mesh_input;
-use super::common::output::{LightOutput, NoProof, QuestionId, SubmissionId};
+use super::common::output::{LightOutput, QueryError, RequestId, SubmissionId};
 use super::common::packet::{Packet, Traits};
 use super::common::sealing::{Scope, replay_epochs, seal};
 use super::common::signer::{Signer, nonce_gap};
 use super::common::status::{DiceStatus, PrivateStatus, Status};
 use crate::block::{Header, Milestone, View};
 use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, TransactionId};
-use crate::event::{Action, Command, Endpoint, Event, Fault, LinkId, Notice, Refusal};
+use crate::event::{Action, Command, CommandError, Endpoint, Event, Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch, Keypair, PeerId, ProofOfWork};
-use crate::keyring::{Keyring, NoRotation, StoredKeys};
-use crate::light::{Follower, Lie, Subject};
+use crate::keyring::{Keyring, RotationError, StoredKeys};
+use crate::light::{Follower, Query, VerifyError};
 use crate::mesh::{self, Lane, Mesh, direct};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::{BlockTime, Time};
-use crate::wire::{Hash, Malformed};
+use crate::wire::{DecodeError, Hash};
 use outbox::{Outbox, POLL_INTERVAL};
-use queries::{MIN_POLL_INTERVAL, Peer, Query};
+use queries::{MIN_POLL_INTERVAL, Peer, PendingQuery};
 use subscription::Subscriber;
 
 /// The parameters for starting a [`LightNode`].
@@ -80,10 +80,10 @@ pub struct LightNode {
     last_turn: u64,
     poll_at: Time,
     poll_interval: Duration,
-    queries: BTreeMap<QuestionId, Query>,
-    next_query: QuestionId,
+    queries: BTreeMap<RequestId, PendingQuery>,
+    next_query: RequestId,
     /// Queries for the node's own use, whose answers the driver does not get.
-    internal: BTreeMap<QuestionId, Subject>,
+    internal: BTreeMap<RequestId, Query>,
     subscriber: Subscriber,
     /// Whether new peers are asked for their directory.
     wants_directory: bool,
@@ -143,7 +143,7 @@ impl LightNode {
             poll_at: now,
             poll_interval: MIN_POLL_INTERVAL,
             queries: BTreeMap::new(),
-            next_query: QuestionId(0),
+            next_query: RequestId(0),
             internal: BTreeMap::new(),
             subscriber: Subscriber::default(),
             wants_directory: false,
@@ -168,7 +168,7 @@ impl LightNode {
     /// See [`Node::expect_milestone`](super::Node::expect_milestone). Call it before anything
     /// else.
     pub fn expect_milestone(&mut self, milestone: Milestone) {
-        if let Err(Lie::Contradiction(reason)) = self.follower.expect_milestone(milestone) {
+        if let Err(VerifyError::Contradiction(reason)) = self.follower.expect_milestone(milestone) {
             self.halt(reason);
         }
     }
@@ -195,7 +195,7 @@ impl LightNode {
         now: Time,
         faults: &[u8],
         elapsed: Duration,
-    ) -> Result<(), Malformed> {
+    ) -> Result<(), DecodeError> {
         self.mesh.recall_faults(now, faults, elapsed)
     }
 
@@ -222,16 +222,16 @@ impl LightNode {
     /// # Errors
     ///
     /// Fails and changes nothing if the command cannot be attempted.
-    pub fn submit(&mut self, now: Time, command: Command) -> Result<SubmissionId, Refusal> {
+    pub fn submit(&mut self, now: Time, command: Command) -> Result<SubmissionId, CommandError> {
         self.now = now;
         if self.halted.is_some() {
-            return Err(Refusal::Halted);
+            return Err(CommandError::Halted);
         }
         let id = match command {
             Command::Operate(operation) => self.outbox.submit(now, operation)?,
             Command::Submit(signed) => {
                 let network = self.follower.genesis().network();
-                let transaction = signed.verify(network).map_err(|_| Refusal::NotAuthentic)?;
+                let transaction = signed.verify(network).map_err(|_| CommandError::NotAuthentic)?;
                 self.outbox.submit_signed(now, self.follower.height(), transaction)?
             }
             Command::Say { room, words } => {
@@ -239,9 +239,9 @@ impl LightNode {
                 self.outbox.acknowledge(id)
             }
             Command::Rotate { .. } | Command::Endorse { .. } => {
-                return Err(Refusal::NoRotation(NoRotation::NotAValidator));
+                return Err(CommandError::NoRotation(RotationError::NotAValidator));
             }
-            Command::Upgrade => return Err(Refusal::Rejected(Rejection::NotAValidator)),
+            Command::Upgrade => return Err(CommandError::Rejected(Rejection::NotAValidator)),
         };
         self.poll_at = self.poll_at.min(now + POLL_INTERVAL);
         self.run_until_idle();
@@ -379,7 +379,7 @@ impl LightNode {
 
     fn halt(&mut self, reason: String) {
         for id in core::mem::take(&mut self.queries).into_keys() {
-            self.answer(id, Err(NoProof::Halted));
+            self.answer(id, Err(QueryError::Halted));
         }
         self.outbox.halt();
         self.drive_outbox();
@@ -397,9 +397,9 @@ impl LightNode {
                 outbox::Output::Send(link, signed) => {
                     self.unicast(link, &Packet::Transaction(signed));
                 }
-                outbox::Output::Prove(subject) => {
-                    let id = self.add_query(subject);
-                    self.internal.insert(id, subject);
+                outbox::Output::Prove(query) => {
+                    let id = self.add_query(query);
+                    self.internal.insert(id, query);
                 }
                 outbox::Output::RequestHeaders(link) => self.request_headers(link),
                 outbox::Output::Submitted(submission, answer) => {

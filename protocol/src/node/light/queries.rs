@@ -21,9 +21,10 @@ use crate::chain::{StateEntry, StateKey};
 use crate::consensus::branches::is_jump;
 use crate::event::{Fault, LinkId, Notice};
 use crate::light::{
-    Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Settlement, Subject,
+    Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable, Verified,
+    VerifyError,
 };
-use crate::node::common::output::{LightOutput, NoProof, QuestionId};
+use crate::node::common::output::{LightOutput, QueryError, RequestId};
 use crate::node::common::packet::{Packet, READS_SLICES};
 use crate::receipt::{Receipt, Trust};
 use crate::time::Time;
@@ -60,15 +61,15 @@ pub(super) struct Peer {
 
 /// A pending query.
 #[derive(Debug)]
-pub(super) struct Query {
-    subject: Subject,
+pub(super) struct PendingQuery {
+    query: Query,
     /// The subject of the last request; see [`request_for`].
-    asked: Subject,
+    asked: Query,
     deadline: Time,
     /// The outstanding request: its link, this node's height when it was sent, and its timeout.
     request: Option<(LinkId, Height, Time)>,
     tried: BTreeSet<LinkId>,
-    last_error: NoProof,
+    last_error: QueryError,
     /// The receipt whose table was requested last.
     receipt: Option<Proven>,
     /// Of the receipts that no table could confirm, that of the highest block, which supersedes the
@@ -82,29 +83,29 @@ impl LightNode {
     /// # Errors
     ///
     /// Fails if the node has halted or too many queries are pending.
-    pub fn ask(&mut self, now: Time, subject: Subject) -> Result<QuestionId, NoProof> {
+    pub fn ask(&mut self, now: Time, query: Query) -> Result<RequestId, QueryError> {
         self.now = now;
         if self.halted.is_some() {
-            return Err(NoProof::Halted);
+            return Err(QueryError::Halted);
         }
         if self.queries.len() - self.internal.len() >= MAX_QUERIES {
-            return Err(NoProof::Full);
+            return Err(QueryError::Full);
         }
-        let id = self.add_query(subject);
+        let id = self.add_query(query);
         self.run_until_idle();
         Ok(id)
     }
 
-    pub(super) fn add_query(&mut self, subject: Subject) -> QuestionId {
+    pub(super) fn add_query(&mut self, requested: Query) -> RequestId {
         let (id, now) = (self.next_query, self.now);
-        self.next_query = QuestionId(id.0 + 1);
-        let query = Query {
-            subject,
-            asked: subject,
+        self.next_query = RequestId(id.0 + 1);
+        let query = PendingQuery {
+            query: requested,
+            asked: requested,
             deadline: now + QUERY_TIMEOUT,
             request: None,
             tried: BTreeSet::new(),
-            last_error: NoProof::NoNeighbour,
+            last_error: QueryError::NoNeighbour,
             receipt: None,
             unconfirmed: None,
         };
@@ -142,7 +143,7 @@ impl LightNode {
         if peer.request.replace((above, now)).is_some() {
             self.demote(link);
         }
-        self.unicast(link, &Packet::AskLight(Question { above, subject: Subject::Headers }));
+        self.unicast(link, &Packet::AskLight(Request { above, subject: Query::Headers }));
     }
 
     /// Sends queries to peers, and fails those that no peer can answer. Returns whether it must
@@ -159,7 +160,7 @@ impl LightNode {
                 }
                 query.request = None;
                 query.tried.insert(link);
-                query.last_error = NoProof::TooSlow;
+                query.last_error = QueryError::TooSlow;
                 // The query's own timeout may have left this peer too little time.
                 if now >= until {
                     self.demote(link);
@@ -174,13 +175,13 @@ impl LightNode {
                 Some(link) => {
                     let above = self.follower.height();
                     query.request = Some((link, above, now + REQUEST_TIMEOUT));
-                    let subject = request_for(query.subject, &self.follower);
-                    query.asked = subject;
-                    self.unicast(link, &Packet::AskLight(Question { above, subject }));
+                    let requested = request_for(query.query, &self.follower);
+                    query.asked = requested;
+                    self.unicast(link, &Packet::AskLight(Request { above, subject: requested }));
                     has_sent = true;
                 }
                 // The query has timed out, or all peers have been tried.
-                None if is_over || (query.last_error != NoProof::NoNeighbour && !awaits_end) => {
+                None if is_over || (query.last_error != QueryError::NoNeighbour && !awaits_end) => {
                     let answer = query.unconfirmed.take().map(|it| it.1).ok_or(query.last_error);
                     self.queries.remove(&id);
                     self.answer(id, answer);
@@ -192,21 +193,21 @@ impl LightNode {
     }
 
     /// Returns the pending query for the end of the current epoch.
-    fn pending_end(&self) -> Option<QuestionId> {
-        self.internal.iter().find(|(_, subject)| is_end(subject)).map(|(id, _)| *id)
+    fn pending_end(&self) -> Option<RequestId> {
+        self.internal.iter().find(|(_, query)| is_end(query)).map(|(id, _)| *id)
     }
 
-    pub(super) fn on_answer(&mut self, link: LinkId, answer: LightAnswer) {
-        let subject = answer.subject;
+    pub(super) fn on_answer(&mut self, link: LinkId, answer: Response) {
+        let requested = answer.subject;
         let mut min_height = None;
-        let mut ids: Vec<QuestionId> = Vec::new();
-        if subject == Subject::Headers {
+        let mut ids: Vec<RequestId> = Vec::new();
+        if requested == Query::Headers {
             let peer = self.peers.get_mut(&link);
             min_height = peer.and_then(|it| it.request.take()).map(|(height, _)| height);
         }
         for (id, query) in &self.queries {
             if let Some((target, height, _)) = query.request
-                && (target, query.asked) == (link, subject)
+                && (target, query.asked) == (link, requested)
             {
                 min_height = min_height.max(Some(height));
                 ids.push(*id);
@@ -215,7 +216,7 @@ impl LightNode {
         // Ignore late responses.
         let Some(min_height) = min_height else { return };
         if self.distrusts(link) {
-            return self.retry_elsewhere(&ids, NoProof::Lack(Lack::Behind));
+            return self.retry_elsewhere(&ids, QueryError::Lack(Unavailable::Behind));
         }
         if self.request_slices(link, &answer.found) && !matches!(answer.found, Found::Absent(_)) {
             // Retry; the proof now fits.
@@ -226,7 +227,7 @@ impl LightNode {
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
-        let judged = self.follower.judge(&subject, min_height, answer);
+        let verified = self.follower.verify(&requested, min_height, answer);
         if self.follower.epoch() != epoch {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);
@@ -237,18 +238,20 @@ impl LightNode {
             self.request_epoch_end();
         }
         self.report_progress(before);
-        match judged {
-            Ok(Judged::Proven(proven)) => {
+        match verified {
+            Ok(Verified::Proven(proven)) => {
                 self.peers.entry(link).and_modify(|peer| peer.awaited_until = None);
-                self.mutes.note(&subject, &proven);
+                self.mutes.note(&requested, &proven);
                 ids.into_iter().for_each(|id| self.complete(id, link, &proven));
             }
-            Ok(Judged::Nothing(lack)) => self.retry_elsewhere(&ids, NoProof::Lack(lack)),
-            Err(Lie::Unproven(fault)) => {
-                self.retry_elsewhere(&ids, NoProof::Lied);
+            Ok(Verified::Nothing(unavailable)) => {
+                self.retry_elsewhere(&ids, QueryError::Lack(unavailable))
+            }
+            Err(VerifyError::Unproven(fault)) => {
+                self.retry_elsewhere(&ids, QueryError::Lied);
                 self.penalise(link, fault);
             }
-            Err(Lie::Contradiction(reason)) => self.halt(reason),
+            Err(VerifyError::Contradiction(reason)) => self.halt(reason),
         }
     }
 
@@ -275,28 +278,29 @@ impl LightNode {
     }
 
     /// Answers a query with the proven response to its request.
-    fn complete(&mut self, id: QuestionId, link: LinkId, proven: &Proven) {
+    fn complete(&mut self, id: RequestId, link: LinkId, proven: &Proven) {
         if matches!(proven, Proven::Entry(_, None)) && self.internal.get(&id).is_some_and(is_end) {
             // This proves only that the epoch had not ended at this peer's height.
-            return self.retry_elsewhere(&[id], NoProof::Lack(Lack::Behind));
+            return self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Behind));
         }
         let is_unsure = matches!(proven, Proven::Receipt(it, _) if self.may_be_redrawn(it));
         let Some(query) = self.queries.get_mut(&id) else { return };
         let answer = match proven {
             Proven::Receipt(_, roll) if is_unsure => {
-                let subject = Subject::Entry(StateKey::Table(roll.table));
-                query.asked = subject;
+                let requested = Query::Entry(StateKey::Table(roll.table));
+                query.asked = requested;
                 query.receipt = Some(proven.clone());
                 // Any state after the settlement will do.
                 query.request = Some((link, Height(0), self.now + REQUEST_TIMEOUT));
                 let above = self.follower.height();
-                return self.unicast(link, &Packet::AskLight(Question { above, subject }));
+                return self
+                    .unicast(link, &Packet::AskLight(Request { above, subject: requested }));
             }
-            Proven::Entry(header, entry) if query.asked != query.subject => {
+            Proven::Entry(header, entry) if query.asked != query.query => {
                 return self.confirm(id, link, header, entry.as_deref());
             }
-            Proven::Headers(header) if query.asked != query.subject => {
-                if request_for(query.subject, &self.follower) == query.subject {
+            Proven::Headers(header) if query.asked != query.query => {
+                if request_for(query.query, &self.follower) == query.query {
                     // The rules have changed meanwhile.
                     query.request = None;
                     return;
@@ -317,7 +321,7 @@ impl LightNode {
     /// Compares a query's receipt with the `entry` of its table. Both are from `link`.
     fn confirm(
         &mut self,
-        id: QuestionId,
+        id: RequestId,
         link: LinkId,
         header: &Header,
         entry: Option<&StateEntry>,
@@ -333,15 +337,17 @@ impl LightNode {
                 self.answer(id, Ok(proven));
             }
             Settlement::Void => {
-                self.retry_elsewhere(&[id], NoProof::Lied);
+                self.retry_elsewhere(&[id], QueryError::Lied);
                 self.penalise(link, Fault::BadBlock);
             }
-            Settlement::Pending => self.retry_elsewhere(&[id], NoProof::Lack(Lack::Unsettled)),
+            Settlement::Pending => {
+                self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Unsettled))
+            }
             Settlement::Unknown => {
                 if query.unconfirmed.as_ref().is_none_or(|(highest, _)| *highest < height) {
                     query.unconfirmed = Some((height, proven));
                 }
-                self.retry_elsewhere(&[id], NoProof::Lack(Lack::Behind));
+                self.retry_elsewhere(&[id], QueryError::Lack(Unavailable::Behind));
             }
         }
     }
@@ -349,7 +355,7 @@ impl LightNode {
     /// Requests compact proofs of absence from a peer, the first time that its response shows a
     /// large bucket. Returns whether it did.
     fn request_slices(&mut self, link: LinkId, found: &Found) -> bool {
-        let is_large = matches!(found, Found::Nothing(Lack::TooLarge))
+        let is_large = matches!(found, Found::Nothing(Unavailable::TooLarge))
             || matches!(found, Found::Absent(part) if part.len() > LARGE_BUCKET_ENTRIES);
         let Some(peer) = self.peers.get_mut(&link) else { return false };
         let is_first = is_large && !core::mem::replace(&mut peer.sends_slices, true);
@@ -361,25 +367,25 @@ impl LightNode {
 
     /// Queries the end of the current epoch, unless that query is pending.
     pub(super) fn request_epoch_end(&mut self) {
-        self.request_once(Subject::Entry(StateKey::End(self.follower.epoch())));
+        self.request_once(Query::Entry(StateKey::End(self.follower.epoch())));
     }
 
     /// Starts a query for this node's own use, unless it is pending.
-    pub(super) fn request_once(&mut self, subject: Subject) {
-        if self.internal.values().all(|pending| *pending != subject) {
-            let id = self.add_query(subject);
-            self.internal.insert(id, subject);
+    pub(super) fn request_once(&mut self, query: Query) {
+        if self.internal.values().all(|pending| *pending != query) {
+            let id = self.add_query(query);
+            self.internal.insert(id, query);
         }
     }
 
     /// Drops the query for the end of an epoch that this node has left.
     fn cancel_epoch_end(&mut self) {
         self.queries.retain(|id, _| !self.internal.get(id).is_some_and(is_end));
-        self.internal.retain(|_, subject| !is_end(subject));
+        self.internal.retain(|_, query| !is_end(query));
     }
 
     /// Marks the last peer as unable to answer these queries.
-    fn retry_elsewhere(&mut self, ids: &[QuestionId], last_error: NoProof) {
+    fn retry_elsewhere(&mut self, ids: &[RequestId], last_error: QueryError) {
         for id in ids {
             let Some(query) = self.queries.get_mut(id) else { continue };
             query.last_error = last_error;
@@ -416,24 +422,24 @@ impl LightNode {
         }
     }
 
-    pub(super) fn answer(&mut self, question: QuestionId, answer: Result<Proven, NoProof>) {
-        match self.internal.remove(&question) {
+    pub(super) fn answer(&mut self, request: RequestId, answer: Result<Proven, QueryError>) {
+        match self.internal.remove(&request) {
             // Any peer can start this query, and its failure would delay the outbox's queries.
-            Some(subject) if is_end(&subject) => {}
-            Some(subject) => {
-                self.outbox.on_proof(&subject, &answer);
+            Some(query) if is_end(&query) => {}
+            Some(query) => {
+                self.outbox.on_proof(&query, &answer);
                 if let Ok(proven) = answer {
-                    self.subscriber.report_receipt(subject, proven);
+                    self.subscriber.report_receipt(query, proven);
                 }
             }
-            None => self.outputs.push_back(LightOutput::Answer { question, answer }),
+            None => self.outputs.push_back(LightOutput::Answer { question: request, answer }),
         }
     }
 
     /// The memory that peers can make this node use, excluding headers, in bytes.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn held(&self) -> usize {
-        let size = |it: &Query| size_of::<Query>() + it.tried.len() * 8;
+        let size = |it: &PendingQuery| size_of::<PendingQuery>() + it.tried.len() * 8;
         self.mesh.held() + self.queries.values().map(size).sum::<usize>()
     }
 
@@ -462,18 +468,18 @@ impl LightNode {
     }
 }
 
-const fn is_end(subject: &Subject) -> bool {
-    matches!(subject, Subject::Entry(StateKey::End(_)))
+const fn is_end(query: &Query) -> bool {
+    matches!(query, Query::Entry(StateKey::End(_)))
 }
 
 /// The subject to request for a query. A key of later rules is never sent, because a peer on an
 /// older release would ban this node for it; a header of the current epoch proves its absence.
 /// An epoch's end is the exception: it is how this node learns of later rules.
-fn request_for(subject: Subject, follower: &Follower) -> Subject {
-    match subject {
-        Subject::Entry(StateKey::End(_)) => subject,
-        Subject::Entry(key) if key.min_rules() > follower.rules() => Subject::Headers,
-        Subject::Entry(_) | Subject::Headers | Subject::Receipt { .. } => subject,
+fn request_for(query: Query, follower: &Follower) -> Query {
+    match query {
+        Query::Entry(StateKey::End(_)) => query,
+        Query::Entry(key) if key.min_rules() > follower.rules() => Query::Headers,
+        Query::Entry(_) | Query::Headers | Query::Receipt { .. } => query,
     }
 }
 
@@ -485,9 +491,9 @@ mod tests {
     #[test]
     fn keys_of_later_rules_are_not_requested() {
         let follower = Follower::new(crate::testing::TestChain::new(1, 1).genesis);
-        let request = |key| request_for(Subject::Entry(key), &follower);
-        assert_eq!([StateKey::Applicants, StateKey::Council].map(request), [Subject::Headers; 2]);
+        let request = |key| request_for(Query::Entry(key), &follower);
+        assert_eq!([StateKey::Applicants, StateKey::Council].map(request), [Query::Headers; 2]);
         let known = [StateKey::Meta, StateKey::End(Epoch(0))];
-        assert_eq!(known.map(request), known.map(Subject::Entry));
+        assert_eq!(known.map(request), known.map(Query::Entry));
     }
 }

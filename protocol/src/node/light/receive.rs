@@ -7,7 +7,7 @@ use super::queries::MIN_POLL_INTERVAL;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
-use crate::light::{Lie, PushMessage};
+use crate::light::{PushMessage, VerifyError};
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{DIRECTORY_PROBE, Packet};
@@ -95,14 +95,16 @@ impl LightNode {
                 match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it, is_current))
                 {
                     Ok(()) => {}
-                    Err(Lie::Unproven(fault)) => self.penalise(link, fault),
-                    Err(Lie::Contradiction(reason)) => self.halt(reason),
+                    Err(VerifyError::Unproven(fault)) => self.penalise(link, fault),
+                    Err(VerifyError::Contradiction(reason)) => self.halt(reason),
                 }
             }
-            Ok(Packet::Reaction { id, reaction }) => self.outbox.on_reaction(link, &id, reaction),
+            Ok(Packet::Reaction { id, reaction: submit_status }) => {
+                self.outbox.on_submit_status(link, &id, submit_status)
+            }
             Ok(Packet::Chat(line)) => self.on_chat(link, &line),
-            Ok(Packet::Letter(parcel)) => {
-                self.messenger.handle(self.now, direct::Input::Received { link, parcel })
+            Ok(Packet::Letter(direct_message)) => {
+                self.messenger.handle(self.now, direct::Input::Received { link, direct_message })
             }
             Ok(Packet::Rotation(endorsed)) => {
                 let heard = self.keyring.hear(self.now, &endorsed);

@@ -15,8 +15,8 @@ use crate::chain::{StateEntry, StateKey, TableId};
 use crate::craps::{Round, Table};
 use crate::event::{Fault, LinkId};
 use crate::light::{
-    Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Settlement,
-    Subject, Subscription, is_page_endpoint,
+    Found, Proven, Push, PushMessage, Query, Response, SUBSCRIBED_KEYS, Settlement, Subscription,
+    Verified, VerifyError, is_page_endpoint,
 };
 use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::PUSH_PROBE;
@@ -55,7 +55,7 @@ pub(super) struct Subscriber {
     /// Whether a push showed that the table had no roll, so that all of its rolls are wanted.
     saw_no_roll: bool,
     /// At most one entry per key, and [`ROUNDS`] receipts; the oldest receipt is evicted.
-    updates: VecDeque<(Subject, Proven)>,
+    updates: VecDeque<(Query, Proven)>,
 }
 
 /// The subscription at one peer.
@@ -115,8 +115,8 @@ impl Subscriber {
     }
 
     /// Reports a proof, if it is a new receipt of the subscribed table.
-    pub(super) fn report_receipt(&mut self, subject: Subject, proven: Proven) {
-        let Subject::Receipt { table, round, .. } = subject else { return };
+    pub(super) fn report_receipt(&mut self, query: Query, proven: Proven) {
+        let Query::Receipt { table, round, .. } = query else { return };
         if self.table != Some(table) || !self.is_new(round) {
             return;
         }
@@ -128,7 +128,7 @@ impl Subscriber {
             let oldest = self.updates.iter().position(|it| matches!(it.1, Proven::Receipt(..)));
             oldest.map(|index| self.updates.remove(index));
         }
-        self.updates.push_back((subject, proven));
+        self.updates.push_back((query, proven));
     }
 }
 
@@ -162,7 +162,7 @@ impl LightNode {
             it.rounds.clear();
             it.saw_no_roll = false;
         }
-        it.updates.retain(|(of, _)| matches!(of, Subject::Receipt { .. }) && it.table == table);
+        it.updates.retain(|(of, _)| matches!(of, Query::Receipt { .. }) && it.table == table);
         (it.keys, it.table, it.has_reported) = (keys.into_vec(), table, false);
         it.height = self.follower.height();
         it.feeds.values_mut().for_each(|feed| feed.suspend(now));
@@ -175,7 +175,7 @@ impl LightNode {
     /// changed. They replace entries that were not polled, and are never older than earlier ones.
     /// Each receipt is reported once. With four or more validators, it takes a query unless the
     /// table's key is subscribed too.
-    pub fn poll_update(&mut self) -> Option<(Subject, Proven)> {
+    pub fn poll_update(&mut self) -> Option<(Query, Proven)> {
         self.subscriber.updates.pop_front()
     }
 
@@ -258,26 +258,26 @@ impl LightNode {
                 self.report_progress(before);
                 match result {
                     Ok(()) => {}
-                    Err(Lie::Unproven(fault)) => self.penalise(link, fault),
-                    Err(Lie::Contradiction(reason)) => self.halt(reason),
+                    Err(VerifyError::Unproven(fault)) => self.penalise(link, fault),
+                    Err(VerifyError::Contradiction(reason)) => self.halt(reason),
                 }
             }
         }
     }
 
     /// Verifies the next push of a peer, and reports what is new.
-    fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), Lie> {
-        let Push { sequence, trail, entries, receipts, .. } = push;
-        let subject = Subject::Headers;
-        let headers = LightAnswer { subject, trail: Some(trail), found: Found::Headers };
-        let judged = self.follower.judge(&subject, Height(0), headers)?;
+    fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), VerifyError> {
+        let Push { sequence, trail: header_chain, entries, receipts, .. } = push;
+        let query = Query::Headers;
+        let headers = Response { subject: query, trail: Some(header_chain), found: Found::Headers };
+        let verified = self.follower.verify(&query, Height(0), headers)?;
         let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return Ok(()) };
-        let Judged::Proven(Proven::Headers(header)) = judged else {
+        let Verified::Proven(Proven::Headers(header)) = verified else {
             // One of the two nodes is in an earlier epoch.
             feed.suspend(self.now + LEASE);
             return Ok(());
         };
-        let invalid = Lie::Unproven(Fault::BadBlock);
+        let invalid = VerifyError::Unproven(Fault::BadBlock);
         if entries.len() != feed.keys.len() {
             return Err(invalid);
         }
@@ -308,17 +308,18 @@ impl LightNode {
         receipt: Receipt,
         header: &Header,
         entries: &Entries,
-    ) -> Result<(), Lie> {
+    ) -> Result<(), VerifyError> {
         let (table, round, it) = (receipt.claim.table, receipt.claim.round, &self.subscriber);
         if it.table != Some(table) {
-            return Err(Lie::Unproven(Fault::Unsolicited));
+            return Err(VerifyError::Unproven(Fault::Unsolicited));
         }
         if !it.is_new(round) {
             return Ok(());
         }
-        let subject = Subject::Receipt { table, round, player: None };
-        let answer = LightAnswer { subject, trail: None, found: Found::Receipt(Box::new(receipt)) };
-        let Judged::Proven(proven) = self.follower.judge(&subject, Height(0), answer)? else {
+        let query = Query::Receipt { table, round, player: None };
+        let answer =
+            Response { subject: query, trail: None, found: Found::Receipt(Box::new(receipt)) };
+        let Verified::Proven(proven) = self.follower.verify(&query, Height(0), answer)? else {
             return Ok(());
         };
         let settlement = match &proven {
@@ -329,11 +330,11 @@ impl LightNode {
             Proven::Headers(_) | Proven::Entry(..) | Proven::Receipt(..) => Settlement::Confirmed,
         };
         match settlement {
-            Settlement::Confirmed => self.subscriber.report_receipt(subject, proven),
-            Settlement::Void => return Err(Lie::Unproven(Fault::BadBlock)),
+            Settlement::Confirmed => self.subscriber.report_receipt(query, proven),
+            Settlement::Void => return Err(VerifyError::Unproven(Fault::BadBlock)),
             Settlement::Unknown if self.internal.len() < ROUNDS => {
                 self.mesh.charge(self.now, link, Work::Requests, QUERY_COST);
-                self.request_once(subject);
+                self.request_once(query);
             }
             Settlement::Pending | Settlement::Unknown => {}
         }
@@ -346,11 +347,11 @@ impl LightNode {
             return;
         }
         (it.height, it.has_reported) = (header.height, true);
-        it.updates.retain(|(subject, _)| matches!(subject, Subject::Receipt { .. }));
+        it.updates.retain(|(query, _)| matches!(query, Query::Receipt { .. }));
         for key in it.keys.iter().copied().collect::<BTreeSet<_>>() {
             let proven = Proven::Entry(Box::new(*header), entries.remove(&key).flatten());
-            self.mutes.note(&Subject::Entry(key), &proven);
-            it.updates.push_back((Subject::Entry(key), proven));
+            self.mutes.note(&Query::Entry(key), &proven);
+            it.updates.push_back((Query::Entry(key), proven));
         }
     }
 }

@@ -3,11 +3,11 @@
 
 use alloc::vec::Vec;
 
-use crate::beacon::generation::{BadRecord, Untrue};
+use crate::beacon::generation::{InclusionError, RecordError};
 use crate::chain::game::GameRejection;
-use crate::chain::{BadChange, Invalid, RecordRefusal, Rejection};
-use crate::craps::{self, RulesRefusal};
-use crate::event::{Fault, Notice, Refusal, Suspicion};
+use crate::chain::{BlockError, ChangeError, RecordPoolError, Rejection};
+use crate::craps::{self, RulesError};
+use crate::event::{CommandError, Fault, Notice, Suspicion};
 use crate::hooks::Coverage;
 
 /// The names of all variants that nodes count, such as `Rejection::NoAccount`.
@@ -33,7 +33,7 @@ pub(in crate::node) fn count_notice(notice: &Notice, coverage: &Coverage) {
 }
 
 /// Counts why a key generation record of a neighbour was refused, if it was.
-pub(in crate::node) fn count_record(outcome: &Result<(), RecordRefusal>, coverage: &Coverage) {
+pub(in crate::node) fn count_record(outcome: &Result<(), RecordPoolError>, coverage: &Coverage) {
     outcome.as_ref().err().into_iter().for_each(|why| why.count(coverage));
 }
 
@@ -57,7 +57,7 @@ macro_rules! variants {
 }
 
 variants! {
-    "Invalid" = Invalid {
+    "Invalid" = BlockError {
         UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin, Untrue(why),
         BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why), WrongCommitments,
         EpochIsOver, NotOver, BadEnd, TooManySettlements,
@@ -74,7 +74,7 @@ variants! {
         NoRequest, AlreadyRequested, IsHost, MembersOnly, NotYourCard, BadCard, AlreadyValidator,
         NoChips, TooManyApplicants, NoApplication,
     }
-    "craps::Refusal" = craps::Refusal {
+    "craps::Refusal" = craps::TableError {
         Rules(0), EmptyBank, TooManyChips, TableFull, AlreadySeated, NotSeated, Rolling, WrongRound,
         PuckOn, PuckOff, NotOffered, HandUnderway, NoSevenBefore, OnlyTravels, NoFlatBet,
         NotAMultiple, OverOddsCap, UnderMinimum, OverMaximum, OverMaximumPayout,
@@ -83,17 +83,17 @@ variants! {
         ShooterHasTime, NothingToRoll, NotTheOwner, BetsUp, Removed, Closing, Paused, PauseUsedUp,
         TooMuchOff,
     }
-    "RulesRefusal" = RulesRefusal {
+    "RulesRefusal" = RulesError {
         PlayerEdge, Limit, Table, Vig, Odds, WindowBlocks, WindowMillis, ShooterMillis, Seats, Bets,
     }
-    "BadChange" = BadChange { NotThere, There, Card, Count, OldRules }
-    "Untrue" = Untrue { Malformed, Epoch, NotAMember, BadSignature, BadDeal }
-    "BadRecord" = BadRecord {
+    "BadChange" = ChangeError { NotThere, There, Card, Count, OldRules }
+    "Untrue" = RecordError { Malformed, Epoch, NotAMember, BadSignature, BadDeal }
+    "BadRecord" = InclusionError {
         NoGeneration, Early, Late, Excluded, Repeated, OtherDeals, NoSuchDeal, FalseComplaint,
         NoRoom,
     }
-    "RecordRefusal" = RecordRefusal { Known, Untrue(0), Bad(0), Occupied, Evidence }
-    "Refusal" = Refusal {
+    "RecordRefusal" = RecordPoolError { Known, Untrue(0), Bad(0), Occupied, Evidence }
+    "Refusal" = CommandError {
         Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk, TooManyLetters,
         ToOneself, NoRotation, NotAuthentic, Halted, Muted,
     }

@@ -25,10 +25,10 @@ fn table_openings_are_rate_limited() {
     for number in 0..5 {
         net.execute(0, opening(number));
     }
-    assert_eq!(net.submit(0, opening(5)), Err(Refusal::TooManyTables));
+    assert_eq!(net.submit(0, opening(5)), Err(CommandError::TooManyTables));
     net.run_for(Duration::from_secs(12));
     net.execute(0, opening(5));
-    assert_eq!(net.submit(0, opening(6)), Err(Refusal::TooManyTables));
+    assert_eq!(net.submit(0, opening(6)), Err(CommandError::TooManyTables));
     net.execute(1, opening(7));
 }
 

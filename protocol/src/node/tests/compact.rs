@@ -150,8 +150,8 @@ fn empty_or_inconsistent_proposals_are_not_shortened() {
 
     let mut header = proposal.block.header;
     header.commitments.transactions = Hash([7; 32]);
-    let untrue = sign(&net, leader, Block { header, ..proposal.block });
-    assert_eq!(shorten(plain(&untrue)), plain(&untrue));
+    let error = sign(&net, leader, Block { header, ..proposal.block });
+    assert_eq!(shorten(plain(&error)), plain(&error));
     net.run_for(Duration::from_millis(1));
 }
 
@@ -191,8 +191,8 @@ fn mismatched_body_does_not_penalise_the_relay() {
     let (leader, proposal) = proposal(&mut net);
     let mut header = proposal.block.header;
     header.body = Hash([7; 32]);
-    let lie = sign(&net, leader, Block { header, ..proposal.block });
-    let short = shorten(plain(&lie));
+    let forgery = sign(&net, leader, Block { header, ..proposal.block });
+    let short = shorten(plain(&forgery));
     assert!(matches!(Packet::decode(&short), Ok(Packet::Compact(_))));
     assert_eq!(expand(&net.node(leader).chain, &short), None, "though it has the transaction");
     // The relaying peer may have lacked the transaction, and so could not check the body.

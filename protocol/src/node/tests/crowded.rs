@@ -4,7 +4,7 @@ use super::*;
 use crate::chain::tests::{crowd, crowded_peer};
 use crate::chain::{PartId, StateKey};
 use crate::journal::Entry;
-use crate::light::Subject;
+use crate::light::Query;
 use crate::node::SnapshotConfig;
 use crate::node::common::packet::Packet;
 use crate::wire::limits;
@@ -47,10 +47,10 @@ fn a_bucket_of_120_000_accounts_is_restored_fetched_and_proved() {
     net.start_light(2, [7; 32]);
     for number in [0, 1, 100_000, 100_001, 239_999, 240_000] {
         let light = net.hosts[2].light.as_mut().unwrap();
-        let question = light.ask(net.now, Subject::Entry(key(number))).unwrap();
+        let request = light.ask(net.now, Query::Entry(key(number))).unwrap();
         net.perform_actions(2);
-        net.wait_until(MINUTE, |net| net.hosts[2].answers.contains_key(&question));
-        let answer = &net.hosts[2].answers[&question];
+        net.wait_until(MINUTE, |net| net.hosts[2].answers.contains_key(&request));
+        let answer = &net.hosts[2].answers[&request];
         let Ok(Proven::Entry(_, entry)) = answer else { panic!("{number}: {answer:?}") };
         assert_eq!(entry.is_some(), number % 2 == 1);
     }
@@ -86,10 +86,10 @@ fn requests_for_a_crowded_bucket_in_bulk_are_throttled() {
     net.crash(1);
     net.start(1);
     net.run_for(SECOND);
-    let question = crate::light::Question { above: Height(0), subject: Subject::Entry(key(0)) };
+    let request = crate::light::Request { above: Height(0), subject: Query::Entry(key(0)) };
     let link = net.hosts[1].links[&0];
     let node = net.hosts[1].node.as_mut().unwrap();
-    (0..600).for_each(|_| node.unicast(link, &Packet::AskLight(question)));
+    (0..600).for_each(|_| node.unicast(link, &Packet::AskLight(request)));
     // It ignores the answers, which a full node would take for unsolicited.
     while let Some(output) = net.hosts[1].node.as_mut().unwrap().mesh.poll() {
         if let crate::mesh::Output::Send { frame, .. } = output {

@@ -28,9 +28,14 @@ pub(super) fn upgrade(net: &mut Network) {
 }
 
 /// Upgrades from the original rules to rules 2.
-pub(super) fn upgrade_to_council(net: &mut Network) {
+pub(super) fn upgrade_to_rules_2(net: &mut Network) {
     for index in 0..4 {
-        net.hosts[index].node.as_mut().unwrap().upgrade_to(net.now, rules::COUNCIL).unwrap();
+        net.hosts[index]
+            .node
+            .as_mut()
+            .unwrap()
+            .upgrade_to(net.now, rules::RECONFIGURATION)
+            .unwrap();
         net.perform_actions(index);
     }
     await_epoch(net, 1);
@@ -65,7 +70,7 @@ pub(super) fn pass(net: &mut Network, present: &[usize], leave: &[usize], join: 
         match net.submit(*index, approve) {
             Ok(id) => net.wait_until(MINUTE, |net| net.done(*index, id).is_some()),
             // The change already has enough approvals.
-            Err(Refusal::Rejected(Rejection::NoSuchProposal)) => {}
+            Err(CommandError::Rejected(Rejection::NoSuchProposal)) => {}
             Err(refusal) => panic!("{refusal}"),
         }
     }
@@ -97,7 +102,7 @@ fn a_quorum_upgrades_the_rules_and_play_continues() {
     assert_eq!(net.node(4).state().rules(), rules::NEWEST);
     assert!(matches!(
         net.command(0, Command::Upgrade),
-        Err(Refusal::Rejected(Rejection::BadChange(_)))
+        Err(CommandError::Rejected(Rejection::BadChange(_)))
     ));
     keep_playing(&mut net);
     assert_one_state(&net);
@@ -207,7 +212,7 @@ fn operations_of_newer_rules_are_not_relayed_under_the_original_rules() {
     let mut net = playing(rules::FIRST, 0);
     let name = Text::new("anna").unwrap();
     let refused = net.submit(1, Operation::SetName { name: name.clone() });
-    assert_eq!(refused, Err(Refusal::Rejected(Rejection::OldRules)));
+    assert_eq!(refused, Err(CommandError::Rejected(Rejection::OldRules)));
     // Another node sends it directly.
     let Host { keypair, .. } = &net.hosts[1];
     let (sender, nonce, expires) = (net.address(1), crate::chain::Nonce(60), Height(500));
@@ -288,7 +293,7 @@ fn a_table_survives_the_replacement_of_all_validators() {
     for index in [0, 2, 3] {
         net.crash(index);
     }
-    let members: Vec<_> = net.node(4).state().council().unwrap().peers().collect();
+    let members: Vec<_> = net.node(4).state().reconfiguration().unwrap().peers().collect();
     assert_eq!(members.len(), 4);
     assert!((4..8).all(|index| members.contains(&net.peer(index))));
     keep_playing(&mut net);
@@ -463,7 +468,12 @@ fn write_what_later_epochs_leave() {
     net.execute(1, Operation::Sit { table: TABLE });
     net.pay(0, 2, 10);
     for index in 0..2 {
-        net.hosts[index].node.as_mut().unwrap().upgrade_to(net.now, rules::COUNCIL).unwrap();
+        net.hosts[index]
+            .node
+            .as_mut()
+            .unwrap()
+            .upgrade_to(net.now, rules::RECONFIGURATION)
+            .unwrap();
         net.perform_actions(index);
     }
     await_epoch(&mut net, 1);

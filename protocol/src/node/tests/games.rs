@@ -4,7 +4,7 @@ use super::epochs::{await_epoch, change, pass};
 use super::*;
 use crate::chain::StateKey;
 use crate::chain::game::{Claim, GameOperation, GameRejection, InvitationTerms};
-use crate::light::Subject;
+use crate::light::Query;
 
 /// One validator, two other full nodes and `lights` light nodes, which link only to the first two.
 fn network(version: u32, lights: usize) -> Network {
@@ -25,17 +25,19 @@ fn submit_light(net: &mut Network, index: usize, operation: Operation) -> Submis
     submission
 }
 
-fn prove(net: &mut Network, index: usize, key: StateKey) -> Result<Proven, NoProof> {
+fn prove(net: &mut Network, index: usize, key: StateKey) -> Result<Proven, QueryError> {
     let light = net.hosts[index].light.as_mut().unwrap();
-    let question = light.ask(net.now, Subject::Entry(key)).unwrap();
+    let request = light.ask(net.now, Query::Entry(key)).unwrap();
     net.perform_actions(index);
-    net.wait_until(MINUTE, |net| net.hosts[index].answers.contains_key(&question));
-    net.hosts[index].answers[&question].clone()
+    net.wait_until(MINUTE, |net| net.hosts[index].answers.contains_key(&request));
+    net.hosts[index].answers[&request].clone()
 }
 
 /// The result of a node's only transaction, once it is known.
 fn result(host: &Host) -> Option<Result<(), Rejection>> {
-    if let Some(Err(NotTaken::Refused(Refusal::Rejected(why)))) = host.submitted.values().next() {
+    if let Some(Err(SubmitError::Refused(CommandError::Rejected(why)))) =
+        host.submitted.values().next()
+    {
         return Some(Err(why.clone()));
     }
     host.notices.iter().find_map(|notice| match notice {
@@ -96,7 +98,7 @@ fn a_light_node_sends_nothing_of_later_rules() {
     let (host, player) = (net.peer(0), net.peer(3));
     let claim = Claim::sign(&Keypair::from_seed([250; 32]), net.genesis.network(), host, player);
     // Without the peers' responses, only the light node itself can refuse the claim.
-    net.hosts[3].light.as_mut().unwrap().outbox.ignores_reactions = true;
+    net.hosts[3].light.as_mut().unwrap().outbox.ignores_statuses = true;
     submit_light(&mut net, 3, claim.into());
     net.wait_until(MINUTE, |net| result(&net.hosts[3]).is_some());
     assert_eq!(result(&net.hosts[3]), Some(Err(Rejection::OldRules)));

@@ -13,7 +13,9 @@ use crate::consensus::{
 };
 use crate::event::Fault;
 use crate::identity::{Context, Epoch};
-use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Subject, Trail};
+use crate::light::{
+    Follower, Found, HeaderChain, Query, Response, Unavailable, Verified, VerifyError,
+};
 use crate::mesh::{Attempt, Rate};
 use crate::node::SnapshotConfig;
 use crate::node::common::packet::{Agreement, Packet};
@@ -25,7 +27,7 @@ const NEWCOMER: usize = 4;
 
 /// Four running validators in epoch 1, under rules 2, where the guards are only voting policy.
 fn upgraded() -> Network {
-    let mut net = Network::validators(4).players(1).rules(rules::COUNCIL).build();
+    let mut net = Network::validators(4).players(1).rules(rules::RECONFIGURATION).build();
     net.start_all(0..4);
     net.await_dice_key();
     net
@@ -132,7 +134,7 @@ struct Boundary {
     /// The state after the last ordinary block, to which the closing header commits too.
     state: State,
     /// Headers of epoch 0, as a node in that epoch serves them.
-    trail: Trail,
+    header_chain: HeaderChain,
 }
 
 /// Four validators that have played in epoch 0 and are in epoch 1. Only node 0 links to the
@@ -143,26 +145,33 @@ fn after_first_epoch() -> (Network, Boundary) {
     net.start_all(0..4);
     net.open_table();
     let state = net.node(0).state().clone();
-    let trail = net.node(0).sync.headers_above(Height(0)).unwrap();
+    let header_chain = net.node(0).sync.headers_above(Height(0)).unwrap();
     upgrade(&mut net);
     let end = net.node(0).state().ends().next().unwrap().clone();
     assert_eq!(end.block.header.commitments.state, state.root());
-    (net, Boundary { end, state, trail })
+    (net, Boundary { end, state, header_chain })
 }
 
-fn show_headers(follower: &mut Follower, trail: Trail) -> Result<Judged, Lie> {
-    let subject = Subject::Headers;
-    let answer = LightAnswer { subject, trail: Some(trail), found: Found::Headers };
-    follower.judge(&subject, Height(0), answer)
+fn show_headers(
+    follower: &mut Follower,
+    header_chain: HeaderChain,
+) -> Result<Verified, VerifyError> {
+    let query = Query::Headers;
+    let answer = Response { subject: query, trail: Some(header_chain), found: Found::Headers };
+    follower.verify(&query, Height(0), answer)
 }
 
 /// Shows the end of epoch 0 as an honest peer does, and asserts that the follower catches up.
 fn assert_catches_up(follower: &mut Follower, net: &Network) {
     let (node, key) = (net.node(0), StateKey::End(Epoch(0)));
     let (entry, proof) = node.state().prove(&key).unwrap();
-    let (subject, trail) = (Subject::Entry(key), node.sync.headers_above(Height(0)));
-    let answer = LightAnswer { subject, trail, found: Found::Entry(entry.clone().into(), proof) };
-    assert_eq!(follower.judge(&subject, Height(0), answer).err(), None);
+    let (query, header_chain) = (Query::Entry(key), node.sync.headers_above(Height(0)));
+    let answer = Response {
+        subject: query,
+        trail: header_chain,
+        found: Found::Entry(entry.clone().into(), proof),
+    };
+    assert_eq!(follower.verify(&query, Height(0), answer).err(), None);
     assert_eq!(follower.tip(), Some(node.header()));
 }
 
@@ -170,35 +179,38 @@ fn assert_catches_up(follower: &mut Follower, net: &Network) {
 fn a_closing_header_does_not_halt_a_light_node() {
     let (net, Boundary { end, .. }) = after_first_epoch();
     let headers = List::new(vec![end.block.header]).unwrap();
-    let trail = Trail { headers, finalization: end.finalization.unwrap() };
+    let header_chain = HeaderChain { headers, finalization: end.finalization.unwrap() };
     let mut follower = Follower::new(net.genesis.clone());
-    let verdict = show_headers(&mut follower, trail.clone());
+    let verdict = show_headers(&mut follower, header_chain.clone());
     assert_catches_up(&mut follower, &net);
-    assert_eq!(verdict, Err(Lie::Unproven(Fault::BadCertificate)));
+    assert_eq!(verdict, Err(VerifyError::Unproven(Fault::BadCertificate)));
 
     // An earlier release may have stored the header.
     let mut restarted = Follower::new(net.genesis.clone());
-    restarted.resume(&encode(&trail));
+    restarted.resume(&encode(&header_chain));
     assert_catches_up(&mut restarted, &net);
 }
 
 #[test]
 fn a_light_node_accepts_the_header_of_an_empty_opening() {
     let (net, Boundary { end, .. }) = after_first_epoch();
-    let trail = net.node(0).sync.headers_above(end.as_end().unwrap().height).unwrap();
+    let header_chain = net.node(0).sync.headers_above(end.as_end().unwrap().height).unwrap();
     let empty = end.block.header.commitments.transactions;
-    assert_eq!(trail.headers[0].commitments.transactions, empty);
+    assert_eq!(header_chain.headers[0].commitments.transactions, empty);
     let mut follower = Follower::new(net.genesis.clone());
     assert_catches_up(&mut follower, &net);
-    assert_eq!(follower.follow(&trail), Ok(()));
+    assert_eq!(follower.follow(&header_chain), Ok(()));
 }
 
 #[test]
 fn light_node_tolerates_a_peer_one_epoch_behind() {
-    let (net, Boundary { trail, .. }) = after_first_epoch();
+    let (net, Boundary { header_chain, .. }) = after_first_epoch();
     let mut follower = Follower::new(net.genesis.clone());
     assert_catches_up(&mut follower, &net);
-    assert_eq!(show_headers(&mut follower, trail), Ok(Judged::Nothing(Lack::Behind)));
+    assert_eq!(
+        show_headers(&mut follower, header_chain),
+        Ok(Verified::Nothing(Unavailable::Behind))
+    );
 }
 
 #[test]
@@ -347,7 +359,7 @@ fn a_displaced_removal_can_be_restored_after_its_target_proposes_again() {
         let approve_older = Operation::Approve { proposer: net.peer(3), change: older.hash() };
         let approve = Operation::Approve { proposer: net.peer(0), change: removal.hash() };
         let prepared = |net: &Network| {
-            net.node(0).state().council().unwrap().preparing.as_ref().map(|it| it.change)
+            net.node(0).state().reconfiguration().unwrap().preparing.as_ref().map(|it| it.change)
         };
         for (proposer, change, approval) in [(3, &older, &approve_older), (0, &removal, &approve)] {
             net.execute(proposer, Operation::Propose { change: change.clone().into() });
@@ -376,7 +388,7 @@ fn a_validator_cannot_cancel_its_removal_after_the_proposer_has_moved_on() {
     net.execute(2, approve.clone());
     submit_as_newcomer(&mut net, Nonce(2), approve);
     net.execute(1, Operation::Propose { change: change(&net, &[2], &[]).into() });
-    let refusal = Refusal::Rejected(Rejection::NoSuchProposal);
+    let refusal = CommandError::Rejected(Rejection::NoSuchProposal);
     assert_eq!(net.submit(3, approve_older), Err(refusal));
 }
 

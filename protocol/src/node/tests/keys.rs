@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::*;
 use crate::beacon::generation::{Attest, Deal, Record as Said, SignedRecord, Statement};
 use crate::block::ValidatorIndex;
-use crate::chain::{Offence, RecordRefusal};
+use crate::chain::{Offence, RecordPoolError};
 use crate::identity::Epoch;
 use crate::wire::List;
 
@@ -15,7 +15,9 @@ impl Network {
     fn generating_key(validators: usize, running: impl IntoIterator<Item = usize>) -> Self {
         let mut net = Self::validators(validators).build();
         net.start_all(running);
-        net.wait_until(MINUTE, |net| net.running().all(|node| node.state().council().is_some()));
+        net.wait_until(MINUTE, |net| {
+            net.running().all(|node| node.state().reconfiguration().is_some())
+        });
         net
     }
 
@@ -54,7 +56,7 @@ impl Network {
         Deal::make(&run, dealer, &keys, generation.threshold(), keypair)
     }
 
-    fn tell(&mut self, index: usize, signed: SignedRecord) -> Result<(), RecordRefusal> {
+    fn tell(&mut self, index: usize, signed: SignedRecord) -> Result<(), RecordPoolError> {
         self.hosts[index].node.as_mut().unwrap().chain.submit_record(signed)
     }
 
@@ -93,7 +95,7 @@ fn a_late_dealer_delays_only_the_dice() {
     assert_eq!(net.dice_state(0), "generating: 3 of 4 validators have dealt shares");
     let round = net.round();
     let refused = net.submit(1, Operation::Roll { table: TABLE, round });
-    assert_eq!(refused, Err(Refusal::Rejected(Rejection::NoDiceKey)));
+    assert_eq!(refused, Err(CommandError::Rejected(Rejection::NoDiceKey)));
 
     net.await_key(0, 3);
     net.roll(1);
@@ -189,13 +191,13 @@ fn conflicting_deals_and_false_complaints_produce_evidence() {
     let one = net.deal(3);
     let signed = net.signed_by(3, Statement::Deal(Box::new(one.clone())));
     assert_eq!(net.tell(0, signed.clone()), Ok(()));
-    assert_eq!(net.tell(0, signed.clone()), Err(RecordRefusal::Known));
+    assert_eq!(net.tell(0, signed.clone()), Err(RecordPoolError::Known));
     let mut sealed = one.sealed.to_vec();
     sealed.swap(0, 1);
     let other = Deal { sealed: List::new(sealed).unwrap(), ..one.clone() };
     let other = net.signed_by(3, Statement::Deal(Box::new(other)));
-    let offence = |refusal: Result<(), RecordRefusal>| match refusal {
-        Err(RecordRefusal::Evidence(evidence)) => (evidence.author.0, evidence.offence),
+    let offence = |refusal: Result<(), RecordPoolError>| match refusal {
+        Err(RecordPoolError::Evidence(evidence)) => (evidence.author.0, evidence.offence),
         other => panic!("{other:?}"),
     };
     assert_eq!(offence(net.tell(0, other.clone())), (3, Offence::TwoDeals));

@@ -6,7 +6,7 @@ use super::*;
 use crate::block::Milestone;
 use crate::chain::{Change, Nonce, SignedTransaction, Transaction};
 use crate::identity::Epoch;
-use crate::light::{Proven, Subject};
+use crate::light::{Proven, Query};
 use crate::receipt::{Asked, Receipt, Trust};
 use crate::wire::List;
 
@@ -61,13 +61,13 @@ impl Network {
     }
 
     /// Waits for the result of a submission.
-    fn answer(&mut self, submission: SubmissionId) -> Result<CommandId, NotTaken> {
+    fn answer(&mut self, submission: SubmissionId) -> Result<CommandId, SubmitError> {
         let answered = |net: &Self| net.hosts[LIGHT].submitted.contains_key(&submission);
         assert!(self.run_until(MINUTE, answered), "{submission:?} is answered");
         self.hosts[LIGHT].submitted[&submission].clone()
     }
 
-    pub(super) fn operate(&mut self, operation: Operation) -> Result<CommandId, NotTaken> {
+    pub(super) fn operate(&mut self, operation: Operation) -> Result<CommandId, SubmitError> {
         let submission = self.submit_light(Command::Operate(operation));
         self.answer(submission)
     }
@@ -158,7 +158,7 @@ fn refusal_is_reported_and_does_not_block() {
     let begins = net.now;
     let refused = net.operate(pay(&net, 501)).unwrap_err();
     let rejection = Rejection::InsufficientFunds { have: Chips(500), need: Chips(501) };
-    assert_eq!(refused, NotTaken::Refused(Refusal::Rejected(rejection)));
+    assert_eq!(refused, SubmitError::Refused(CommandError::Rejected(rejection)));
     let seat = Operation::Bet {
         table: TABLE,
         round: Round(1),
@@ -166,7 +166,7 @@ fn refusal_is_reported_and_does_not_block() {
         amount: Chips(5),
     };
     let rejection = Rejection::NoSuchTable { table: TABLE };
-    assert_eq!(net.operate(seat), Err(NotTaken::Refused(Refusal::Rejected(rejection))));
+    assert_eq!(net.operate(seat), Err(SubmitError::Refused(CommandError::Rejected(rejection))));
     assert!(net.now < begins + SECOND, "a refusal takes no longer than two messages");
     net.play(pay(&net, 500));
     assert_eq!(net.chips(LIGHT), 0);
@@ -178,10 +178,10 @@ fn submission_needs_an_account_and_a_peer() {
     net.start_all(0..4);
     net.open_table();
     net.start_light(LIGHT, [7; 32]);
-    let refused = NotTaken::Refused(Refusal::Rejected(Rejection::NoAccount));
+    let refused = SubmitError::Refused(CommandError::Rejected(Rejection::NoAccount));
     assert_eq!(net.operate(pay(&net, 1)), Err(refused));
     (0..4).for_each(|index| net.crash(index));
-    let alone = NotTaken::Unproven(NoProof::NoNeighbour);
+    let alone = SubmitError::Unproven(QueryError::NoNeighbour);
     assert_eq!(net.operate(Operation::Sit { table: TABLE }), Err(alone));
 }
 
@@ -216,7 +216,7 @@ fn a_table_that_an_earlier_process_opened_is_not_reported() {
 fn lost_responses_do_not_make_a_replaced_transaction_done() {
     let mut net = Network::with_light(500);
     let id = net.operate(pay(&net, 400)).unwrap();
-    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = true;
+    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_statuses = true;
     let rival = net.withdrawal();
     let next = Nonce(rival.read().unwrap().nonce.0 + 1);
     net.submit_elsewhere(rival);
@@ -306,9 +306,9 @@ fn a_new_peer_is_sent_the_transactions_in_flight() {
 #[test]
 fn light_node_works_without_submission_responses() {
     let mut net = Network::with_light(500);
-    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = true;
+    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_statuses = true;
     net.play(pay(&net, 100));
-    assert_eq!(net.operate(pay(&net, 401)), Err(NotTaken::Silence));
+    assert_eq!(net.operate(pay(&net, 401)), Err(SubmitError::Silence));
     let submissions = [(); 3].map(|()| net.submit_light(Command::Operate(pay(&net, 100))));
     for submission in submissions {
         let id = net.answer(submission).unwrap();
@@ -359,7 +359,7 @@ fn a_payment_is_done_before_a_restarted_full_node_has_its_block() {
 /// Takes the steps, and compares the light node's reports with its balance on the chain.
 fn check_payments(steps: Vec<Step>, are_old: bool) {
     let mut net = Network::with_light(1000);
-    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
+    net.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_statuses = are_old;
     let mut submissions = Vec::new();
     for step in steps {
         match step {
@@ -486,12 +486,12 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
     net.crash(LIGHT);
     net.start_light(LIGHT, [8; 32]);
     end(&mut net, 2);
-    let subject = Subject::Receipt { table: TABLE, round, player: None };
+    let query = Query::Receipt { table: TABLE, round, player: None };
     let light = net.hosts[LIGHT].light.as_mut().unwrap();
-    let question = light.ask(net.now, subject).unwrap();
+    let request = light.ask(net.now, query).unwrap();
     net.perform_actions(LIGHT);
-    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&question));
-    let receipt = match &net.hosts[LIGHT].answers[&question] {
+    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&request));
+    let receipt = match &net.hosts[LIGHT].answers[&request] {
         Ok(Proven::Receipt(receipt, _)) => receipt.clone(),
         other => panic!("{other:?}"),
     };
@@ -518,10 +518,10 @@ fn query_waits_for_an_unknown_epoch() {
     net.start_light(LIGHT, [8; 32]);
     let light = net.hosts[LIGHT].light.as_mut().unwrap();
     assert_eq!(light.follower().epoch(), Epoch(0));
-    let question = light.ask(net.now, Subject::Entry(crate::chain::StateKey::Meta)).unwrap();
+    let request = light.ask(net.now, Query::Entry(crate::chain::StateKey::Meta)).unwrap();
     net.perform_actions(LIGHT);
-    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&question));
-    let answer = &net.hosts[LIGHT].answers[&question];
+    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&request));
+    let answer = &net.hosts[LIGHT].answers[&request];
     let Ok(Proven::Entry(header, Some(_))) = answer else { panic!("{answer:?}") };
     assert_eq!(header.epoch, Epoch(1));
 }

@@ -18,7 +18,7 @@ use crate::consensus::{
 use crate::identity::{Epoch, Signature};
 use crate::journal::Entry;
 use crate::keyring::{self, Endorsed};
-use crate::light::{Found, LightAnswer, Subject, TRAIL, Trail};
+use crate::light::{Found, HeaderChain, MAX_HEADERS, Query, Response};
 use crate::mesh::PAYLOAD_BYTES;
 use crate::node::common::packet::{Agreement, PACKET_BYTES, Packet, RELAYED_BYTES};
 use crate::node::full::privacy::page_of_ends;
@@ -121,11 +121,13 @@ fn the_largest_records_are_read_back_also_by_earlier_releases() {
 
 #[test]
 fn the_largest_packets_are_read_back_and_fit_through_a_relay() {
-    let trail =
-        Trail { headers: List::new(vec![header(); TRAIL]).unwrap(), finalization: finalization() };
+    let header_chain = HeaderChain {
+        headers: List::new(vec![header(); MAX_HEADERS]).unwrap(),
+        finalization: finalization(),
+    };
     let light = |found| {
-        let subject = Subject::Entry(StateKey::Account(cast(HASH)));
-        Packet::Light(LightAnswer { subject, trail: Some(trail.clone()), found })
+        let query = Query::Entry(StateKey::Account(cast(HASH)));
+        Packet::Light(Response { subject: query, trail: Some(header_chain.clone()), found })
     };
     let blocks = Message::Decided(cast(vec![decided(BODY_BYTES)]));
     let ends = page_of_ends([end(), end()].iter(), &Default::default());
@@ -150,7 +152,7 @@ fn the_largest_packets_are_read_back_and_fit_through_a_relay() {
 
 #[test]
 fn the_receipt_for_the_fullest_table_can_be_read() {
-    let headers = vec![header(); crate::receipt::TRAIL + 1];
+    let headers = vec![header(); crate::receipt::MAX_HEADERS + 1];
     let proofs = encode(&(headers, finalization(), vec![proof(); 3])).len();
     // Each validator has a key, a part of the dice key and a share of the coin.
     let bytes = table_bytes() + proofs + VALIDATORS * (32 + 32 + 99) + 4096;

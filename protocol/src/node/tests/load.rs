@@ -5,7 +5,7 @@ use super::guards::faults_seen_by;
 use super::*;
 use crate::chain::{Nonce, SignedTransaction, Transaction};
 use crate::craps::Phase;
-use crate::light::{Objection, Question, Reaction, Reason, Subject};
+use crate::light::{Query, Reason, RejectReason, Request, SubmitStatus};
 use crate::mesh::Attempt;
 use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::Packet;
@@ -199,7 +199,7 @@ fn congestion_refuses_only_clients_that_have_their_share_pending() {
         net.hosts[1].node.as_mut().unwrap().submit(net.now, command).err()
     };
     let refusals: Vec<_> = (1..=4).map(|nonce| submit(&mut net, nonce)).collect();
-    assert_eq!(refusals, [None, None, None, Some(Refusal::MempoolFull)]);
+    assert_eq!(refusals, [None, None, None, Some(CommandError::MempoolFull)]);
     for _ in 0..10 {
         net.submit(1, pay(&net, 1)).expect("its own account is limited by its nonces alone");
     }
@@ -212,7 +212,7 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let (client, flooders) = keys.split_first().unwrap();
     (2..4).for_each(|index| net.crash(index));
     net.flood(flooders, 1);
-    net.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
     let share = CONGESTED_SHARE as u64;
     let signed: Vec<_> = (1..=share + 3).map(|it| net.sign(client, it, pay(&net, 1))).collect();
     let is_taken = |net: &mut Network, index: usize| {
@@ -237,7 +237,7 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let node = net.hosts[0].node.as_mut().unwrap();
     signed[..3]
         .iter()
-        .for_each(|it| node.report_dropped_to_clients(&it.id(), &Objection::MempoolFull));
+        .for_each(|it| node.report_dropped_to_clients(&it.id(), &RejectReason::MempoolFull));
     assert_eq!([4, 3, 5, 4].map(|index| is_taken(&mut net, index)), [false, true, false, true]);
 }
 
@@ -249,8 +249,8 @@ fn a_light_node_submits_an_evicted_transaction_again() {
     net.run_for(SECOND);
     for index in 0..2 {
         let link = net.hosts[index].links[&OUTSIDER];
-        let reaction = Reaction::Refused(Reason::of(&Objection::Rejected(Rejection::NoRoom)));
-        net.node_mut(index).unicast(link, &Packet::Reaction { id, reaction });
+        let status = SubmitStatus::Refused(Reason::of(&RejectReason::Rejected(Rejection::NoRoom)));
+        net.node_mut(index).unicast(link, &Packet::Reaction { id, reaction: status });
         net.deliver(index, Event::Tick);
     }
     net.run_for(SECOND / 10);

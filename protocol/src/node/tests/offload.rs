@@ -6,7 +6,7 @@ use super::*;
 use crate::chain::SignedTransaction;
 use crate::event::Fault;
 use crate::identity::KeyCache;
-use crate::light::{Objection, Question, Subject};
+use crate::light::{Query, RejectReason, Request};
 use crate::mesh::Attempt;
 use crate::node::common::packet::Packet;
 use crate::node::{Job, SnapshotConfig};
@@ -161,8 +161,8 @@ fn the_checks_of_a_closed_link_are_cancelled() {
 fn parked_submissions_count_against_the_limit_of_their_client() {
     let mut net = network();
     net.any_may_close = true;
-    let subject = Subject::Headers;
-    net.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    let query = Query::Headers;
+    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: query }));
     for signed in [net.transfers(1, 40), net.transfers(2, 40)].concat() {
         net.as_client(&Packet::Transaction(signed));
     }
@@ -177,8 +177,8 @@ fn parked_submissions_count_against_the_limit_of_their_client() {
 #[test]
 fn a_parked_submission_takes_the_room_of_a_throttled_client() {
     let mut net = network();
-    let subject = Subject::Headers;
-    net.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    let query = Query::Headers;
+    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: query }));
     let pending = net.transfers(1, 64);
     pending.iter().for_each(|signed| net.as_client(&Packet::Transaction(signed.clone())));
     let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
@@ -189,7 +189,7 @@ fn a_parked_submission_takes_the_room_of_a_throttled_client() {
     (0..20).for_each(|_| net.as_client(&next));
     assert!(net.node_mut(0).should_hold_frames(link), "it ignores refusals");
 
-    net.node_mut(0).report_dropped_to_clients(&pending[63].id(), &Objection::MempoolFull);
+    net.node_mut(0).report_dropped_to_clients(&pending[63].id(), &RejectReason::MempoolFull);
     assert!(!net.node_mut(0).should_hold_frames(link));
     net.as_client(&next);
     assert_eq!(net.node(0).chain.unfinished_checks(), 1);
@@ -201,7 +201,7 @@ fn a_throttled_client_leaves_room_for_other_validators() {
     let mut net = Network::validators(4).players(1).start();
     let keys = net.accounts(6, 500);
     net.node_mut(0).enable_offloading();
-    net.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
     let signed: Vec<_> = (1..=65).map(|nonce| net.sign(&keys[0], nonce, pay(&net, 1))).collect();
     signed[..64].iter().for_each(|it| net.as_client(&Packet::Transaction(it.clone())));
     let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
@@ -209,7 +209,7 @@ fn a_throttled_client_leaves_room_for_other_validators() {
         net.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
     }
     (0..20).for_each(|_| net.as_client(&Packet::Transaction(signed[64].clone())));
-    net.node_mut(0).report_dropped_to_clients(&signed[63].id(), &Objection::MempoolFull);
+    net.node_mut(0).report_dropped_to_clients(&signed[63].id(), &RejectReason::MempoolFull);
 
     // 64 pending transactions and four times 240 unchecked ones make 1,024.
     for (key, nonce) in keys[1..].iter().flat_map(|key| (1..=48).map(move |nonce| (key, nonce))) {
@@ -229,7 +229,7 @@ fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransactio
     (2..4).for_each(|index| net.crash(index));
     net.flood(&keys[2..], 1);
     net.node_mut(0).enable_offloading();
-    net.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
     let sign = |nonce| {
         let mut bytes = encode(&net.sign(&keys[0], nonce, pay(&net, 1)));
         *bytes.last_mut().unwrap() ^= u8::from(forges_fifth && nonce == 5);

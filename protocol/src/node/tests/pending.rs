@@ -64,7 +64,7 @@ fn transfer(
     to: usize,
     amount: Chips,
     expires: Height,
-) -> Result<CommandId, Refusal> {
+) -> Result<CommandId, CommandError> {
     let operation = Operation::Transfer { to: net.address(to), amount };
     let transaction = Transaction { sender: net.address(0), nonce, expires, operation };
     let signed = transaction.sign(&net.hosts[0].keypair, net.genesis.network());
@@ -78,7 +78,7 @@ fn a_withdrawal_is_neither_made_nor_replaced_by_a_transaction_that_expires_soone
     let mut pay = |nonce, to, chips, expires| {
         transfer(&mut net, Nonce(nonce), to, Chips(chips), Height(expires)).map(|_| ())
     };
-    let used = Err(Refusal::Rejected(Rejection::NonceUsed { next: Nonce(4) }));
+    let used = Err(CommandError::Rejected(Rejection::NonceUsed { next: Nonce(4) }));
     assert_eq!(pay(3, 1, 1, 1_000), Ok(()));
     assert_eq!(pay(3, 0, 10_000, 999), used);
     assert_eq!(pay(3, 0, 10_000, 1_000), Ok(()));

@@ -9,7 +9,7 @@ use super::*;
 use crate::chain::{Nonce, Transaction};
 use crate::event::Fault;
 use crate::identity::{Epoch, PeerId};
-use crate::keyring::{NetworkKey, NoRotation};
+use crate::keyring::{NetworkKey, RotationError};
 use crate::mesh::{self, Attempt, Lane, Rate};
 use crate::node::SnapshotConfig;
 use crate::node::common::mesh_io::{Delivery, FromPeer};
@@ -30,7 +30,7 @@ impl Network {
         net
     }
 
-    fn rotate(&mut self, index: usize, without: &[usize]) -> Result<CommandId, Refusal> {
+    fn rotate(&mut self, index: usize, without: &[usize]) -> Result<CommandId, CommandError> {
         let without = without.iter().map(|it| self.peer(*it)).collect();
         self.command(index, Command::Rotate { without, with: vec![] })
     }
@@ -131,8 +131,11 @@ fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
     let mut net = Network::private(|_, _| true);
     net.start_all(0..6);
     net.pay_players();
-    assert_eq!(net.rotate(4, &[5]), Err(Refusal::NoRotation(NoRotation::NotAValidator)));
-    assert_eq!(net.rotate(0, &[1]), Err(Refusal::NoRotation(NoRotation::LeavesOutValidator)));
+    assert_eq!(net.rotate(4, &[5]), Err(CommandError::NoRotation(RotationError::NotAValidator)));
+    assert_eq!(
+        net.rotate(0, &[1]),
+        Err(CommandError::NoRotation(RotationError::LeavesOutValidator))
+    );
     let id = net.rotate(0, &[5]).unwrap();
     net.run_for(SECOND);
     assert_eq!(net.versions(), [0; 6], "one alone changes nothing");
@@ -147,7 +150,7 @@ fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
     assert_eq!(net.versions(), [1, 1, 1, 1, 1, 0]);
     assert!(net.hosts[5].notices.contains(&Notice::LeftOut));
     let unknown = net.command(2, Command::Endorse { rotation: id });
-    assert_eq!(unknown, Err(Refusal::NoRotation(NoRotation::Unknown)));
+    assert_eq!(unknown, Err(CommandError::NoRotation(RotationError::Unknown)));
 
     // Members continue; the excluded node receives nothing.
     let height = net.node(5).status().height;
@@ -205,7 +208,7 @@ fn a_single_validator_rotates_the_key_immediately() {
     net.run_for(SECOND);
     assert_eq!((net.version(0), net.version(1)), (1, 1));
     let refusal = Network::validators(1).start().rotate(0, &[]);
-    assert_eq!(refusal, Err(Refusal::NoRotation(NoRotation::NotPrivate)));
+    assert_eq!(refusal, Err(CommandError::NoRotation(RotationError::NotPrivate)));
 }
 
 #[test]

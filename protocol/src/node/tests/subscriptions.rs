@@ -4,7 +4,7 @@ use super::light::LIGHT;
 use super::*;
 use crate::chain::{StateEntry, StateKey};
 use crate::event::Fault;
-use crate::light::{EntryProof, Push, PushMessage, Subject, Subscription};
+use crate::light::{EntryProof, Push, PushMessage, Query, Subscription};
 use crate::mesh::Lane;
 use crate::wire::List;
 
@@ -47,7 +47,7 @@ impl Network {
         let (mut rolls, mut entries) = (Vec::new(), 0);
         while let Some(update) = self.client().poll_update() {
             match update {
-                (Subject::Entry(key), Proven::Entry(_, entry)) => {
+                (Query::Entry(key), Proven::Entry(_, entry)) => {
                     assert_eq!(entry.as_deref(), self.node(0).state().entry(&key));
                     entries += 1;
                 }
@@ -156,9 +156,9 @@ fn invalid_and_unsolicited_pushes_are_faults_and_report_nothing() {
                 )
             })
             .unzip();
-        let trail = node.sync.headers_above(node.header().height).unwrap();
+        let header_chain = node.sync.headers_above(node.header().height).unwrap();
         let (entries, receipts) = (List::new(entries).unwrap(), List::new(vec![]).unwrap());
-        let mut push = Push { id: 1, sequence: 1, trail, entries, receipts };
+        let mut push = Push { id: 1, sequence: 1, trail: header_chain, entries, receipts };
         forge(&mut push, same);
         // It overtakes the honest push of the transfer.
         node.send(link, Lane::Sync, true, PushMessage::Push(push.into()).encode());

@@ -67,7 +67,7 @@ fn a_guest_cannot_take_the_last_table_slots() {
     occupy(&mut net, UNRESERVED);
     net.start(FRIEND);
     net.assert_equal_states();
-    assert_eq!(net.submit(GUEST, open(1)), Err(Refusal::Rejected(Rejection::TooManyTables)));
+    assert_eq!(net.submit(GUEST, open(1)), Err(CommandError::Rejected(Rejection::TooManyTables)));
     // A modified node gossips the transaction anyway.
     net.node_mut(GUEST).chain.set_policies(false);
     net.submit(GUEST, open(1)).unwrap();

@@ -6,7 +6,7 @@ use super::*;
 use crate::chain::{Change, StateKey, TableAction, rules};
 use crate::chat::{Chat, Room, Words};
 use crate::identity::{Context, Epoch};
-use crate::light::Subject;
+use crate::light::Query;
 use crate::mesh::Attempt;
 use crate::node::common::packet::Packet;
 use crate::receipt::{Asked, Trust};
@@ -14,7 +14,12 @@ use crate::receipt::{Asked, Trust};
 /// Upgrades a network of this many validators to rules 2, and from there to rules 3.
 fn host_tables(net: &mut Network, validators: usize) {
     for index in 0..validators {
-        net.hosts[index].node.as_mut().unwrap().upgrade_to(net.now, rules::COUNCIL).unwrap();
+        net.hosts[index]
+            .node
+            .as_mut()
+            .unwrap()
+            .upgrade_to(net.now, rules::RECONFIGURATION)
+            .unwrap();
         net.perform_actions(index);
     }
     await_epoch(net, 1);
@@ -75,16 +80,16 @@ fn muted_player_cannot_chat_until_unmuted() {
     for player in players {
         manage(&mut net, TableAction::Mute { player, muted: true });
     }
-    assert_eq!(net.say(1, room, "full"), Err(Refusal::Muted));
+    assert_eq!(net.say(1, room, "full"), Err(CommandError::Muted));
     // The light node has not seen the table yet, so its peers drop the line.
     assert_eq!(say_light(&mut net), None);
     assert_eq!((net.lines_seen(0), net.lines_seen(LIGHT).len()), (vec![], 1));
 
     let light = net.hosts[LIGHT].light.as_mut().unwrap();
-    light.ask(net.now, Subject::Entry(StateKey::Table(TABLE))).unwrap();
+    light.ask(net.now, Query::Entry(StateKey::Table(TABLE))).unwrap();
     net.perform_actions(LIGHT);
     net.run_for(SECOND);
-    assert_eq!(say_light(&mut net), Some(Refusal::Muted));
+    assert_eq!(say_light(&mut net), Some(CommandError::Muted));
 
     manage(&mut net, TableAction::Mute { player: players[0], muted: false });
     net.say(1, room, "full").unwrap();

@@ -15,7 +15,7 @@ impl Network {
         index: usize,
         room: Room,
         words: &str,
-    ) -> Result<CommandId, Refusal> {
+    ) -> Result<CommandId, CommandError> {
         self.command(index, Command::Say { room, words: Words::new(words).unwrap() })
     }
 
@@ -54,17 +54,17 @@ fn direct_messages_cross_several_hops_without_notifying_the_forwarders() {
         assert_eq!(net.lines_seen(middle), []);
         assert_eq!(net.shows(middle, Room::Peer(first)) + net.shows(middle, Room::Peer(last)), 0);
     }
-    assert_eq!(net.say(0, Room::Peer(first), "me"), Err(Refusal::ToOneself));
+    assert_eq!(net.say(0, Room::Peer(first), "me"), Err(CommandError::ToOneself));
 }
 
 #[test]
 fn only_seated_players_and_the_owner_can_post_at_a_table() {
     let mut net = Network::validators(4).players(1).links(in_a_line).start();
     let room = Room::Table(TABLE);
-    assert_eq!(net.say(3, room, "no table yet"), Err(Refusal::NotAtTable));
+    assert_eq!(net.say(3, room, "no table yet"), Err(CommandError::NotAtTable));
     let name = Text::new("table").unwrap();
     net.execute(0, Operation::OpenTable { name, rules: quick_rules(), bank: Chips(1_000) });
-    assert_eq!(net.say(3, room, "not seated"), Err(Refusal::NotAtTable));
+    assert_eq!(net.say(3, room, "not seated"), Err(CommandError::NotAtTable));
     net.execute(3, Operation::Sit { table: TABLE });
     net.say(3, room, "hard eight!").unwrap();
     net.run_for(SECOND);
@@ -78,8 +78,8 @@ fn only_seated_players_and_the_owner_can_post_at_a_table() {
     for _ in 0..8 {
         net.say(3, room, "more").unwrap();
     }
-    assert_eq!(net.say(3, room, "too much"), Err(Refusal::TooMuchTalk));
-    assert_eq!(net.say(3, Room::Peer(net.peer(0)), "too"), Err(Refusal::TooMuchTalk));
+    assert_eq!(net.say(3, room, "too much"), Err(CommandError::TooMuchTalk));
+    assert_eq!(net.say(3, Room::Peer(net.peer(0)), "too"), Err(CommandError::TooMuchTalk));
 }
 
 #[test]

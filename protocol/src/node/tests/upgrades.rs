@@ -1,6 +1,6 @@
 //! The rules with which networks start, and upgrades to the newest ones.
 
-use super::epochs::{await_epoch, change, keep_playing, upgrade_to_council};
+use super::epochs::{await_epoch, change, keep_playing, upgrade_to_rules_2};
 use super::*;
 use crate::chain::{Change, rules};
 use crate::identity::Epoch;
@@ -35,7 +35,7 @@ pub(super) fn greet(net: &mut Network, index: usize, rules: u32) {
 
 #[test]
 fn new_network_starts_with_the_chosen_rules() {
-    for (rules, epoch) in [(rules::FIRST, 0), (rules::COUNCIL, 1), (rules::HOSTED, 1)] {
+    for (rules, epoch) in [(rules::FIRST, 0), (rules::RECONFIGURATION, 1), (rules::HOSTED, 1)] {
         let mut net = begin([rules; 4]);
         await_epoch(&mut net, epoch);
         assert_rules(&net, rules, epoch);
@@ -48,7 +48,7 @@ fn new_network_falls_back_to_rules_2() {
     for wanted in [[3, 3, 2, 2], [2, 3, 3, 2], [2, 2, 3, 3]] {
         let mut net = begin(wanted);
         await_epoch(&mut net, 1);
-        assert_rules(&net, rules::COUNCIL, 1);
+        assert_rules(&net, rules::RECONFIGURATION, 1);
         net.open_table_with_pass_bet(100);
         net.roll(1);
     }
@@ -56,7 +56,7 @@ fn new_network_falls_back_to_rules_2() {
 
 #[test]
 fn the_newest_rules_wait_for_an_outdated_validator() {
-    for supported in [rules::COUNCIL, rules::HOSTED] {
+    for supported in [rules::RECONFIGURATION, rules::HOSTED] {
         let mut net = Network::validators(4).rules(rules::FIRST).start();
         net.run_for(SECOND);
         greet(&mut net, 3, supported);
@@ -78,10 +78,10 @@ fn quorum_upgrades_from_rules_2_in_any_order() {
     for pause in [Duration::from_secs(5), Duration::ZERO] {
         let mut net = Network::validators(4).players(1).rules(rules::FIRST).start();
         net.open_table_with_pass_bet(100);
-        upgrade_to_council(&mut net);
+        upgrade_to_rules_2(&mut net);
         for index in 0..3 {
             assert!(net.node(0).state().next_generation().is_none());
-            assert_rules(&net, rules::COUNCIL, 1);
+            assert_rules(&net, rules::RECONFIGURATION, 1);
             net.command(index, Command::Upgrade).unwrap();
             net.run_for(pause);
         }

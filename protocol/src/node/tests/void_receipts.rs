@@ -7,7 +7,7 @@ use super::light::LIGHT;
 use super::*;
 use crate::chain::StateKey;
 use crate::event::Fault;
-use crate::light::{EntryProof, Found, Lack, LightAnswer, Push, PushMessage, Subject};
+use crate::light::{EntryProof, Found, Push, PushMessage, Query, Response, Unavailable};
 use crate::mesh::Lane;
 use crate::node::Packet;
 use crate::receipt::{Asked, REDRAW_CAVEAT, Receipt, Trust};
@@ -15,7 +15,7 @@ use crate::wire::List;
 
 /// The light node's first peer, which sends the void receipt.
 const LIAR: usize = 0;
-const SUBJECT: Subject = Subject::Receipt { table: TABLE, round: Round(1), player: None };
+const QUERY: Query = Query::Receipt { table: TABLE, round: Round(1), player: None };
 
 /// A network with a stranded roll, and the receipt that its dealer can compute.
 fn with_void_receipt() -> (Network, Receipt) {
@@ -48,23 +48,23 @@ fn start_light(net: &mut Network) {
 }
 
 /// Sends the light node a message, which overtakes the liar's honest one.
-fn lie(net: &mut Network, message: Bytes) {
+fn forgery(net: &mut Network, message: Bytes) {
     let link = net.hosts[LIAR].links[&LIGHT];
     net.node_mut(LIAR).send(link, Lane::Sync, true, message);
     net.deliver(LIAR, Event::Tick);
 }
 
 /// Returns the dice that the light node accepts if its first peer responds with `void`.
-fn query(net: &mut Network, void: &Receipt) -> Result<Dice, NoProof> {
+fn query(net: &mut Network, void: &Receipt) -> Result<Dice, QueryError> {
     start_light(net);
     net.connect(LIGHT, 1);
     net.run_for(SECOND);
-    let question = net.hosts[LIGHT].light.as_mut().unwrap().ask(net.now, SUBJECT).unwrap();
+    let request = net.hosts[LIGHT].light.as_mut().unwrap().ask(net.now, QUERY).unwrap();
     net.perform_actions(LIGHT);
     let found = Found::Receipt(void.clone().into());
-    lie(net, Packet::Light(LightAnswer { subject: SUBJECT, trail: None, found }).encode());
-    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&question));
-    let answer = net.hosts[LIGHT].answers.remove(&question).unwrap();
+    forgery(net, Packet::Light(Response { subject: QUERY, trail: None, found }).encode());
+    net.wait_until(MINUTE, |net| net.hosts[LIGHT].answers.contains_key(&request));
+    let answer = net.hosts[LIGHT].answers.remove(&request).unwrap();
     net.crash(LIGHT);
     net.run_for(SECOND);
     answer.map(|proven| dice_of(&proven).unwrap())
@@ -90,7 +90,7 @@ fn push(net: &mut Network, void: &Receipt, keys: &[StateKey]) -> Vec<Dice> {
         entries: List::new(entries.collect()).unwrap(),
         receipts: List::new(vec![void.clone()]).unwrap(),
     };
-    lie(net, PushMessage::Push(push.into()).encode());
+    forgery(net, PushMessage::Push(push.into()).encode());
     net.run_for(SECOND / 2);
     let light = net.hosts[LIGHT].light.as_mut().unwrap();
     let updates = core::iter::from_fn(|| light.poll_update());
@@ -108,7 +108,7 @@ fn dice_of(proven: &Proven) -> Option<Dice> {
 #[test]
 fn light_nodes_reject_the_void_receipt_of_a_redrawn_roll() {
     let (mut net, void) = with_void_receipt();
-    assert_eq!(query(&mut net, &void), Err(NoProof::Lack(Lack::Unsettled)));
+    assert_eq!(query(&mut net, &void), Err(QueryError::Lack(Unavailable::Unsettled)));
     let paid = redraw(&mut net, &void);
     assert_eq!(faults_seen_by(&net, LIGHT), []);
     assert_eq!(query(&mut net, &void), Ok(paid));

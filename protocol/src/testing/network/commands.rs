@@ -6,7 +6,7 @@ use super::Network;
 use crate::block::Height;
 use crate::chain::{Operation, State};
 use crate::craps::{Chips, Dice, Round, Table};
-use crate::event::{Command, CommandId, Notice, Refusal};
+use crate::event::{Command, CommandError, CommandId, Notice};
 use crate::identity::{Address, PeerId};
 use crate::node::{LightNode, Node};
 use crate::testing::{MINUTE, TABLE, quick_rules};
@@ -62,7 +62,7 @@ impl Network {
     }
 
     /// Submits a command to a full node.
-    pub fn command(&mut self, index: usize, command: Command) -> Result<CommandId, Refusal> {
+    pub fn command(&mut self, index: usize, command: Command) -> Result<CommandId, CommandError> {
         let now = self.now;
         let outcome = self.node_mut(index).submit(now, command);
         self.perform_actions(index);
@@ -70,7 +70,11 @@ impl Network {
     }
 
     /// Submits an operation to a full node.
-    pub fn submit(&mut self, index: usize, operation: Operation) -> Result<CommandId, Refusal> {
+    pub fn submit(
+        &mut self,
+        index: usize,
+        operation: Operation,
+    ) -> Result<CommandId, CommandError> {
         self.command(index, Command::Operate(operation))
     }
 

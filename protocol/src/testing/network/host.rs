@@ -9,7 +9,8 @@ use crate::journal::Beginnings;
 use crate::keyring::StoredKeys;
 use crate::light::Proven;
 use crate::node::{
-    LightNode, LightOutput, NoProof, Node, NotTaken, Past, QuestionId, Relay, SubmissionId,
+    JournalState, LightNode, LightOutput, Node, QueryError, Relay, RequestId, SubmissionId,
+    SubmitError,
 };
 use crate::time::Time;
 
@@ -31,12 +32,12 @@ pub struct Host {
     pub(crate) relay: Option<Relay>,
     pub(crate) light: Option<LightNode>,
     /// The results of a light node's submissions.
-    pub(crate) submitted: BTreeMap<SubmissionId, Result<CommandId, NotTaken>>,
+    pub(crate) submitted: BTreeMap<SubmissionId, Result<CommandId, SubmitError>>,
     /// The results of a light node's queries.
-    pub(crate) answers: BTreeMap<QuestionId, Result<Proven, NoProof>>,
+    pub(crate) answers: BTreeMap<RequestId, Result<Proven, QueryError>>,
     /// The number of records that survive a crash.
     pub(crate) durable: usize,
-    pub(crate) past: Past,
+    pub(crate) journal_state: JournalState,
     /// The open link to each other host.
     pub(crate) links: BTreeMap<usize, LinkId>,
 }
@@ -57,7 +58,7 @@ impl Host {
             submitted: BTreeMap::new(),
             answers: BTreeMap::new(),
             durable: 0,
-            past: Past::Known,
+            journal_state: JournalState::Known,
             links: BTreeMap::new(),
         }
     }
@@ -107,8 +108,8 @@ impl Host {
                     let earlier = self.submitted.insert(submission, answer);
                     assert_eq!(earlier, None, "{submission:?} is answered once");
                 }
-                LightOutput::Answer { question, answer } => {
-                    self.answers.insert(question, answer);
+                LightOutput::Answer { question: request, answer } => {
+                    self.answers.insert(request, answer);
                 }
                 LightOutput::Keep(_) => {}
             }

@@ -128,7 +128,7 @@ impl Network {
         host.journal.truncate(host.durable);
         let setup = Setup {
             config: self.config.clone(),
-            past: host.past,
+            past: host.journal_state,
             begins: begins.unwrap_or_else(|| host.checkpoint()),
             keys: host.keys.clone(),
             ..Setup::new(self.genesis.clone(), host.keypair.clone(), host.proof, host.seed)

@@ -15,7 +15,7 @@ use bitcraps_protocol::block::{
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{
-    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation, PendingRoll,
+    Accusation, BlockError, Body, Chain, Change, Finalized, Genesis, Nonce, Operation, PendingRoll,
     Rejection, SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
     VerifiedTransaction,
 };
@@ -223,7 +223,7 @@ impl<'a> ChainPair<'a> {
             return Ok(());
         }
         let signed = transaction.signed().clone();
-        let judged = match draws.below(4) {
+        let verified = match draws.below(4) {
             0 => self.judge("a body", vec![signed], Vec::new()),
             1 => self.judge("a transaction twice", vec![signed.clone(), signed], Vec::new()),
             2 => self.judge("a forged signature", vec![with_broken_signature(&signed)], Vec::new()),
@@ -232,7 +232,7 @@ impl<'a> ChainPair<'a> {
                 self.judge("a roll by the house", Vec::new(), vec![table.unwrap_or(TableId(1))])
             }
         };
-        judged.map(drop)
+        verified.map(drop)
     }
 
     /// Compares the verdicts on a body that reaches a limit of a block, or exceeds it by one.
@@ -289,7 +289,7 @@ impl<'a> ChainPair<'a> {
         let header = self
             .header(&bytes, Commitments { transactions: body.root(), ..Commitments::default() });
         let actual = match self.chain.check(&header, &bytes) {
-            Err(Invalid::WrongCommitments) => Ok(()),
+            Err(BlockError::WrongCommitments) => Ok(()),
             Err(invalid) => Err(invalid),
             Ok(()) => return Err("the core accepts a block with wrong commitments".into()),
         };
@@ -363,7 +363,7 @@ impl<'a> ChainPair<'a> {
         let amount = Chips(draws.pick(&[balance / 4, balance / 4, 1, 0, balance, balance + 1]));
         let name = Text::new(draws.pick(&["ann", "bob", ""])).expect("it is short");
         let table = draws.any(self.model.tables.iter());
-        let kinds = if self.model.council.is_some() { 32 } else { 18 };
+        let kinds = if self.model.reconfiguration.is_some() { 32 } else { 18 };
         let operation = match (draws.below(kinds), table) {
             (0..12, Some((id, table))) => {
                 let players: Vec<_> =
@@ -427,7 +427,10 @@ impl<'a> ChainPair<'a> {
     }
 
     fn has_games(&self) -> bool {
-        self.model.council.as_ref().is_some_and(|council| council.rules >= HOSTED)
+        self.model
+            .reconfiguration
+            .as_ref()
+            .is_some_and(|reconfiguration| reconfiguration.rules >= HOSTED)
     }
 
     fn change(&self, draws: &mut Draws<'_>) -> Change {

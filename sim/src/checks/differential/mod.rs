@@ -18,7 +18,7 @@ use bitcraps_protocol::rng::Rng;
 
 use super::{Check, Verdict};
 use crate::oracle::{Oracle, same, standard_rules};
-use crate::world::Place;
+use crate::world::SimNode;
 pub(crate) use chain::{Actor, ChainPair};
 pub(crate) use table::TablePair;
 
@@ -71,8 +71,8 @@ impl Draws<'_> {
 }
 
 impl Differential {
-    pub(super) fn new(genesis: &Genesis, places: &[Place]) -> Self {
-        let identities = places.iter().take(ACTORS).map(|it| (it.keypair.clone(), it.proof));
+    pub(super) fn new(genesis: &Genesis, nodes: &[SimNode]) -> Self {
+        let identities = nodes.iter().take(ACTORS).map(|it| (it.keypair.clone(), it.proof));
         let (due, epoch) = (Height(FIRST_HEIGHT), Epoch(0));
         Self {
             genesis: genesis.clone(),

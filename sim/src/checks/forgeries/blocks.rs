@@ -2,7 +2,7 @@
 
 use bitcraps_protocol::beacon::{CoinId, CoinProof, DiceKeyId};
 use bitcraps_protocol::block::Header;
-use bitcraps_protocol::chain::{Body, Chain, Genesis, Invalid, Slot, State};
+use bitcraps_protocol::chain::{BlockError, Body, Chain, Genesis, Slot, State};
 use bitcraps_protocol::consensus::{Block, Decided};
 use bitcraps_protocol::wire::List;
 
@@ -50,7 +50,10 @@ pub(super) fn block(
         let (coins, key_generation) = (Clone::clone(coins), Clone::clone(records));
         let forged =
             with_body(block, &Body { coins, key_generation, ..empty.clone() }, end.clone());
-        matches!(chain.check(&forged.header, &forged.body), Ok(()) | Err(Invalid::WrongCommitments))
+        matches!(
+            chain.check(&forged.header, &forged.body),
+            Ok(()) | Err(BlockError::WrongCommitments)
+        )
     };
     let spliced = body.coins.iter().filter_map(with_repeated_share).map(|proof| {
         (real.0.clone(), List::new(vec![proof]).expect("one coin fits"), real.2.clone())

@@ -54,12 +54,12 @@ impl Checks {
     pub(crate) fn receipt(
         &mut self,
         now: Time,
-        place: usize,
+        node: usize,
         real: &Receipt,
         trusted: &[Trust<'_>],
     ) {
         let verdict = self.forgeries.receipt(real, trusted);
-        self.judge(now, place, verdict);
+        self.judge(now, node, verdict);
     }
 }
 

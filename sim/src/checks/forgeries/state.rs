@@ -4,7 +4,7 @@ use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Assembly, Genesis, Part, PartId, State, StateKey};
 use bitcraps_protocol::consensus::Finalization;
 use bitcraps_protocol::identity::{Epoch, PeerId};
-use bitcraps_protocol::light::{Follower, Found, Judged, LightAnswer, Proven, Subject, Trail};
+use bitcraps_protocol::light::{Follower, Found, HeaderChain, Proven, Query, Response, Verified};
 use bitcraps_protocol::wire::List;
 
 use super::test;
@@ -22,34 +22,35 @@ pub(super) fn light_answers(
     let (Some(tip), Ok(list)) = (headers.last(), List::new(headers.to_vec())) else {
         return Ok(());
     };
-    let trail = Trail { headers: list, finalization: finalization.clone() };
+    let header_chain = HeaderChain { headers: list, finalization: finalization.clone() };
     let accounts: Vec<_> = state.accounts().take(2).map(|it| StateKey::Account(it.0)).collect();
     let keys = [accounts[0], StateKey::Account(PeerId(tip.hash().0))];
     for key in keys {
-        let subject = Subject::Entry(key);
-        let answer = |found| LightAnswer { subject, trail: Some(trail.clone()), found };
-        let judge = |answer: &LightAnswer, least| {
+        let query = Query::Entry(key);
+        let answer = |found| Response { subject: query, trail: Some(header_chain.clone()), found };
+        let judge = |answer: &Response, least| {
             let mut follower = follower.clone();
-            (follower.judge(&subject, least, answer.clone()), follower)
+            (follower.verify(&query, least, answer.clone()), follower)
         };
         let real = answer(found(state, &key));
-        if let (Ok(Judged::Proven(_)), _) = judge(&real, tip.height.next()) {
+        if let (Ok(Verified::Proven(_)), _) = judge(&real, tip.height.next()) {
             return Err((Check::Client, "a light node accepts an outdated answer".to_owned()));
         }
         let others = keys.iter().chain(&accounts).chain([&StateKey::Meta]);
         let spliced = others.flat_map(|it| [found(state, it), Found::Absent(bucket(state, it))]);
         // A follower also keeps the headers of an answer that it rejects.
-        let accepts = |answer: &LightAnswer| {
-            let (judged, follower) = judge(answer, tip.height);
-            matches!(judged, Ok(Judged::Proven(_))) || !knows_only(&follower, headers)
+        let accepts = |answer: &Response| {
+            let (verified, follower) = judge(answer, tip.height);
+            matches!(verified, Ok(Verified::Proven(_))) || !knows_only(&follower, headers)
         };
         let entry = state.prove(&key).map(|(entry, _)| Box::new(entry.clone()));
-        let truth = Judged::Proven(Proven::Entry(Box::new(*tip), entry));
-        let is_valid = |answer: &LightAnswer| {
-            let (judged, follower) = judge(answer, tip.height);
-            let votes = answer.trail.iter().flat_map(|trail| trail.finalization.votes());
+        let truth = Verified::Proven(Proven::Entry(Box::new(*tip), entry));
+        let is_valid = |answer: &Response| {
+            let (verified, follower) = judge(answer, tip.height);
+            let votes =
+                answer.trail.iter().flat_map(|header_chain| header_chain.finalization.votes());
             let quorum = crate::oracle::quorum(follower.validators().len());
-            judged.as_ref() == Ok(&truth)
+            verified.as_ref() == Ok(&truth)
                 && knows_only(&follower, headers)
                 && super::is_quorum_of(votes, finalization.votes(), quorum)
         };
@@ -83,10 +84,10 @@ pub(super) fn snapshot_part(state: &State) -> Verdict {
 fn follower_of(genesis: &Genesis, state: &State) -> Result<Follower, (Check, String)> {
     let mut follower = Follower::new(genesis.clone());
     for key in (0..state.meta().epoch.0).map(|epoch| StateKey::End(Epoch(epoch))) {
-        let (subject, least) = (Subject::Entry(key), follower.height());
-        let answer = LightAnswer { subject, trail: None, found: found(state, &key) };
-        let judged = follower.judge(&subject, least, answer);
-        judged.map_err(|lie| {
+        let (query, least) = (Query::Entry(key), follower.height());
+        let answer = Response { subject: query, trail: None, found: found(state, &key) };
+        let verified = follower.verify(&query, least, answer);
+        verified.map_err(|lie| {
             (Check::Certificate, format!("a light node rejects {key:?}: {lie:?}"))
         })?;
     }

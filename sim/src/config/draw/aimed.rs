@@ -77,7 +77,7 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
         0 => (automatic_removal(drawn, rng), DEALER_REMOVAL),
         12 => (removal_by_owners(drawn, rng), STRANDED_ROLL),
         24 => (stranded_roll(drawn, rules::HOSTED, rng), STRANDED_ROLL),
-        36 => (stranded_roll(drawn, rules::COUNCIL, rng), STRANDED_ROLL),
+        36 => (stranded_roll(drawn, rules::RECONFIGURATION, rng), STRANDED_ROLL),
         48 => (stranded_roll(drawn, rules::FIRST, rng), STRANDED_ROLL),
         4 | 34 => (key_sync(drawn, rng), KEY_SYNC),
         46 => (Config { relays: 0, ..key_sync(drawn, rng) }, MISSED_KEY),
@@ -148,8 +148,8 @@ fn stranded_roll(drawn: &Config, first_rules: u32, rng: &mut Rng) -> Config {
         _ => {}
     }
     let roles = Roles::drawn(&config, &root(config.seed));
-    let place = plan::first_honest(&roles) as u16;
-    config.timeline = vec![(0, TimedFault::Crash { place, kept_permille: 0, lied: 0 })];
+    let node = plan::first_honest(&roles) as u16;
+    config.timeline = vec![(0, TimedFault::Crash { place: node, kept_permille: 0, lied: 0 })];
     config
 }
 

@@ -132,10 +132,10 @@ impl Config {
             // Leaving rules 1 takes a key generation, whose cost grows with the cube of the size.
             10.. if self.nodes > SMALL_NODES => (rules::FIRST, false),
             0 | 10 => (rules::FIRST, true),
-            1 | 11 => (rules::COUNCIL, true),
+            1 | 11 => (rules::RECONFIGURATION, true),
             12 => (rules::HOSTED, true),
             13 | 14 => (rules::FIRST, false),
-            15 => (rules::COUNCIL, false),
+            15 => (rules::RECONFIGURATION, false),
             16 | 17 => (rules::HOSTED, false),
             _ => (rules::NEWEST, false),
         };
@@ -296,7 +296,7 @@ mod tests {
         for config in &drawn {
             let roles = Roles::drawn(config, &root(config.seed));
             assert!(config.light + config.hostile_players + config.exclusions <= config.players);
-            assert!(roles.faulty().iter().all(|place| *place < config.full_places()));
+            assert!(roles.faulty().iter().all(|node| *node < config.full_node_count()));
             let outcasts = plan::outcasts(config, &roles);
             assert_eq!(outcasts.len(), usize::from(config.exclusions), "seed {}", config.seed);
         }

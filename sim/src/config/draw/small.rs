@@ -52,7 +52,7 @@ pub(super) fn draw(drawn: Config) -> (Config, Option<Aim>) {
     };
     config.fit_faulty_validators();
     // With more members, a change could lead to a network that tolerates a fault, or needs to.
-    if config.full_places() > 3 || config.hostile_players > 0 {
+    if config.full_node_count() > 3 || config.hostile_players > 0 {
         config.changes = 0;
     }
     let is_usual = nodes == 1 && (is_first || rng.below(4) > 0);

@@ -20,7 +20,7 @@ use crate::verdict::Requested;
 
 /// Largest network whose links are encrypted by default. Every pair of nodes pays for a handshake,
 /// and a message must be encrypted again for each link.
-const SEALED_PLACES: usize = 64;
+const SEALED_NODES: usize = 64;
 
 /// Smallest network whose votes are gathered by default. A real one of this size gathers them from its
 /// first seconds on, whereas a simulated one may stay in epoch 0.
@@ -28,7 +28,7 @@ const GATHERING_NODES: u16 = 64;
 
 /// Largest network with the default duration of faults. The cost of a simulated second grows with
 /// the square of the number of nodes, so larger networks get less.
-const LASTING_PLACES: u64 = 100;
+const LASTING_NODES: u64 = 100;
 
 /// Shortest default duration of faults, in milliseconds: several views.
 const SHORTEST_MS: u64 = 1_000;
@@ -405,7 +405,7 @@ impl Options {
         config.link.datagram |= self.datagram;
         let is_resized = self.nodes.or(self.players).is_some();
         let is_free = is_resized || !self.base_sets("/link/clear");
-        config.link.clear |= self.clear || is_free && config.places() > SEALED_PLACES;
+        config.link.clear |= self.clear || is_free && config.node_count() > SEALED_NODES;
         config.link.clear &= !self.sealed;
         Ok(())
     }
@@ -416,9 +416,9 @@ impl Options {
         set(&mut config.faults.cuts, self.cuts);
         set(&mut config.faults.loss_ppm, self.loss.or(self.loss_ppm));
         set(&mut config.absent_ms, self.absent.map(millis).transpose()?);
-        let places = config.places() as u64;
-        if places > LASTING_PLACES && !self.is_predefined() {
-            let lasts = config.faulty_ms * LASTING_PLACES.pow(2) / places.pow(2);
+        let nodes = config.node_count() as u64;
+        if nodes > LASTING_NODES && !self.is_predefined() {
+            let lasts = config.faulty_ms * LASTING_NODES.pow(2) / nodes.pow(2);
             config.faulty_ms = lasts.max(SHORTEST_MS);
             config.stabilises_ms = config.faulty_ms;
         }
@@ -427,7 +427,7 @@ impl Options {
             config.stabilises_ms = config.faulty_ms;
         }
         if let Some(timeline) = &self.timeline {
-            config.timeline = timeline.compile(u16::try_from(places).unwrap_or(u16::MAX))?;
+            config.timeline = timeline.compile(u16::try_from(nodes).unwrap_or(u16::MAX))?;
         }
         config.cover_timeline();
         if self.absent.is_some_and(|time| !time.is_zero()) {

@@ -7,10 +7,10 @@ use crate::config::{Faults, MILLION};
 use crate::topology::Topology;
 
 /// Largest network in which casual players reliably reach a roll within the default fault phase.
-const CASUAL_PLACES: usize = 16;
+const CASUAL_NODES: usize = 16;
 
 /// Largest network in which a view is cheap enough to play at a few tables only.
-const SMALL_PLACES: usize = 64;
+const SMALL_NODES: usize = 64;
 
 /// Latency above which views may time out for a long time.
 const SLOW_LINK_US: u64 = 1_000_000;
@@ -37,7 +37,7 @@ impl Options {
             || config.faulty() > config.tolerated()
             || config.faults.loss_ppm > MILLION / 10
             || config.link.latency.typical() > SLOW_LINK_US;
-        if is_chosen || may_stall || config.places() <= CASUAL_PLACES {
+        if is_chosen || may_stall || config.node_count() <= CASUAL_NODES {
             return Ok(self);
         }
         self.rolls = Some(ROLLS);
@@ -47,7 +47,7 @@ impl Options {
             || !self.strategies.is_empty()
             || self.absent.or(self.upgrade).is_some()
             || matches!(config.topology, Topology::Radio { .. });
-        if config.places() > SMALL_PLACES && !needs_time {
+        if config.node_count() > SMALL_NODES && !needs_time {
             self.tables = Some(20);
             self.every = Some(Duration::from_millis(20));
             self.until = Some(Duration::from_secs(1));

@@ -68,11 +68,11 @@ impl Timeline {
     }
 
     /// Returns the faults for a network of `places` nodes, sorted by their times in microseconds.
-    pub fn compile(&self, places: u16) -> anyhow::Result<Vec<(u64, TimedFault)>> {
+    pub fn compile(&self, nodes: u16) -> anyhow::Result<Vec<(u64, TimedFault)>> {
         let mut statements: Vec<&Statement> = self.statements.iter().collect();
         statements.sort_by_key(|statement| statement.at_us);
         // Random partitions are numbered from 0 up, so scripted ones count down.
-        let mut compiler = Compiler { places, next_id: u16::MAX, ..Compiler::default() };
+        let mut compiler = Compiler { nodes, next_id: u16::MAX, ..Compiler::default() };
         for statement in statements {
             compiler.add(statement).with_context(|| statement.source.clone())?;
         }
@@ -152,10 +152,10 @@ impl Nodes {
         Ok(Self::Listed(nodes))
     }
 
-    fn among(&self, places: u16) -> anyhow::Result<Vec<u16>> {
-        let Self::Listed(nodes) = self else { return Ok((0..places).collect()) };
-        if let Some(node) = nodes.range(places..).next() {
-            bail!("there is no node {node}: the nodes are 0 to {}", places.saturating_sub(1));
+    fn among(&self, indexes: u16) -> anyhow::Result<Vec<u16>> {
+        let Self::Listed(nodes) = self else { return Ok((0..indexes).collect()) };
+        if let Some(node) = nodes.range(indexes..).next() {
+            bail!("there is no node {node}: the nodes are 0 to {}", indexes.saturating_sub(1));
         }
         Ok(nodes.iter().copied().collect())
     }
@@ -178,7 +178,7 @@ fn micros(words: &[&str]) -> anyhow::Result<u64> {
 /// Turns statements into faults, in the order of their times.
 #[derive(Default)]
 struct Compiler {
-    places: u16,
+    nodes: u16,
     next_id: u16,
     /// Faults that have begun, each as the fault that ends it and the time of that, if it has one.
     open: Vec<(Option<u64>, TimedFault)>,
@@ -202,38 +202,38 @@ impl Compiler {
                 ensure!(healed, "there is no partition at that time; \"restart\" starts nodes");
             }
             Event::Crash(nodes) => {
-                let crash = |place| TimedFault::Crash { place, kept_permille: 0, lied: 0 };
+                let crash = |node| TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
                 self.stop(statement, nodes, crash)?;
             }
             Event::Wipe(nodes) => {
-                self.stop(statement, nodes, |place| TimedFault::Wipe { place })?
+                self.stop(statement, nodes, |node| TimedFault::Wipe { place: node })?
             }
             Event::DiskFull(nodes) => {
-                self.stop(statement, nodes, |place| TimedFault::Full { place })?;
+                self.stop(statement, nodes, |node| TimedFault::Full { place: node })?;
             }
             Event::Restart(Nodes::All) => {
                 let restarted = self.end(at, |end| matches!(end, TimedFault::Restart { .. }));
                 ensure!(restarted, "no node is down at that time: crash one first");
             }
             Event::Restart(nodes) => {
-                for place in nodes.among(self.places)? {
-                    let restarted = self.end(at, |end| *end == TimedFault::Restart { place });
-                    ensure!(restarted, "node {place} is not down at that time: crash it first");
+                for node in nodes.among(self.nodes)? {
+                    let restarted = self.end(at, |end| *end == TimedFault::Restart { place: node });
+                    ensure!(restarted, "node {node} is not down at that time: crash it first");
                 }
             }
             Event::ClockJump { nodes, by_ms } => {
-                let jump = |place| (at, TimedFault::Jump { place, by_ms: *by_ms });
-                self.faults.extend(nodes.among(self.places)?.into_iter().map(jump));
+                let jump = |node| (at, TimedFault::Jump { place: node, by_ms: *by_ms });
+                self.faults.extend(nodes.among(self.nodes)?.into_iter().map(jump));
             }
         }
         Ok(())
     }
 
     fn sides(&self, left: &Nodes, right: Option<&Nodes>) -> anyhow::Result<(Vec<u16>, Vec<u16>)> {
-        let left = left.among(self.places)?;
+        let left = left.among(self.nodes)?;
         let right: Vec<u16> = match right {
-            Some(right @ Nodes::Listed(_)) => right.among(self.places)?,
-            Some(Nodes::All) | None => (0..self.places).filter(|it| !left.contains(it)).collect(),
+            Some(right @ Nodes::Listed(_)) => right.among(self.nodes)?,
+            Some(Nodes::All) | None => (0..self.nodes).filter(|it| !left.contains(it)).collect(),
         };
         ensure!(!right.is_empty(), "no node is left for the other side");
         if let Some(node) = left.iter().find(|node| right.contains(node)) {
@@ -248,8 +248,8 @@ impl Compiler {
         nodes: &Nodes,
         fault: fn(u16) -> TimedFault,
     ) -> anyhow::Result<()> {
-        for place in nodes.among(self.places)? {
-            self.begin(statement, fault(place), TimedFault::Restart { place });
+        for node in nodes.among(self.nodes)? {
+            self.begin(statement, fault(node), TimedFault::Restart { place: node });
         }
         Ok(())
     }

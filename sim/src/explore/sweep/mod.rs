@@ -212,7 +212,7 @@ impl Point {
             to_final_ms: spread(|report| median_ms(&report.timing.to_final)),
             to_dice_ms: spread(|report| median_ms(&report.timing.to_dice)),
             bytes_per_node_and_block: spread(|report| {
-                let share = report.config.places() as u64 * report.tally.height;
+                let share = report.config.node_count() as u64 * report.tally.height;
                 Some(report.traffic.bytes.checked_div(share)? as f64)
             }),
             bytes_total: spread(|report| Some(report.traffic.bytes as f64)),

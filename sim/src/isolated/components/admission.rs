@@ -5,10 +5,10 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, SignedTransaction};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_protocol::event::{CloseReason, Command, Fault, LinkId, Refusal};
+use bitcraps_protocol::event::{CloseReason, Command, CommandError, Fault, LinkId};
 use bitcraps_protocol::identity::{Context, Epoch, NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
-use bitcraps_protocol::light::{Objection, Question, Reaction, Reason, Subject};
+use bitcraps_protocol::light::{Query, Reason, RejectReason, Request, SubmitStatus};
 use bitcraps_protocol::mesh::Lane;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
@@ -34,7 +34,7 @@ const LONGEST_OFFER_INTERVAL_MS: u64 = 16_000;
 
 /// The packet by which a peer identifies itself as a light node.
 pub(super) const LIGHT_GREETING: Packet =
-    Packet::AskLight(Question { above: Height(0), subject: Subject::Headers });
+    Packet::AskLight(Request { above: Height(0), subject: Query::Headers });
 
 struct Test {
     rig: Rig<Node>,
@@ -124,9 +124,12 @@ impl Test {
     /// A local transaction is broadcast, and offered again and again, whatever else is submitted.
     fn offers(&mut self) -> Result<()> {
         let overdraft = self.submit(Command::Operate(self.accounts[0].payment(RICH + 1)))?;
-        ensure!(matches!(overdraft, Err(Refusal::Rejected(_))), "an overdraft gives {overdraft:?}");
+        ensure!(
+            matches!(overdraft, Err(CommandError::Rejected(_))),
+            "an overdraft gives {overdraft:?}"
+        );
         let forgery = self.submit(Command::Submit(forged(&self.payment(2, 1))))?;
-        same("a forged command", forgery, Err(Refusal::NotAuthentic))?;
+        same("a forged command", forgery, Err(CommandError::NotAuthentic))?;
         let signed = self.payment(2, 1);
         self.submit(Command::Submit(signed.clone()))??;
         ensure!(self.was_relayed(&signed), "a local transaction is not broadcast");
@@ -207,7 +210,11 @@ impl Test {
         }
         let excess = opening(self, OPENINGS + 1);
         ensure!(self.is_requested(&excess)?, "an opening above the limit is not requested again");
-        same("a sixth opening", self.submit(Command::Submit(excess))?, Err(Refusal::TooManyTables))
+        same(
+            "a sixth opening",
+            self.submit(Command::Submit(excess))?,
+            Err(CommandError::TooManyTables),
+        )
     }
 
     /// Clients get a small share while the network is congested.
@@ -217,7 +224,7 @@ impl Test {
             same(
                 "a light node's transaction",
                 self.offer(light, 7, nonce)?,
-                Some(Reaction::Taken),
+                Some(SubmitStatus::Taken),
             )?;
         }
         ensure!(
@@ -225,7 +232,7 @@ impl Test {
             "a light node's transaction is not broadcast"
         );
         same("a light node's 65th", self.offer(light, 8, 1)?, Some(busy()))?;
-        same("a repeated one", self.offer(light, 7, 1)?, Some(Reaction::Taken))?;
+        same("a repeated one", self.offer(light, 7, 1)?, Some(SubmitStatus::Taken))?;
 
         let accounts =
             (9..15).chain(17..29).flat_map(|from| (1..=100).map(move |nonce| (from, nonce)));
@@ -238,12 +245,12 @@ impl Test {
         ensure!(!self.rig.received(light).iter().any(is_gossip), "a light node gets gossip");
         let light = self.connect_light()?;
         for nonce in 1..=CONGESTED_SHARE + 1 {
-            let expected = if nonce <= CONGESTED_SHARE { Reaction::Taken } else { busy() };
+            let expected = if nonce <= CONGESTED_SHARE { SubmitStatus::Taken } else { busy() };
             same("a light node's transaction", self.offer(light, 15, nonce)?, Some(expected))?;
         }
         // Other accounts have transactions through the API from the test of offers.
         let foreign = self.submit(Command::Submit(self.payment(16, 1)))?;
-        same("another account through the API", foreign, Err(Refusal::MempoolFull))?;
+        same("another account through the API", foreign, Err(CommandError::MempoolFull))?;
         for _ in 0..=CONGESTED_SHARE {
             let own = self.submit(Command::Operate(self.accounts[0].payment(1)))?;
             same("the node's own account", own, Ok(()))?;
@@ -288,7 +295,7 @@ impl Test {
     fn connect_busy_light(&mut self) -> Result<LinkId> {
         let light = self.connect_light()?;
         for nonce in 1..=CONGESTED_SHARE {
-            same("a pending transaction", self.offer(light, 2, nonce)?, Some(Reaction::Taken))?;
+            same("a pending transaction", self.offer(light, 2, nonce)?, Some(SubmitStatus::Taken))?;
         }
         Ok(light)
     }
@@ -316,7 +323,7 @@ impl Test {
         self.accounts[from].sign(self.network(), nonce, payee.payment(1)).signed().clone()
     }
 
-    fn submit(&mut self, command: Command) -> Result<Result<(), Refusal>> {
+    fn submit(&mut self, command: Command) -> Result<Result<(), CommandError>> {
         self.rig.call(|node, now| node.submit(now, command).map(drop))
     }
 
@@ -350,16 +357,16 @@ impl Test {
     }
 
     /// Submits a payment as a light node, and returns the response.
-    fn offer(&mut self, link: LinkId, from: usize, nonce: u64) -> Result<Option<Reaction>> {
+    fn offer(&mut self, link: LinkId, from: usize, nonce: u64) -> Result<Option<SubmitStatus>> {
         self.rig.unicast(link, &Packet::Transaction(self.payment(from, nonce)))?;
-        Ok(reactions(self.rig.packets(link)).pop())
+        Ok(statuses(self.rig.packets(link)).pop())
     }
 }
 
-pub(super) fn reactions(packets: Vec<Packet>) -> Vec<Reaction> {
-    let reaction =
-        |it| if let Packet::Reaction { reaction, .. } = it { Some(reaction) } else { None };
-    packets.into_iter().filter_map(reaction).collect()
+pub(super) fn statuses(packets: Vec<Packet>) -> Vec<SubmitStatus> {
+    let status =
+        |it| if let Packet::Reaction { reaction: status, .. } = it { Some(status) } else { None };
+    packets.into_iter().filter_map(status).collect()
 }
 
 /// The same transaction with another signature.
@@ -370,8 +377,8 @@ pub(super) fn forged(signed: &SignedTransaction) -> SignedTransaction {
 }
 
 /// The refusal of an overloaded node.
-pub(super) fn busy() -> Reaction {
-    Reaction::Refused(Reason::of(&Objection::MempoolFull))
+pub(super) fn busy() -> SubmitStatus {
+    SubmitStatus::Refused(Reason::of(&RejectReason::MempoolFull))
 }
 
 /// Runs a node's signature jobs, and returns the number of signatures.

@@ -5,11 +5,11 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::chain::{Body, StateKey, TableId};
 use bitcraps_protocol::chat::{Room, Words};
-use bitcraps_protocol::consensus::{Decided, Headline, Message, Statement};
+use bitcraps_protocol::consensus::{CompactProposal, Decided, Message, Statement};
 use bitcraps_protocol::event::{Command, Fault, LinkId};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
-use bitcraps_protocol::light::{Push, PushMessage, Subscription, Trail};
+use bitcraps_protocol::light::{HeaderChain, Push, PushMessage, Subscription};
 use bitcraps_protocol::mesh::Rate;
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::rng::Rng;
@@ -139,14 +139,14 @@ impl Test {
         let room = Room::Peer(self.script.members[3].peer());
         let say = Command::Say { room, words: Words::new("hello")? };
         author.call(|node, now| node.submit(now, say))??;
-        let is_letter = |it: &Packet| matches!(it, Packet::Letter(_));
-        let letter = author.packets(link).into_iter().find(is_letter).context("none is sent")?;
+        let is_direct = |it: &Packet| matches!(it, Packet::Letter(_));
+        let message = author.packets(link).into_iter().find(is_direct).context("none is sent")?;
 
         let link = self.rig.join(&mut self.rng)?;
         self.spend(link, Work::Players, self.burst + 1)?;
         for expected in [false, true] {
-            self.rig.unicast(link, &letter)?;
-            let is_forwarded = self.rig.packets(self.witness).iter().any(is_letter);
+            self.rig.unicast(link, &message)?;
+            let is_forwarded = self.rig.packets(self.witness).iter().any(is_direct);
             same("forwarded, before and after the refill", is_forwarded, expected)?;
             self.rig.wait_ms(UNIT_MS)?;
         }
@@ -298,10 +298,12 @@ fn light_node(script: &mut Script, rng: &mut Rng) -> Result<()> {
             script.advance(1)?;
             let header = script.blocks.last().context("there is no block")?.block.header;
             let finalization = finalization(&header, &script.signers);
-            let trail = Trail { headers: List::new(vec![header])?, finalization };
+            let header_chain = HeaderChain { headers: List::new(vec![header])?, finalization };
             let entries = List::new(Vec::new())?;
             let receipts = List::new(Vec::new())?;
-            let push = PushMessage::Push(Push { id, sequence, trail, entries, receipts }.into());
+            let push = PushMessage::Push(
+                Push { id, sequence, trail: header_chain, entries, receipts }.into(),
+            );
             rig.send(link, &Wire::Payload(push.encode()))?;
             let is_handled = rig.machine.follower().height() == header.height;
             same(&format!("push {sequence} is handled"), is_handled, sequence < allowed)?;
@@ -317,8 +319,8 @@ fn compact(script: &Script, Decided { block, .. }: &Decided) -> Result<Agreement
     let vote = Statement::Notarize { view: header.view, block: block.hash(), time: header.time };
     let vote = vote.sign(ValidatorIndex(0), &script.members[0].keypair, &script.context());
     let justification = block.justification.clone();
-    let headline = Headline { header, justification, vote: vote.into_inner() };
-    Ok(Agreement::Compact(recode(&(headline, Body::decode(&block.body)?.outline()))))
+    let compact_proposal = CompactProposal { header, justification, vote: vote.into_inner() };
+    Ok(Agreement::Compact(recode(&(compact_proposal, Body::decode(&block.body)?.outline()))))
 }
 
 /// A new rotation without members or endorsements, which an open network ignores.

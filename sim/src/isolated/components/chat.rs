@@ -5,17 +5,17 @@ use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::chain::{Body, Item, Operation, TableId};
 use bitcraps_protocol::chat::{Room, SignedLine, Words};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_protocol::event::{CloseReason, Command, Fault, LinkId, Notice, Refusal};
+use bitcraps_protocol::event::{CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::identity::{Context, Domain, Epoch};
 use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::light::Reaction;
+use bitcraps_protocol::light::SubmitStatus;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{List, Text, encode};
 
-use super::admission::{LIGHT_GREETING, reactions};
+use super::admission::{LIGHT_GREETING, statuses};
 use super::fixture::{Identity, RICH, genesis, recode};
 use super::neighbours::{Rig, node};
 use super::same;
@@ -55,7 +55,7 @@ impl Test {
     /// Opens the table and seats two players. Returns the links of two light nodes, of which the
     /// first is seated.
     fn take_seats(&mut self) -> Result<[LinkId; 2]> {
-        same("chat without a table", self.say()?, Err(Refusal::NotAtTable))?;
+        same("chat without a table", self.say()?, Err(CommandError::NotAtTable))?;
         let (name, rules, bank) = (Text::default(), Rules::default(), Chips(1_000));
         let open = Command::Operate(Operation::OpenTable { name, rules, bank });
         self.rig.call(|node, now| node.submit(now, open))??;
@@ -76,7 +76,8 @@ impl Test {
         for _ in 0..2 {
             self.rig.unicast(lights[0], &Packet::Transaction(sit.signed().clone()))?;
             self.rig.wait_ms(1_000)?;
-            let Some(Reaction::Final { proof, .. }) = reactions(self.rig.packets(lights[0])).pop()
+            let Some(SubmitStatus::Final { proof, .. }) =
+                statuses(self.rig.packets(lights[0])).pop()
             else {
                 bail!("a light node is not told that its transaction is final");
             };
@@ -131,7 +132,8 @@ impl Test {
                 number += 1;
                 let shown = self.receive(&self.line(SEATED, SEATED, number)?)?;
                 same(&format!("lines shown after {count}"), shown, usize::from(count < allowed))?;
-                let expected = if count < allowed { Ok(()) } else { Err(Refusal::TooMuchTalk) };
+                let expected =
+                    if count < allowed { Ok(()) } else { Err(CommandError::TooMuchTalk) };
                 same(&format!("its own line after {count}"), self.say()?, expected)?;
             }
         }
@@ -157,7 +159,7 @@ impl Test {
         self.rig.reports.drain(..).filter(|it| matches!(it, Notice::Said { .. })).count()
     }
 
-    fn say(&mut self) -> Result<Result<(), Refusal>> {
+    fn say(&mut self) -> Result<Result<(), CommandError>> {
         let say = Command::Say { room: Room::Table(TABLE), words: Words::new("hello")? };
         self.rig.call(|node, now| node.submit(now, say).map(drop))
     }
@@ -210,13 +212,13 @@ fn forged_direct(rng: &mut Rng) -> Result<()> {
             .map(|node| Rig::new(node, genesis.network()))
     };
     let (mut author, mut relay) = (start(1)?, start(2)?);
-    let letter = |rig: &mut Rig<Node>, link| {
+    let message = |rig: &mut Rig<Node>, link| {
         rig.packets(link).into_iter().find(|it| matches!(it, Packet::Letter(_)))
     };
     let link = author.join(rng)?;
     let say = Command::Say { room: Room::Peer(peers[0].peer()), words: Words::new("hello")? };
     author.call(|node, now| node.submit(now, say))??;
-    let genuine = letter(&mut author, link).context("the author sends nothing")?;
+    let genuine = message(&mut author, link).context("the author sends nothing")?;
 
     let (witness, bytes) = (relay.join(rng)?, genuine.encode());
     // The first two bytes are the packet's kind and the hop limit, which is not signed.
@@ -227,11 +229,11 @@ fn forged_direct(rng: &mut Rng) -> Result<()> {
         let Ok(forged) = Packet::decode(&changed) else { continue };
         let source = relay.join(rng)?;
         relay.unicast(source, &forged)?;
-        ensure!(letter(&mut relay, witness).is_none(), "it is forwarded with byte {at} changed");
+        ensure!(message(&mut relay, witness).is_none(), "it is forwarded with byte {at} changed");
     }
     let source = relay.join(rng)?;
     relay.unicast(source, &genuine)?;
-    ensure!(letter(&mut relay, witness).is_some(), "the genuine message is not forwarded");
+    ensure!(message(&mut relay, witness).is_some(), "the genuine message is not forwarded");
     Ok(())
 }
 

@@ -11,7 +11,7 @@ use bitcraps_protocol::consensus::{
 use bitcraps_protocol::craps::{Chips, Dice, Round, Rules};
 use bitcraps_protocol::event::{Fault, LinkId, Notice};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::light::{Follower, Found, LightAnswer, PushMessage, Subject, Subscription};
+use bitcraps_protocol::light::{Follower, Found, PushMessage, Query, Response, Subscription};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::receipt::{Asked, Claim, Receipt, Trust};
 use bitcraps_protocol::rng::Rng;
@@ -266,10 +266,9 @@ impl Test {
         for (whose, receipt, expected) in
             [(player, it(), true), (None, it(), false), (player, of(), false)]
         {
-            let subject = Subject::Receipt { table: TABLE, round, player: whose };
-            let answer =
-                LightAnswer { subject, trail: None, found: Found::Receipt(receipt.into()) };
-            let is_accepted = follower.judge(&subject, Height(0), answer).is_ok();
+            let subject = Query::Receipt { table: TABLE, round, player: whose };
+            let answer = Response { subject, trail: None, found: Found::Receipt(receipt.into()) };
+            let is_accepted = follower.verify(&subject, Height(0), answer).is_ok();
             same(
                 &format!("a light node accepts a receipt for {subject:?}"),
                 is_accepted,

@@ -7,7 +7,7 @@ use bitcraps_protocol::chain::{StateEntry, StateKey};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::light::{
-    Follower, Found, Judged, Lie, LightAnswer, Recent, Subject, TRAIL, Trail,
+    Follower, Found, HeaderChain, MAX_HEADERS, Query, Recent, Response, Verified, VerifyError,
 };
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{Hash, List};
@@ -44,15 +44,15 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let headers = (0..6).map(|_| Ok(leader.commit(START)?.0)).collect::<Result<Vec<_>>>()?;
     let new = Follower::new(genesis);
     let mut test = Test { validators, leader, headers, follower: new.clone(), new };
-    let trail = test.trail(&test.headers[..4], QUORUM)?;
-    same("a real trail", test.follower.follow(&trail), Ok(()))?;
-    test.trails()?;
+    let header_chain = test.header_chain(&test.headers[..4], QUORUM)?;
+    same("a real trail", test.follower.follow(&header_chain), Ok(()))?;
+    test.header_chains()?;
     test.ends()?;
     test.served(rng)
 }
 
 impl Test {
-    fn trails(&self) -> Result<()> {
+    fn header_chains(&self) -> Result<()> {
         use Verdict::{Accepted, Fork, Refused};
         let (headers, wrong) = (&self.headers, Hash([9; 32]));
         let (next, fork) = (headers[4], Header { body: wrong, ..headers[3] });
@@ -87,14 +87,14 @@ impl Test {
         ];
         for (what, headers, votes, expected) in cases {
             let mut follower = self.follower.clone();
-            let verdict = verdict(follower.follow(&self.trail(&headers, votes)?));
+            let verdict = verdict(follower.follow(&self.header_chain(&headers, votes)?));
             let known = if verdict == Accepted { &headers[..] } else { &self.headers[..4] };
             same(what, verdict, expected)?;
             let is_known = known.iter().all(|it| follower.header(it.height) == Some(it));
             ensure!(is_known && follower.tip() == known.last(), "wrong headers after {what}");
         }
         let mut follower = self.follower.clone();
-        same("an old trail", follower.follow(&self.trail(&headers[..2], QUORUM)?), Ok(()))?;
+        same("an old trail", follower.follow(&self.header_chain(&headers[..2], QUORUM)?), Ok(()))?;
         let newest = follower.newest().context("there is no newest trail")?;
         same("the height after an old trail", follower.height(), Height(4))?;
         same("resuming from the newest trail", self.new.clone().follow(&newest), Ok(()))
@@ -121,10 +121,11 @@ impl Test {
 
         let mut early = self.new.clone();
         _ = early.expect_milestone(milestone);
-        let trail = Some(self.trail(&self.headers, QUORUM)?);
-        let answer = LightAnswer { subject: Subject::Headers, trail, found: Found::Headers };
-        let judged = early.judge(&Subject::Headers, Height(0), answer);
-        ensure!(matches!(judged, Ok(Judged::Nothing(_))), "headers before a milestone count");
+        let header_chain = Some(self.header_chain(&self.headers, QUORUM)?);
+        let answer =
+            Response { subject: Query::Headers, trail: header_chain, found: Found::Headers };
+        let verified = early.verify(&Query::Headers, Height(0), answer);
+        ensure!(matches!(verified, Ok(Verified::Nothing(_))), "headers before a milestone count");
 
         let mut follower = self.follower.clone();
         self.cross(&mut follower, real)?;
@@ -134,18 +135,22 @@ impl Test {
         let commitments = Commitments { validators, ..self.headers[4].commitments };
         let opening =
             Header { epoch: Epoch(1), body: Hash([8; 32]), commitments, ..self.headers[4] };
-        let mut trail = self.trail(&[opening], QUORUM)?;
-        same("former validators' votes", verdict(follower.follow(&trail)), Verdict::Refused)?;
-        let old = self.trail(&self.headers[4..], QUORUM)?;
+        let mut header_chain = self.header_chain(&[opening], QUORUM)?;
+        same(
+            "former validators' votes",
+            verdict(follower.follow(&header_chain)),
+            Verdict::Refused,
+        )?;
+        let old = self.header_chain(&self.headers[4..], QUORUM)?;
         same("headers after the end", verdict(follower.follow(&old)), Verdict::Refused)?;
         let closing = Header { parent: child(&opening).parent, height: Height(6), ..opening };
         for (what, header, expected) in [
             ("an opening", opening, Verdict::Accepted),
             ("a later epoch's closing header", closing, Verdict::Refused),
         ] {
-            trail.headers = List::new(vec![header])?;
-            trail.finalization = finalization(&header, &self.validators[4..4 + QUORUM]);
-            same(what, verdict(follower.follow(&trail)), expected)?;
+            header_chain.headers = List::new(vec![header])?;
+            header_chain.finalization = finalization(&header, &self.validators[4..4 + QUORUM]);
+            same(what, verdict(follower.follow(&header_chain)), expected)?;
         }
         Ok(())
     }
@@ -153,8 +158,9 @@ impl Test {
     /// A full node serves the headers above a height, or only the newest if it lacks some.
     fn served(&self, rng: &mut Rng) -> Result<()> {
         let (mut recent, mut headers) = (Recent::default(), vec![self.headers[0]]);
-        let (proof, boundary) = (finalization(&headers[0], &[]), 2 + rng.below(2 * TRAIL as u64));
-        for height in 2..=2 * TRAIL as u64 {
+        let (proof, boundary) =
+            (finalization(&headers[0], &[]), 2 + rng.below(2 * MAX_HEADERS as u64));
+        for height in 2..=2 * MAX_HEADERS as u64 {
             let epoch = Epoch(u64::from(height >= boundary));
             let header = Header { epoch, ..child(&headers[headers.len() - 1]) };
             let is_signed = rng.below(4) > 0;
@@ -163,7 +169,7 @@ impl Test {
             let above = 1 + rng.below(height);
             let wanted = &headers[above as usize..];
             let is_whole =
-                wanted.len() <= TRAIL && wanted.first().is_some_and(|it| it.epoch == epoch);
+                wanted.len() <= MAX_HEADERS && wanted.first().is_some_and(|it| it.epoch == epoch);
             let expected = if is_whole { wanted.len() } else { 1 };
             let served = recent.above(Height(above)).map(|it| it.headers.into_vec());
             let is_right =
@@ -173,10 +179,10 @@ impl Test {
         Ok(())
     }
 
-    fn trail(&self, headers: &[Header], votes: usize) -> Result<Trail> {
+    fn header_chain(&self, headers: &[Header], votes: usize) -> Result<HeaderChain> {
         let last = headers.last().context("a trail is empty")?;
         let finalization = finalization(last, &self.validators[..votes]);
-        Ok(Trail { headers: List::new(headers.to_vec())?, finalization })
+        Ok(HeaderChain { headers: List::new(headers.to_vec())?, finalization })
     }
 
     /// The end of epoch 0 after the header with this index.
@@ -192,18 +198,18 @@ impl Test {
     /// An end certifies itself, so the proof that comes with it does not matter.
     fn cross(&self, follower: &mut Follower, end: Decided) -> Result<Verdict> {
         let (_, proof) = self.leader.chain.state().prove(&StateKey::Meta).context("no state")?;
-        let subject = Subject::Entry(StateKey::End(Epoch(0)));
+        let query = Query::Entry(StateKey::End(Epoch(0)));
         let found = Found::Entry(Box::new(StateEntry::End(Box::new(end))), proof);
-        let answer = LightAnswer { subject, trail: None, found };
-        Ok(verdict(follower.judge(&subject, Height(0), answer)))
+        let answer = Response { subject: query, trail: None, found };
+        Ok(verdict(follower.verify(&query, Height(0), answer)))
     }
 }
 
-fn verdict<T>(result: Result<T, Lie>) -> Verdict {
+fn verdict<T>(result: Result<T, VerifyError>) -> Verdict {
     match result {
         Ok(_) => Verdict::Accepted,
-        Err(Lie::Unproven(_)) => Verdict::Refused,
-        Err(Lie::Contradiction(_)) => Verdict::Fork,
+        Err(VerifyError::Unproven(_)) => Verdict::Refused,
+        Err(VerifyError::Contradiction(_)) => Verdict::Fork,
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::identity::{Context, Domain, Epoch, NetworkId, PeerId, Signature};
-use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
+use bitcraps_protocol::keyring::{Endorsed, NetworkKey, RotationError, StoredKeys};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::MemberKeys;
 use bitcraps_protocol::time::Time;
@@ -124,7 +124,7 @@ impl Test {
         let mut broken = rotation.clone();
         let copy = broken.copies.iter_mut().find(|it| it.0 == self.member.peer());
         copy.context("a member has no copy")?.1[0] ^= 1;
-        for (rotation, expected) in [(rotation, Ok(())), (&broken, Err(NoRotation::Unsound))] {
+        for (rotation, expected) in [(rotation, Ok(())), (&broken, Err(RotationError::Unsound))] {
             let mut keys = self.keys(&self.validators[1], self.first.clone());
             keys.receive(NOW, &rotation.with(&rotation.signed(&self.validators[..1], 0)));
             same("an approval", keys.endorse(NOW, rotation.id()).map(drop), expected)?;

@@ -3,11 +3,11 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Body, Nonce, Rejection, SignedTransaction, StateKey};
-use bitcraps_protocol::event::{Action, CloseReason, Command, Fault, LinkId, Notice, Refusal};
+use bitcraps_protocol::event::{Action, CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::light::{
-    Found, Lack, LightAnswer, Objection, Question, Reaction, Reason, Recent, Subject,
+    Found, Query, Reason, Recent, RejectReason, Request, Response, SubmitStatus, Unavailable,
 };
-use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, NotTaken};
+use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, SubmitError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Packet, Simulation};
 use bitcraps_protocol::time::Time;
@@ -20,7 +20,7 @@ use super::same;
 #[derive(Debug, PartialEq, Eq)]
 enum Told {
     Accepted,
-    Refused(Refusal),
+    Refused(CommandError),
     Done(u64),
     Failed(Rejection),
 }
@@ -66,12 +66,16 @@ impl Test {
         self.react(liar, &refused, refuse(refusal.clone()))?;
         same("after one refusal", self.told(), vec![])?;
         self.react(1 - liar, &refused, refuse(refusal.clone()))?;
-        same("after two", self.told(), vec![Told::Refused(Refusal::Rejected(refusal.clone()))])?;
+        same(
+            "after two",
+            self.told(),
+            vec![Told::Refused(CommandError::Rejected(refusal.clone()))],
+        )?;
 
         let signed = self.operate(2)?;
         same("the nonce after a refusal", signed.read()?.nonce, refused.read()?.nonce)?;
         self.react(liar, &signed, refuse(refusal))?;
-        self.react(1 - liar, &signed, Reaction::Taken)?;
+        self.react(1 - liar, &signed, SubmitStatus::Taken)?;
         self.wait_ms(3_000)?;
         same("after a refusal and an acceptance", self.told(), vec![Told::Accepted])?;
 
@@ -84,7 +88,7 @@ impl Test {
 
         let (header, body) = self.block(Some(&signed))?;
         let proof = body.prove(0).context("the block is empty")?;
-        self.react(liar, &signed, Reaction::Final { height: header.height, proof })?;
+        self.react(liar, &signed, SubmitStatus::Final { height: header.height, proof })?;
         self.wait_ms(500)?;
         same("after a proof of inclusion", self.told(), vec![Told::Done(header.height.0)])
     }
@@ -92,7 +96,7 @@ impl Test {
     /// A transaction whose nonce another one has used is not done, if a neighbour says so.
     fn rival(&mut self) -> Result<()> {
         let signed = self.operate(3)?;
-        self.react(0, &signed, Reaction::Taken)?;
+        self.react(0, &signed, SubmitStatus::Taken)?;
         let (nonce, network) = (signed.read()?.nonce, self.leader.chain.network());
         let rival = self.identities[1].sign(network, nonce.0, self.identities[0].payment(4));
         self.block(Some(rival.signed()))?;
@@ -110,7 +114,7 @@ impl Test {
         let nonce = self.leader.chain.next_nonce(&own).context("there is no account")?;
         let signed = self.rig.machine.presign(self.identities[0].payment(5), nonce, 2);
         self.rig.call(|node, now| node.submit(now, Command::Submit(signed.clone())))??;
-        self.react(0, &signed, Reaction::Taken)?;
+        self.react(0, &signed, SubmitStatus::Taken)?;
         self.block(None)?;
         self.wait_ms(6_000)?;
         same("before its last block", self.told(), vec![Told::Accepted])?;
@@ -128,7 +132,7 @@ impl Test {
         self.wait_ms(33_000)?;
         same("the height", self.rig.machine.follower().height(), header.height)?;
         self.silent = self.links.into_iter().find(|link| Some(*link) != self.silent);
-        self.rig.call(|node, now| node.ask(now, Subject::Entry(StateKey::Meta)))??;
+        self.rig.call(|node, now| node.ask(now, Query::Entry(StateKey::Meta)))??;
         self.wait_ms(6_000)?;
         self.silent = None;
         let is_proved = |it: &LightOutput| matches!(it, LightOutput::Answer { answer: Ok(_), .. });
@@ -143,7 +147,7 @@ impl Test {
         let other = validator.sign(network, 1, validator.payment(1));
         let (header, body) = self.block(Some(other.signed()))?;
         let proof = body.prove(0).context("the block is empty")?;
-        self.react(1, &signed, Reaction::Final { height: header.height, proof })?;
+        self.react(1, &signed, SubmitStatus::Final { height: header.height, proof })?;
         self.wait_ms(6_000)?;
         ensure!(!self.told().iter().any(|it| matches!(it, Told::Done(_))), "it is reported done");
         same("the link", self.rig.closed(self.links[1]), Some(CloseReason::Fault(Fault::BadBlock)))
@@ -175,8 +179,8 @@ impl Test {
         self.offered[0].pop().context("a command is not sent to the neighbours")
     }
 
-    fn react(&mut self, from: usize, to: &SignedTransaction, reaction: Reaction) -> Result<()> {
-        self.rig.unicast(self.links[from], &Packet::Reaction { id: to.id(), reaction })
+    fn react(&mut self, from: usize, to: &SignedTransaction, status: SubmitStatus) -> Result<()> {
+        self.rig.unicast(self.links[from], &Packet::Reaction { id: to.id(), reaction: status })
     }
 
     fn wait_ms(&mut self, millis: u64) -> Result<()> {
@@ -185,7 +189,7 @@ impl Test {
                 for packet in self.rig.packets(link) {
                     match packet {
                         Packet::Transaction(signed) => self.offered[at].push(signed),
-                        Packet::AskLight(question) => self.answer(link, question)?,
+                        Packet::AskLight(request) => self.answer(link, request)?,
                         _ => {}
                     }
                 }
@@ -195,25 +199,26 @@ impl Test {
         Ok(())
     }
 
-    fn answer(&mut self, link: LinkId, Question { above, subject }: Question) -> Result<()> {
-        let found = match subject {
+    fn answer(&mut self, link: LinkId, Request { above, subject: query }: Request) -> Result<()> {
+        let found = match query {
             _ if self.silent == Some(link) || self.rig.closed(link).is_some() => return Ok(()),
-            Subject::Headers => Some(Found::Headers),
-            Subject::Entry(key) => {
+            Query::Headers => Some(Found::Headers),
+            Query::Entry(key) => {
                 let proved = self.leader.chain.state().prove(&key);
                 proved.map(|(entry, proof)| Found::Entry(Box::new(entry.clone()), proof))
             }
-            Subject::Receipt { .. } => None,
+            Query::Receipt { .. } => None,
         };
-        let (trail, found) =
-            (self.recent.above(above), found.unwrap_or(Found::Nothing(Lack::Unknown)));
-        self.rig.unicast(link, &Packet::Light(LightAnswer { subject, trail, found }))
+        let (header_chain, found) =
+            (self.recent.above(above), found.unwrap_or(Found::Nothing(Unavailable::Unknown)));
+        self.rig
+            .unicast(link, &Packet::Light(Response { subject: query, trail: header_chain, found }))
     }
 
     fn told(&mut self) -> Vec<Told> {
         let told = self.rig.reports.drain(..).filter_map(|output| match output {
             LightOutput::Submitted { answer: Ok(_), .. } => Some(Told::Accepted),
-            LightOutput::Submitted { answer: Err(NotTaken::Refused(why)), .. } => {
+            LightOutput::Submitted { answer: Err(SubmitError::Refused(why)), .. } => {
                 Some(Told::Refused(why))
             }
             LightOutput::Action(Action::Notify(Notice::Done { height, .. })) => {
@@ -228,6 +233,6 @@ impl Test {
     }
 }
 
-fn refuse(rejection: Rejection) -> Reaction {
-    Reaction::Refused(Reason::of(&Objection::Rejected(rejection)))
+fn refuse(rejection: Rejection) -> SubmitStatus {
+    SubmitStatus::Refused(Reason::of(&RejectReason::Rejected(rejection)))
 }

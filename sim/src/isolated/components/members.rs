@@ -7,9 +7,11 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{Genesis, Operation, TableId};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_protocol::event::{Action, Command, Event, Fault, LinkId, Notice, Position, Refusal};
+use bitcraps_protocol::event::{
+    Action, Command, CommandError, Event, Fault, LinkId, Notice, Position,
+};
 use bitcraps_protocol::identity::{Context, Epoch, PeerId};
-use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
+use bitcraps_protocol::keyring::{Endorsed, NetworkKey, RotationError, StoredKeys};
 use bitcraps_protocol::mesh::Lane;
 use bitcraps_protocol::node::{LightOutput, LightSetup, Node, Setup};
 use bitcraps_protocol::rng::Rng;
@@ -85,7 +87,7 @@ pub(super) fn lists(rng: &mut Rng) -> Result<()> {
     same(
         "a rotation with undecided accounts",
         refused,
-        Err(Refusal::NoRotation(NoRotation::Unsound)),
+        Err(CommandError::NoRotation(RotationError::Unsound)),
     )
 }
 
@@ -105,7 +107,7 @@ pub(super) fn earlier_lists(rng: &mut Rng) -> Result<()> {
     club.pay(&[("cheat", "alias", 1)])?;
     let command = Command::Rotate { without: Vec::new(), with: Vec::new() };
     let refused = club.rig.call(|node, now| node.submit(now, command))?;
-    same("a rotation with an undated account", refused, Err(NoRotation::Unsound.into()))?;
+    same("a rotation with an undated account", refused, Err(RotationError::Unsound.into()))?;
     club.rotate(&[], &["undated"], &["host", "founder", "other", "anna", "bob", "undated"])
 }
 

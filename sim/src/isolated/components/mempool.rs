@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
-    Body, Change, Nonce, Operation, SubmitRefusal, Transaction, TransactionId, ValidatorCard,
+    Body, Change, MempoolError, Nonce, Operation, Transaction, TransactionId, ValidatorCard,
 };
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::List;
@@ -217,9 +217,9 @@ impl Test {
         let actual = match actual {
             Ok(None) => Admission::Added,
             Ok(Some((id, _))) => Admission::Replaces(id),
-            Err(SubmitRefusal::Known) => Admission::Known,
-            Err(SubmitRefusal::Rejected(_)) => Admission::Rejected,
-            Err(SubmitRefusal::Full) => Admission::Full,
+            Err(MempoolError::Known) => Admission::Known,
+            Err(MempoolError::Rejected(_)) => Admission::Rejected,
+            Err(MempoolError::Full) => Admission::Full,
         };
         same("admission", &actual, &expected).with_context(|| {
             let Sender { used, pending, .. } = &self.senders[from];

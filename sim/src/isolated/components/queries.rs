@@ -3,10 +3,10 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{State, StateKey};
-use bitcraps_protocol::event::{Command, Fault, LinkId, Refusal};
+use bitcraps_protocol::event::{Command, CommandError, Fault, LinkId};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::light::{Found, Lack, LightAnswer, Proven, Question, Subject, Trail};
-use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, NoProof};
+use bitcraps_protocol::light::{Found, HeaderChain, Proven, Query, Request, Response, Unavailable};
+use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, QueryError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::List;
@@ -43,29 +43,29 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
 impl Test {
     fn limits(&mut self) -> Result<()> {
         for count in 0..=QUERIES {
-            same("a query", self.ask()?.err(), (count == QUERIES).then_some(NoProof::Full))?;
+            same("a query", self.ask()?.err(), (count == QUERIES).then_some(QueryError::Full))?;
         }
         self.rig.wait_ms(QUERY_TIMEOUT_MS - 1)?;
         same("results before the timeout", self.results(), vec![])?;
         self.rig.wait_ms(1)?;
-        same("results", self.results(), vec![Err(NoProof::NoNeighbour); QUERIES])
+        same("results", self.results(), vec![Err(QueryError::NoNeighbour); QUERIES])
     }
 
     /// A query waits for the end of the epoch only as long as a neighbour may still send it.
     fn missing_end(&mut self, rng: &mut Rng) -> Result<()> {
         let link = self.rig.join(rng)?;
         self.ask()??;
-        for expected in [vec![], vec![Err(NoProof::Lack(Lack::Behind))]] {
+        for expected in [vec![], vec![Err(QueryError::Lack(Unavailable::Behind))]] {
             for packet in self.rig.packets(link) {
-                let Packet::AskLight(Question { subject, .. }) = packet else { continue };
-                let answer = if matches!(subject, Subject::Entry(StateKey::End(_))) {
-                    Packet::Light(LightAnswer {
-                        subject,
+                let Packet::AskLight(Request { subject: query, .. }) = packet else { continue };
+                let answer = if matches!(query, Query::Entry(StateKey::End(_))) {
+                    Packet::Light(Response {
+                        subject: query,
                         trail: None,
-                        found: Found::Nothing(Lack::Unknown),
+                        found: Found::Nothing(Unavailable::Unknown),
                     })
                 } else {
-                    self.answer(subject, self.header(), self.script.state())?
+                    self.answer(query, self.header(), self.script.state())?
                 };
                 self.rig.unicast(link, &answer)?;
             }
@@ -80,8 +80,8 @@ impl Test {
         self.ask()??;
         for _ in 0..12 {
             for packet in self.rig.packets(link) {
-                let Packet::AskLight(question) = packet else { continue };
-                let answer = self.answer(question.subject, self.header(), self.script.state())?;
+                let Packet::AskLight(request) = packet else { continue };
+                let answer = self.answer(request.subject, self.header(), self.script.state())?;
                 self.rig.unicast(link, &answer)?;
             }
             self.rig.wait_ms(250)?;
@@ -114,14 +114,11 @@ impl Test {
         let (old_header, old_state) = (self.header(), self.script.state().clone());
         self.script.execute(3, self.script.members[0].payment(1))?;
         self.links = (0..5).map(|_| self.rig.join(rng)).collect::<Result<_>>()?;
-        let (subject, header, state) =
-            (Subject::Entry(self.key), self.header(), self.script.state());
+        let (query, header, state) = (Query::Entry(self.key), self.header(), self.script.state());
         let (honest, headers) =
-            (self.answer(subject, header, state)?, self.answer(Subject::Headers, header, state)?);
-        let (stale, lie) = (
-            self.answer(subject, old_header, &old_state)?,
-            self.answer(subject, header, &old_state)?,
-        );
+            (self.answer(query, header, state)?, self.answer(Query::Headers, header, state)?);
+        let (stale, lie) =
+            (self.answer(query, old_header, &old_state)?, self.answer(query, header, &old_state)?);
         self.rig.unicast(self.links[0], &headers)?;
 
         self.ask()??;
@@ -151,27 +148,27 @@ impl Test {
         self.ask()??;
         let link = self.asked()?;
         self.rig
-            .unicast(link, &self.answer(Subject::Entry(self.key), rival, self.script.state())?)?;
-        same("results", self.results(), vec![Err(NoProof::Halted)])?;
-        same("a later query", self.ask()?, Err(NoProof::Halted))?;
+            .unicast(link, &self.answer(Query::Entry(self.key), rival, self.script.state())?)?;
+        same("results", self.results(), vec![Err(QueryError::Halted)])?;
+        same("a later query", self.ask()?, Err(QueryError::Halted))?;
         let payment = Command::Operate(self.script.members[0].payment(1));
         same(
             "a command",
             self.rig.call(|node, now| node.submit(now, payment))?.err(),
-            Some(Refusal::Halted),
+            Some(CommandError::Halted),
         )
     }
 
-    fn ask(&mut self) -> Result<Result<(), NoProof>> {
-        let subject = Subject::Entry(self.key);
-        self.rig.call(|node, now| node.ask(now, subject).map(drop))
+    fn ask(&mut self) -> Result<Result<(), QueryError>> {
+        let query = Query::Entry(self.key);
+        self.rig.call(|node, now| node.ask(now, query).map(drop))
     }
 
     /// The one neighbour that has received the query since the last call.
     fn asked(&mut self) -> Result<LinkId> {
-        let subject = Subject::Entry(self.key);
+        let query = Query::Entry(self.key);
         let is_query =
-            |it: &Packet| matches!(it, Packet::AskLight(question) if question.subject == subject);
+            |it: &Packet| matches!(it, Packet::AskLight(request) if request.subject == query);
         let mut links = self.links.clone();
         links.retain(|link| self.rig.packets(*link).iter().any(is_query));
         same("neighbours that are asked", links.len(), 1).map(|()| links[0])
@@ -181,23 +178,23 @@ impl Test {
         self.script.blocks[self.script.blocks.len() - 1].block.header
     }
 
-    fn answer(&self, subject: Subject, header: Header, state: &State) -> Result<Packet> {
-        let found = match subject {
-            Subject::Headers => Found::Headers,
-            Subject::Entry(key) => {
+    fn answer(&self, query: Query, header: Header, state: &State) -> Result<Packet> {
+        let found = match query {
+            Query::Headers => Found::Headers,
+            Query::Entry(key) => {
                 let (entry, proof) =
                     state.prove(&key).with_context(|| format!("it requests {key:?}"))?;
                 Found::Entry(Box::new(entry.clone()), proof)
             }
-            Subject::Receipt { .. } => bail!("it requests a receipt"),
+            Query::Receipt { .. } => bail!("it requests a receipt"),
         };
         let finalization = finalization(&header, &self.script.signers);
-        let trail = Some(Trail { headers: List::new(vec![header])?, finalization });
-        Ok(Packet::Light(LightAnswer { subject, trail, found }))
+        let header_chain = Some(HeaderChain { headers: List::new(vec![header])?, finalization });
+        Ok(Packet::Light(Response { subject: query, trail: header_chain, found }))
     }
 
     /// Takes the results of queries: the height of each proof.
-    fn results(&mut self) -> Vec<Result<Height, NoProof>> {
+    fn results(&mut self) -> Vec<Result<Height, QueryError>> {
         let result = |it| match it {
             LightOutput::Answer { answer: Ok(Proven::Entry(header, _)), .. } => {
                 Some(Ok(header.height))

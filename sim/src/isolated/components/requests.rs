@@ -9,11 +9,11 @@ use bitcraps_protocol::chain::{
 };
 use bitcraps_protocol::consensus::{Message, Request, Statement, Status};
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::event::{Command, Fault, Notice, Refusal};
+use bitcraps_protocol::event::{Command, CommandError, Fault, Notice};
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::light::{
-    Follower, Found, Judged, Lack, LightAnswer, Objection, Proven, Question, Reaction, Reason,
-    Subject,
+    self, Follower, Found, Proven, Query, Reason, RejectReason, Response, SubmitStatus,
+    Unavailable, Verified,
 };
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
@@ -21,7 +21,7 @@ use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::Hash;
 use bytes::Bytes;
 
-use super::admission::{LIGHT_GREETING, reactions};
+use super::admission::{LIGHT_GREETING, statuses};
 use super::fixture::Identity;
 use super::neighbours::Rig;
 use super::same;
@@ -37,8 +37,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     script.advance(3)?;
     script.sync(&mut rig, rng)?;
     routing(&script, &mut rig, rng).context("routing")?;
-    let receipt = Subject::Receipt { table: TableId(1), round: Round(1), player: None };
-    let receipt = Packet::AskLight(Question { above: Height(0), subject: receipt });
+    let receipt = Query::Receipt { table: TableId(1), round: Round(1), player: None };
+    let receipt = Packet::AskLight(light::Request { above: Height(0), subject: receipt });
     let link = rig.join(rng)?;
     (0..=WORK / 500).try_for_each(|_| rig.unicast(link, &Packet::AskGenesis))?;
     rig.blames(link, Fault::Flooding, "too many requests for the genesis")?;
@@ -53,11 +53,11 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
 /// Requests and responses are not gossip, and a full node gets no responses meant for others.
 fn routing(script: &Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()> {
     let (witness, block) = (rig.join(rng)?, script.leader.tip);
-    let found = Found::Nothing(Lack::Behind);
+    let found = Found::Nothing(Unavailable::Behind);
     let unsolicited = [
         Packet::Genesis(Bytes::new()),
-        Packet::Light(LightAnswer { subject: Subject::Headers, trail: None, found }),
-        Packet::Reaction { id: Hash::default(), reaction: Reaction::Taken },
+        Packet::Light(Response { subject: Query::Headers, trail: None, found }),
+        Packet::Reaction { id: Hash::default(), reaction: SubmitStatus::Taken },
     ];
     for packet in &unsolicited {
         let link = rig.join(rng)?;
@@ -96,7 +96,7 @@ fn routing(script: &Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()> {
         (vec![], view),
     )?;
     let refused = rig.call(|node, now| node.submit(now, Command::Upgrade))?;
-    same("an upgrade by a player", refused, Err(Refusal::Rejected(Rejection::NotAValidator)))
+    same("an upgrade by a player", refused, Err(CommandError::Rejected(Rejection::NotAValidator)))
 }
 
 /// Responses prove the newest state, with every header above the requester's if there are few.
@@ -109,12 +109,14 @@ fn proofs(script: &mut Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()>
         }
         let above = follower.height();
         for peer in [script.members[2].peer(), Identity::new(rng).peer()] {
-            let subject = Subject::Entry(StateKey::Account(peer));
-            let response = rig.request(link, &Packet::AskLight(Question { above, subject }))?.pop();
+            let query = Query::Entry(StateKey::Account(peer));
+            let response = rig
+                .request(link, &Packet::AskLight(light::Request { above, subject: query }))?
+                .pop();
             let Some(Packet::Light(answer)) = response else { bail!("a query is not answered") };
             same("headers", answer.trail.as_ref().map(|it| it.headers.len()), Some(headers))?;
-            let Ok(Judged::Proven(Proven::Entry(header, entry))) =
-                follower.judge(&subject, above, answer)
+            let Ok(Verified::Proven(Proven::Entry(header, entry))) =
+                follower.verify(&query, above, answer)
             else {
                 bail!("a response proves nothing");
             };
@@ -159,15 +161,15 @@ pub(super) fn commands(rng: &mut Rng) -> Result<()> {
     let packet = Packet::Transaction(script.sign(2, payee.payment(1))?);
     same(
         "a light node's transaction",
-        reactions(rig.request(light, &packet)?),
-        vec![Reaction::Taken],
+        statuses(rig.request(light, &packet)?),
+        vec![SubmitStatus::Taken],
     )?;
     script.execute(2, payee.payment(2))?;
     script.sync(&mut rig, rng)?;
-    let used = Objection::Rejected(Rejection::NonceUsed { next: Nonce(2) });
-    let refusal = vec![Reaction::Refused(Reason::of(&used))];
-    same("after its rival is final", &reactions(rig.packets(light)), &refusal)?;
-    same("when it is repeated", reactions(rig.request(light, &packet)?), refusal)?;
+    let used = RejectReason::Rejected(Rejection::NonceUsed { next: Nonce(2) });
+    let refusal = vec![SubmitStatus::Refused(Reason::of(&used))];
+    same("after its rival is final", &statuses(rig.packets(light)), &refusal)?;
+    same("when it is repeated", statuses(rig.request(light, &packet)?), refusal)?;
 
     // Peers may still hold a transaction that the previous process signed with the next nonce.
     let next = rig.machine.presign(payee.payment(1), 2)?.read()?.nonce;

@@ -4,8 +4,8 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Action, Command, Notice};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::keyring::{NetworkKey, NoRotation, StoredKeys};
-use bitcraps_protocol::light::Trail;
+use bitcraps_protocol::keyring::{NetworkKey, RotationError, StoredKeys};
+use bitcraps_protocol::light::HeaderChain;
 use bitcraps_protocol::node::{LightOutput, LightSetup, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{MemberKeys, Packet};
@@ -43,7 +43,7 @@ pub(super) fn dates(rng: &mut Rng) -> Result<()> {
         rig.unicast(link, &Packet::Rotation(proposal))?;
         let rotation = keys.pending().pop().context("a proposal is not pending")?.id;
         let result = rig.call(|node, now| node.submit(now, Command::Endorse { rotation }))?;
-        let expected = if is_sound { Ok(rotation) } else { Err(NoRotation::Unsound.into()) };
+        let expected = if is_sound { Ok(rotation) } else { Err(RotationError::Unsound.into()) };
         let what = format!("approving a list of height {height} at {}", script.height().0);
         same(&what, result, expected)?;
         stored = rig.keys.clone().unwrap_or(stored);
@@ -153,6 +153,6 @@ pub(super) fn earlier_epochs(rng: &mut Rng) -> Result<()> {
 fn light_file(script: &Script) -> Result<Bytes> {
     let header = script.blocks.last().context("there is no block")?.block.header;
     let finalization = finalization(&header, &script.signers);
-    let trail = Trail { headers: List::new(vec![header])?, finalization };
-    Ok(encode(&(127_u8, &script.ends, trail)).into())
+    let header_chain = HeaderChain { headers: List::new(vec![header])?, finalization };
+    Ok(encode(&(127_u8, &script.ends, header_chain)).into())
 }

@@ -6,7 +6,7 @@ use bitcraps_protocol::block::{Height, Milestone};
 use bitcraps_protocol::chain::{Chain, PartAnswer, PartId};
 use bitcraps_protocol::consensus::{Decided, Message};
 use bitcraps_protocol::event::{
-    Command, Event, Fault, Label, LinkId, Notice, Position, Record, Refusal,
+    Command, CommandError, Event, Fault, Label, LinkId, Notice, Position, Record,
 };
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
@@ -273,7 +273,7 @@ fn milestones(script: &Script, rig: &mut Rig<Node>, rng: &mut Rng) -> Result<()>
     same(
         "a command after a halt",
         rig.call(|node, now| node.submit(now, payment))?,
-        Err(Refusal::Halted),
+        Err(CommandError::Halted),
     )?;
 
     let mut rig = start(setup(script), &[])?;

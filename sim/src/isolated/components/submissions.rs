@@ -6,12 +6,12 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{SignedTransaction, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, LinkId};
-use bitcraps_protocol::light::{Question, Reaction, Subject};
+use bitcraps_protocol::light::{Query, Request, SubmitStatus};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
 
-use super::admission::{LIGHT_GREETING, busy, finish_checks, reactions};
+use super::admission::{LIGHT_GREETING, busy, finish_checks, statuses};
 use super::neighbours::Rig;
 use super::script::{Script, start};
 use super::{one_in, same};
@@ -100,8 +100,8 @@ impl Test {
     fn throttled(&mut self, rng: &mut Rng) -> Result<()> {
         self.light = self.rig.join(rng)?;
         self.rig.unicast(self.light, &LIGHT_GREETING)?;
-        let subject = Subject::Receipt { table: TableId(1), round: Round(1), player: None };
-        let request = Packet::AskLight(Question { above: Height(0), subject });
+        let query = Query::Receipt { table: TableId(1), round: Round(1), player: None };
+        let request = Packet::AskLight(Request { above: Height(0), subject: query });
         (0..RECEIPTS).try_for_each(|_| self.rig.unicast(self.light, &request))?;
 
         same("a pending transaction", self.offer(0, 1)?, vec![])?;
@@ -114,10 +114,10 @@ impl Test {
         self.rig.wait_ms(REFILL_MS)?;
         let steps = [
             (3, busy()),
-            (2, Reaction::Taken),
+            (2, SubmitStatus::Taken),
             (4, busy()),
-            (3, Reaction::Taken),
-            (4, Reaction::Taken),
+            (3, SubmitStatus::Taken),
+            (4, SubmitStatus::Taken),
         ];
         for (nonce, expected) in steps {
             same(
@@ -129,7 +129,7 @@ impl Test {
         self.rig.wait_ms(RETRY_WINDOW_MS - REFILL_MS - 1)?;
         same("a later nonce before the retry is due", self.offer(3, 2)?, vec![busy()])?;
         self.rig.wait_ms(1)?;
-        same("a later nonce afterwards", self.offer(3, 2)?, vec![Reaction::Taken])
+        same("a later nonce afterwards", self.offer(3, 2)?, vec![SubmitStatus::Taken])
     }
 
     /// Of several copies on a link only the first is verified, and none once it is pending.
@@ -159,19 +159,22 @@ impl Test {
             }
         }
         finish_checks(&mut self.rig)?;
-        let expected = Vec::from_iter((via == Via::LightNode).then_some(Reaction::Taken));
-        same("the reactions", reactions(self.rig.packets(self.light)), expected)?;
+        let expected = Vec::from_iter((via == Via::LightNode).then_some(SubmitStatus::Taken));
+        same("the reactions", statuses(self.rig.packets(self.light)), expected)?;
         ensure!(self.rig.machine.is_waiting(&signed.id()), "it is not pending");
         Ok(self.rig.machine.take_gossiped_transactions().len())
     }
 
     /// Submits a payment over the light node's link. Only one that is accepted may be verified.
-    fn offer(&mut self, from: usize, nonce: u64) -> Result<Vec<Reaction>> {
+    fn offer(&mut self, from: usize, nonce: u64) -> Result<Vec<SubmitStatus>> {
         self.rig.unicast(self.light, &Packet::Transaction(self.payment(from, nonce)))?;
         let checks = finish_checks(&mut self.rig)?;
-        let reactions = reactions(self.rig.packets(self.light));
-        ensure!(checks == 0 || reactions == [Reaction::Taken], "a refused transaction is verified");
-        Ok(reactions)
+        let statuses = statuses(self.rig.packets(self.light));
+        ensure!(
+            checks == 0 || statuses == [SubmitStatus::Taken],
+            "a refused transaction is verified"
+        );
+        Ok(statuses)
     }
 
     fn next_payment(&mut self) -> SignedTransaction {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
-    Certificate, Entry, Input, Inquiry, Message, Nullification, Output, Past, Statement, Testimony,
+    Certificate, Entry, Input, JournalState, Message, Nullification, Output, Statement,
+    ViewRequest, ViewResponse,
 };
 use bitcraps_protocol::identity::{Domain, Signature};
 use bitcraps_protocol::rng::Rng;
@@ -26,14 +27,14 @@ enum Payload {
 
 pub(super) fn recovery(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5, 7], rng)?;
-    let (past, mut outputs) = forget(&mut it, rng)?;
+    let (journal_state, mut outputs) = forget(&mut it, rng)?;
     let repeated = nonce(&it.wait(Duration::from_secs(10))?).ok();
     require(repeated == Some(nonce(&outputs)?), "it does not repeat its inquiry within 10 s")?;
     for _ in 0..2 + rng.below(2) {
         outputs.add(silent_view(&mut it, rng)?);
         if rng.below(4) == 0 {
             let before = nonce(&outputs)?;
-            outputs = it.reboot(past)?;
+            outputs = it.reboot(journal_state)?;
             require(nonce(&outputs)? != before, "it asks with the same nonce after a restart")?;
         }
     }
@@ -44,7 +45,7 @@ pub(super) fn recovery(rng: &mut Rng) -> Outcome {
     if let Some(maximum) = maximum {
         for _ in 0..rng.below(7) {
             if rng.below(3) == 0 {
-                it.reboot(past)?;
+                it.reboot(journal_state)?;
             }
             barred_view(&mut it, maximum, rng)?;
         }
@@ -55,7 +56,7 @@ pub(super) fn recovery(rng: &mut Rng) -> Outcome {
     for _ in 0..2 {
         expect("it votes in the next epoch (E10)", it.node.abstains().is_none(), remembers)?;
         it.grow(1)?;
-        it.reboot(past)?;
+        it.reboot(journal_state)?;
     }
     Ok(())
 }
@@ -63,18 +64,18 @@ pub(super) fn recovery(rng: &mut Rng) -> Outcome {
 /// With f = 0, only the operator can let the validator vote.
 pub(super) fn operator(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[2, 3], rng)?;
-    let outputs = it.restart(0, Past::Lost)?;
+    let outputs = it.restart(0, JournalState::Lost)?;
     expect("its bar, although f is 0", barred(&outputs), None)?;
     require(it.wait(LONGEST_VIEW)?.cast().is_empty(), "it votes without its journal")?;
-    it.reboot(Past::Overridden)?;
-    it.reboot(Past::Lost)?;
+    it.reboot(JournalState::Overridden)?;
+    it.reboot(JournalState::Lost)?;
     require(!it.wait(LONGEST_VIEW)?.cast().is_empty(), "it forgets the operator's decision")
 }
 
 /// Lets the validator lose its journal, or see a vote with its key that it did not cast.
-fn forget(it: &mut Harness, rng: &mut Rng) -> Outcome<(Past, Outputs)> {
+fn forget(it: &mut Harness, rng: &mut Rng) -> Outcome<(JournalState, Outputs)> {
     if rng.below(2) == 0 {
-        return Ok((Past::Lost, it.restart(0, Past::Lost)?));
+        return Ok((JournalState::Lost, it.restart(0, JournalState::Lost)?));
     }
     it.grow(rng.below(3))?;
     let (block, link) = (it.next_block()?, it.links[0]);
@@ -94,7 +95,7 @@ fn forget(it: &mut Harness, rng: &mut Rng) -> Outcome<(Past, Outputs)> {
     let sends = outputs.0.iter().any(|output| own_vote(output).is_some());
     require(!sends, "it sends a pending vote after it has seen an unknown one of its own")?;
     it.skip()?;
-    Ok((Past::Known, outputs))
+    Ok((JournalState::Known, outputs))
 }
 
 /// Passes a view in which the validator has no responses yet.
@@ -117,26 +118,26 @@ fn respond(it: &mut Harness, nonce: Hash, rng: &mut Rng) -> Outcome<View> {
     let (last, liar, faults) = (voters[0], voters[1], it.peers.keys.len() - it.peers.quorum());
     let mut views: Vec<_> = (1..2 * faults).map(|_| View(1 + rng.below(current.0))).collect();
     let mut responses = vec![
-        testimony(it, own, nonce, liar, View(current.0 + 1_000)),
-        testimony(it, own, Hash(rng.bytes32()), last, current),
-        testimony(it, liar, nonce, last, current),
-        testimony(it, own, nonce, own, current),
+        view_response(it, own, nonce, liar, View(current.0 + 1_000)),
+        view_response(it, own, Hash(rng.bytes32()), last, current),
+        view_response(it, liar, nonce, last, current),
+        view_response(it, own, nonce, own, current),
         convert(&(own, nonce, last, current, Signature([0; 64]))),
     ];
     for (voter, view) in voters[2..].iter().zip(&views) {
-        responses.extend([testimony(it, own, nonce, *voter, *view); 2]);
+        responses.extend([view_response(it, own, nonce, *voter, *view); 2]);
     }
     shuffle(&mut responses, rng);
     let view = View(current.0 - 1 + rng.below(4));
     views.push(view);
-    let mut deliver = |it: &mut Harness, testimony| {
+    let mut deliver = |it: &mut Harness, view_response| {
         let wrap = if rng.below(2) == 0 { Message::Answer } else { Message::Testimony };
-        it.receive(wrap(testimony))
+        it.receive(wrap(view_response))
     };
     for response in responses {
         expect("its bar with fewer than 2f responses", barred(&deliver(it, response)?), None)?;
     }
-    let response = testimony(it, own, nonce, last, view);
+    let response = view_response(it, own, nonce, last, view);
     let mut outputs = deliver(it, response)?;
     while it.node.view() < view {
         expect("its bar before it has reached the view of a response", barred(&outputs), None)?;
@@ -178,28 +179,32 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
     // Its view is now above that of its highest notarization plus one.
     it.skip()?;
     let (requester, voter, nonce) = (it.peers.voters[1], it.peers.voters[0], Hash([1; 32]));
-    let inquiry = |signature: Signature| -> Inquiry { convert(&(requester, nonce, signature)) };
-    let outputs = it.receive(Message::Inquiry(inquiry(Signature([0; 64]))))?;
+    let view_request =
+        |signature: Signature| -> ViewRequest { convert(&(requester, nonce, signature)) };
+    let outputs = it.receive(Message::Inquiry(view_request(Signature([0; 64]))))?;
     require(outputs.sent().next().is_none() && !outputs.relays(), "it accepts a forged inquiry")?;
-    let inquiry =
-        Message::Inquiry(inquiry(sign(it, requester, &Payload::Inquiry(requester, nonce))));
+    let view_request =
+        Message::Inquiry(view_request(sign(it, requester, &Payload::Inquiry(requester, nonce))));
     let answers = |outputs: &Outputs| -> Vec<_> {
         let sent = outputs.sent().filter(|(_, message)| matches!(message, Message::Answer(_)));
         sent.map(|(link, message)| (link, message.clone())).collect()
     };
     let answer = |it: &Harness, voter| {
-        let testimony = testimony(it, requester, nonce, voter, it.node.view());
-        (link_to(requester), Message::Answer(testimony))
+        let view_response = view_response(it, requester, nonce, voter, it.node.view());
+        (link_to(requester), Message::Answer(view_response))
     };
     let (own, other) = (answer(it, it.peers.own), answer(it, voter));
     for _ in 0..2 {
-        let outputs = it.receive(inquiry.clone())?;
+        let outputs = it.receive(view_request.clone())?;
         require(outputs.relays(), "it does not relay an inquiry")?;
         let expected = Vec::from_iter(has_recovered.then(|| own.clone()));
         require(answers(&outputs) == expected, "it must state its view, unless it is recovering")?;
         let forwarded = answers(&it.receive(other.1.clone())?);
         require(forwarded == [other.clone()], "it does not forward a response to the requester")?;
-        require(!it.receive(inquiry.clone())?.relays(), "it relays inquiries without a limit")?;
+        require(
+            !it.receive(view_request.clone())?.relays(),
+            "it relays inquiries without a limit",
+        )?;
         it.wait(Duration::from_secs(5))?;
     }
     Ok(())
@@ -207,12 +212,13 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
 
 /// Returns the nonce of the newest inquiry.
 fn nonce(outputs: &Outputs) -> Outcome<Hash> {
-    let inquiry = outputs.0.iter().rev().find_map(|output| match output {
-        Output::Broadcast { message: Message::Inquiry(inquiry), .. } => Some(inquiry),
+    let view_request = outputs.0.iter().rev().find_map(|output| match output {
+        Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),
         _ => None,
     });
-    let (_, nonce, _): (ValidatorIndex, Hash, Signature) =
-        convert(inquiry.ok_or("it has lost votes, and does not ask the others for their views")?);
+    let (_, nonce, _): (ValidatorIndex, Hash, Signature) = convert(
+        view_request.ok_or("it has lost votes, and does not ask the others for their views")?,
+    );
     Ok(nonce)
 }
 
@@ -223,13 +229,13 @@ fn barred(outputs: &Outputs) -> Option<View> {
     })
 }
 
-fn testimony(
+fn view_response(
     it: &Harness,
     requester: ValidatorIndex,
     nonce: Hash,
     voter: ValidatorIndex,
     view: View,
-) -> Testimony {
+) -> ViewResponse {
     let signature = sign(it, voter, &Payload::Testimony(requester, nonce, view));
     convert(&(requester, nonce, voter, view, signature))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::consensus::{
-    Decided, Finalization, Input, Message, Notarization, Past, Request, Status,
+    Decided, Finalization, Input, JournalState, Message, Notarization, Request, Status,
 };
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::rng::Rng;
@@ -31,7 +31,7 @@ pub(super) fn fetching(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5], rng)?;
     it.serves_blocks = false;
     // It abstains, so that no view is measured and the timeouts stay the same.
-    it.restart(0, Past::Lost)?;
+    it.restart(0, JournalState::Lost)?;
     let mut chain = it.peers.chain([0; 10]);
     chain[..9].iter_mut().filter(|_| rng.below(2) == 0).for_each(|it| it.finalization = None);
     let status = Message::Status(Status { view: View(1), finalized: Height(chain.len() as u64) });
@@ -145,7 +145,7 @@ pub(super) fn turns_after_timeouts(rng: &mut Rng) -> Outcome {
 fn far_behind(blocks: usize, rng: &mut Rng) -> Outcome<(Harness, Vec<Decided>, Outputs)> {
     let mut it = Harness::new(&[4], rng)?;
     it.serves_blocks = false;
-    it.restart(0, Past::Lost)?;
+    it.restart(0, JournalState::Lost)?;
     let chain = it.peers.chain(vec![0; blocks]);
     let status = Message::Status(Status { view: View(1), finalized: Height(blocks as u64) });
     let mut outputs = Outputs::default();

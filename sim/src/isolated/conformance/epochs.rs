@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{Closing, Height, View};
 use bitcraps_protocol::consensus::{
-    Block, Certified, Decided, Demand, Entry, Finalization, Input, Message, Output, Past, Request,
-    Statement, Status,
+    Block, Certified, Decided, Demand, Entry, Finalization, Input, JournalState, Message, Output,
+    Request, Statement, Status,
 };
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::rng::Rng;
@@ -31,7 +31,7 @@ pub(super) fn ends(rng: &mut Rng) -> Outcome {
         check_help(&mut it, end)?;
     }
     if rng.below(2) == 0 {
-        it.reboot(Past::Known)?;
+        it.reboot(JournalState::Known)?;
         check_start(&it)?;
     }
     for _ in 0..3 {
@@ -145,8 +145,8 @@ fn check_help(it: &mut Harness, end: &Decided) -> Outcome {
 /// The validator adopts a snapshot of its own or of a later epoch, and restarts.
 pub(super) fn snapshot(rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 5], rng)?;
-    let past = pick(&[Past::Known, Past::Known, Past::Lost], rng);
-    it.restart(0, past)?;
+    let journal_state = pick(&[JournalState::Known, JournalState::Known, JournalState::Lost], rng);
+    it.restart(0, journal_state)?;
     let promised = View(pick(&[2, 9], rng));
     let message = it.peers.nullified(View(promised.0 - 1), View(0));
     it.receive(message)?;
@@ -170,20 +170,24 @@ pub(super) fn snapshot(rng: &mut Rng) -> Outcome {
     match rng.below(4) {
         0 => {}
         1 => {
-            it.restart(complete, past)?;
+            it.restart(complete, journal_state)?;
             let state = (it.node.epoch(), it.node.finalized().height, it.node.view());
             return expect("after an incomplete snapshot", state, (Epoch(0), Height(0), promised));
         }
-        _ => _ = it.reboot(past)?,
+        _ => _ = it.reboot(journal_state)?,
     }
     let view = header.view.next().max(if skipped == 0 { promised } else { View(0) });
     let state = (it.node.epoch(), it.node.finalized_hash(), it.node.tip(), it.node.view());
     expect("after a snapshot", state, (header.epoch, block.hash(), block.as_parent(), view))?;
-    expect("it abstains after a snapshot", it.node.abstains().is_some(), past == Past::Lost)?;
+    expect(
+        "it abstains after a snapshot",
+        it.node.abstains().is_some(),
+        journal_state == JournalState::Lost,
+    )?;
     let next = it.peers.block(view, block.as_parent());
     let message = it.peers.notarized(next.as_parent());
     let vote = Statement::Finalize { view, block: next.hash() };
-    let may_finalize = past == Past::Known && (skipped > 0 || view > promised);
+    let may_finalize = journal_state == JournalState::Known && (skipped > 0 || view > promised);
     let finalizes = it.receive(message)?.cast().contains(&vote);
     expect("it finalizes the next block, given its promises (S2)", finalizes, may_finalize)?;
     it.finalize(&next)?;

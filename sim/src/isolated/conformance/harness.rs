@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{Commitments, Height, ValidatorIndex};
 use bitcraps_protocol::consensus::{
-    Block, Config, Consensus, Decided, Entry, Input, Message, Output, Past, Request, Statement,
-    ValidatorSet, Vote,
+    Block, Config, Consensus, Decided, Entry, Input, JournalState, Message, Output, Request,
+    Statement, ValidatorSet, Vote,
 };
 use bitcraps_protocol::event::{LinkId, Position};
 use bitcraps_protocol::identity::Keypair;
@@ -84,12 +84,12 @@ impl Harness {
             checkpoints: Vec::new(),
             rng: Rng::new(rng.bytes32()),
         };
-        harness.restart(0, Past::Known)?;
+        harness.restart(0, JournalState::Known)?;
         Ok(harness)
     }
 
     /// Restarts from the first `kept` records, usually at their newest checkpoint.
-    pub(super) fn restart(&mut self, kept: usize, past: Past) -> Outcome<Outputs> {
+    pub(super) fn restart(&mut self, kept: usize, journal_state: JournalState) -> Outcome<Outputs> {
         self.journal.truncate(kept);
         self.checkpoints.retain(|(_, complete)| *complete <= kept);
         self.durable = kept;
@@ -108,7 +108,7 @@ impl Harness {
         for entry in &self.journal[first..] {
             self.node.restore(entry.clone()).map_err(refused)?;
         }
-        self.node.resume(self.now, kept as u64, past);
+        self.node.resume(self.now, kept as u64, journal_state);
         let mut outputs = self.drain()?;
         for link in self.links.clone() {
             outputs.add(self.give(self.link_up(link))?);
@@ -117,8 +117,8 @@ impl Harness {
     }
 
     /// Restarts without losing a record.
-    pub(super) fn reboot(&mut self, past: Past) -> Outcome<Outputs> {
-        self.restart(self.journal.len(), past)
+    pub(super) fn reboot(&mut self, journal_state: JournalState) -> Outcome<Outputs> {
+        self.restart(self.journal.len(), journal_state)
     }
 
     pub(super) fn link_up(&self, link: LinkId) -> Input {

@@ -153,9 +153,9 @@ impl Model {
     pub(super) fn input(&mut self, it: &Harness, input: &Input) {
         match input {
             Input::Received { message, .. } => self.message(it, message),
-            Input::Proposed { headline, .. } => {
-                self.justification(it, &headline.justification);
-                self.vote(it, headline.vote);
+            Input::Proposed { headline: compact_proposal, .. } => {
+                self.justification(it, &compact_proposal.justification);
+                self.vote(it, compact_proposal.vote);
             }
             Input::Persisted(_) => {
                 let is_new = |(position, vote): &&(usize, Vote)| {
@@ -200,7 +200,7 @@ impl Model {
                 highest.iter().for_each(|highest| self.notarization(it, highest));
                 self.nullification(it, nullification);
             }
-            Message::Gathered(gathered) => match &gathered.quorum {
+            Message::Gathered(aggregate) => match &aggregate.quorum {
                 Quorum::Notarization(notarization) => self.notarization(it, notarization),
                 Quorum::Finalization(finalization) => {
                     finalization.votes().for_each(|vote| _ = self.store(it, vote));

@@ -6,7 +6,7 @@ use bitcraps_protocol::block::{
     BlockHash, Closing, Commitments, Header, Height, Parent, ValidatorIndex, View,
 };
 use bitcraps_protocol::consensus::{
-    Block, Certificate, Decided, Finalization, Gathered, Justification, Message, Notarization,
+    Aggregate, Block, Certificate, Decided, Finalization, Justification, Message, Notarization,
     Nullification, Proposal, Quorum, Statement, Vote,
 };
 use bitcraps_protocol::identity::{Context, Epoch, Keypair};
@@ -157,7 +157,7 @@ impl Peers {
 
     pub(super) fn finalized(&mut self, block: Parent) -> Message {
         let quorum = Quorum::Finalization(self.finalization(block));
-        Message::Gathered(Gathered { by: self.voters[0], quorum })
+        Message::Gathered(Aggregate { by: self.voters[0], quorum })
     }
 
     /// Returns the certificates that rule S4 demands.

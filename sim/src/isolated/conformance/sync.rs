@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
-    Block, Certificate, Config, Holdings, Input, Message, Output, Past, Quorum, Request, Statement,
-    Status, Vote, Voters,
+    Block, Certificate, Config, Input, JournalState, Message, Output, Quorum, Request, Statement,
+    Status, Vote, VoteSummary, Voters,
 };
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::rng::Rng;
@@ -47,7 +47,7 @@ pub(super) fn certificates(rng: &mut Rng) -> Outcome {
     let message = it.peers.nullified(ahead, tip.view);
     it.receive(message)?;
     if rng.below(2) == 0 {
-        it.reboot(Past::Known)?;
+        it.reboot(JournalState::Known)?;
     }
     let mut ask = |request| -> Outcome<Option<(View, Option<View>)>> {
         Ok(it.receive(Message::Request(request))?.sent().find_map(|(_, message)| match message {
@@ -101,18 +101,18 @@ pub(super) fn votes(rng: &mut Rng) -> Outcome {
     held.sort_by_key(|vote| vote.voter);
     held.dedup();
     let (known, lacking): (Vec<Vote>, Vec<Vote>) = held.iter().partition(|_| rng.below(2) == 0);
-    let holdings = Holdings { view, voters: [bitmap(&known), bitmap(&[]), bitmap(&[])] };
-    let outputs = it.receive(Message::Holdings(list(vec![holdings])))?;
+    let vote_summary = VoteSummary { view, voters: [bitmap(&known), bitmap(&[]), bitmap(&[])] };
+    let outputs = it.receive(Message::Holdings(list(vec![vote_summary])))?;
     let sent = outputs.sent().filter_map(|(_, message)| match message {
         Message::Vote(vote) => Some(vote.voter),
         _ => None,
     });
     let lacking: Vec<_> = lacking.iter().map(|vote| vote.voter).collect();
     expect("the voters whose votes it sends to a neighbour", sent.collect(), lacking)?;
-    let is_own = |it: &Holdings| it.view == view && it.voters[0] == bitmap(&held);
+    let is_own = |it: &VoteSummary| it.view == view && it.voters[0] == bitmap(&held);
     let outputs = it.wait(5 * SECOND * it.links.len() as u32)?;
     let asked = outputs.sent().filter_map(|(link, message)| match message {
-        Message::Holdings(holdings) if holdings.iter().any(is_own) => Some(link),
+        Message::Holdings(vote_summary) if vote_summary.iter().any(is_own) => Some(link),
         _ => None,
     });
     expect("the links that get its bitmap", asked.collect(), BTreeSet::from_iter(it.links))
@@ -179,14 +179,14 @@ pub(super) fn gathering(rng: &mut Rng) -> Outcome {
         let links =
             sent.map(|it| if let Output::Hand { link, .. } = it { Some(*link) } else { None });
         expect("the gatherers of its two votes", links.collect(), expected.to_vec())?;
-        let gathered = outputs.0.iter().filter_map(|output| match output {
+        let aggregate = outputs.0.iter().filter_map(|output| match output {
             Output::Broadcast { message: Message::Gathered(it), .. } => {
                 Some(1 + u64::from(matches!(it.quorum, Quorum::Finalization(_))))
             }
             _ => None,
         });
         let expected = (1..=2).filter(|after| gathers && leader(*after) == own);
-        expect("the hops for which it gathers", gathered.collect(), Vec::from_iter(expected))?;
+        expect("the hops for which it gathers", aggregate.collect(), Vec::from_iter(expected))?;
     }
     Ok(())
 }

@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::{Parent, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
-    Block, Certificate, Config, Demand, Finalization, Gathered, Headline, Input, Justification,
-    Message, Notarization, Nullification, Past, Proposal, Quorum, Statement, Vote,
+    Aggregate, Block, Certificate, CompactProposal, Config, Demand, Finalization, Input,
+    JournalState, Justification, Message, Notarization, Nullification, Proposal, Quorum, Statement,
+    Vote,
 };
 use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::rng::Rng;
@@ -198,8 +199,9 @@ impl Walk<'_> {
             _ if !self.spend(&vote, true) => Ok(()),
             1 => {
                 let Block { header, justification, .. } = block;
-                let headline = Headline { header, justification, vote };
-                self.give(Input::Proposed { link: self.it.links[0], headline }).map(drop)
+                let compact_proposal = CompactProposal { header, justification, vote };
+                self.give(Input::Proposed { link: self.it.links[0], headline: compact_proposal })
+                    .map(drop)
             }
             _ => self.receive(Message::Proposal(Proposal { block, vote })).map(drop),
         }
@@ -215,7 +217,7 @@ impl Walk<'_> {
             1 => {
                 let quorum = Quorum::Notarization(self.it.peers.notarization(block));
                 let by = self.it.peers.voters[0];
-                let outputs = self.receive(Message::Gathered(Gathered { by, quorum }))?;
+                let outputs = self.receive(Message::Gathered(Aggregate { by, quorum }))?;
                 require(outputs.relays(), "it does not relay a gathered certificate")?;
             }
             _ => self.votes(|walk, voter| walk.it.peers.notarize(voter, block))?,
@@ -418,12 +420,12 @@ impl Walk<'_> {
             _ => peers.sign(voter, Statement::Nullify { view, highest: view }),
         });
         let votes = if kind < 4 { weaken(votes, self.rng) } else { votes };
-        let gathered = |quorum| Message::Gathered(Gathered { by, quorum });
+        let aggregate = |quorum| Message::Gathered(Aggregate { by, quorum });
         let notarization = Notarization::forge(view, hash, &votes);
         let message = match kind {
             0 => Message::Certificate(Certificate::Notarization(notarization?)),
-            1 => gathered(Quorum::Notarization(notarization?)),
-            2 => gathered(Quorum::Finalization(Finalization::forge(view, hash, &votes)?)),
+            1 => aggregate(Quorum::Notarization(notarization?)),
+            2 => aggregate(Quorum::Finalization(Finalization::forge(view, hash, &votes)?)),
             _ => {
                 let nullification = Nullification::forge(view, &votes)?;
                 Message::Certificate(Certificate::Nullification(nullification, None))
@@ -538,7 +540,7 @@ impl Walk<'_> {
         let known = (self.model.view, self.model.highest, self.model.root);
         expect("its journal's view, notarization and final block", (view, highest, root), known)?;
         let kept = self.surviving_records();
-        let outputs = self.it.restart(kept, Past::Known)?;
+        let outputs = self.it.restart(kept, JournalState::Known)?;
         let defects = std::mem::take(&mut self.model.defects);
         self.model = Model::new(&self.it);
         self.model.defects = defects;

@@ -233,14 +233,14 @@ impl Recorder {
         self.trace.take().map_or(Ok(()), |mut trace| trace.file.flush())
     }
 
-    pub(crate) fn note(&mut self, now: Time, kind: Kind, place: usize, what: u64, digest: Digest) {
+    pub(crate) fn note(&mut self, now: Time, kind: Kind, node: usize, what: u64, digest: Digest) {
         if self.trace.is_none() && self.timeline.is_none() {
             return;
         }
         let happening = Happening {
             at: now.as_micros(),
             kind,
-            place: place as u16,
+            place: node as u16,
             what,
             digest: digest.value(),
         };
@@ -273,21 +273,14 @@ impl Recorder {
         }
     }
 
-    pub(crate) fn say(&mut self, now: Time, place: usize, what: impl FnOnce() -> String) {
+    pub(crate) fn say(&mut self, now: Time, node: usize, what: impl FnOnce() -> String) {
         if let Some(Timeline { said, span, complete, .. }) = &mut self.timeline {
             let text = what().chars().take(MAX_NOTE_CHARS).collect();
-            push(
-                said,
-                (now.as_micros(), place as u16, text),
-                |it| it.0,
-                MAX_NOTES,
-                *span,
-                complete,
-            );
+            push(said, (now.as_micros(), node as u16, text), |it| it.0, MAX_NOTES, *span, complete);
         }
     }
 
-    pub(crate) fn vote(&mut self, now: Time, place: usize, vote: &Vote, leads: bool) {
+    pub(crate) fn vote(&mut self, now: Time, node: usize, vote: &Vote, leads: bool) {
         let Some(timeline) = &mut self.timeline else { return };
         let (kind, block) = match vote.statement {
             Statement::Notarize { block, .. } if leads => (VoteKind::Propose, Some(block)),
@@ -295,10 +288,10 @@ impl Recorder {
             Statement::Nullify { .. } => (VoteKind::Nullify, None),
             Statement::Finalize { block, .. } => (VoteKind::Finalize, Some(block)),
         };
-        let (at, place, view) = (now.as_micros(), place as u16, vote.view().0);
-        let said = SaidVote { at, place, kind, view, block };
+        let (at, node, view) = (now.as_micros(), node as u16, vote.view().0);
+        let said = SaidVote { at, place: node, kind, view, block };
         let Timeline { votes, recent_votes, overview, span, complete, .. } = timeline;
-        let recent = recent_votes.entry(place).or_default();
+        let recent = recent_votes.entry(node).or_default();
         if recent.iter().any(|it| it.at + REPEATED_US > at && SaidVote { at, ..*it } == said) {
             return;
         }
@@ -314,8 +307,8 @@ impl Recorder {
 
     pub(crate) fn inflict(&mut self, now: Time, fault: &TimedFault) {
         if let Some(Timeline { faults, overview, span, complete, .. }) = &mut self.timeline {
-            if let TimedFault::Wipe { place } = fault {
-                overview.reached(now.as_micros(), usize::from(*place), 0);
+            if let TimedFault::Wipe { place: node } = fault {
+                overview.reached(now.as_micros(), usize::from(*node), 0);
             }
             push(faults, (now.as_micros(), fault.clone()), |it| it.0, MAX_FAULTS, *span, complete);
         }
@@ -366,15 +359,15 @@ impl Recorder {
     }
 
     /// Records the final blocks and settled rolls among the notices of a node.
-    pub fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
+    pub fn notified(&mut self, now: Time, node: usize, notice: &Notice) {
         let Some(Timeline { overview, .. }) = &mut self.timeline else { return };
         if let Notice::Finalized { height, hash, .. } = notice {
-            overview.finalized(now.as_micros(), place, height.0, *hash);
+            overview.finalized(now.as_micros(), node, height.0, *hash);
         } else if let Notice::Settled { table, round, dice } = notice
             && overview.settle(*table, *round)
         {
             let (table, round, (first, second)) = (table.0, round.0, dice.faces());
-            self.say(now, place, || {
+            self.say(now, node, || {
                 format!("settles round {round} at table {table}: dice {first} and {second}")
             });
         }

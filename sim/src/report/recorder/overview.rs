@@ -92,12 +92,12 @@ impl Overview {
     }
 
     /// Records the final height of a node.
-    pub(super) fn reached(&mut self, now: u64, place: usize, height: u64) {
+    pub(super) fn reached(&mut self, now: u64, node: usize, height: u64) {
         let current = self.advance(now);
-        if current.heights.len() <= place {
-            current.heights.resize(place + 1, 0);
+        if current.heights.len() <= node {
+            current.heights.resize(node + 1, 0);
         }
-        current.heights[place] = height;
+        current.heights[node] = height;
         current.best = current.best.max(height);
     }
 
@@ -113,13 +113,13 @@ impl Overview {
     }
 
     /// Records that a block is final at a node.
-    pub(super) fn finalized(&mut self, now: u64, place: usize, height: u64, block: BlockHash) {
+    pub(super) fn finalized(&mut self, now: u64, node: usize, height: u64, block: BlockHash) {
         if height > self.current.best
             && let Some((_, proposed)) = self.proposals.iter().find(|(known, _)| *known == block)
         {
             self.blocks.push(Sample { at: now, latency_us: now - proposed });
         }
-        self.reached(now, place, height);
+        self.reached(now, node, height);
     }
 
     /// Records that a roll is settled at a node. Returns whether no node has reported it before.

@@ -100,8 +100,8 @@ impl<'a> Data<'a> {
         let overview = &timeline.overview;
         let (from, to) = timeline.span;
         let fault = |(at, fault): &(u64, TimedFault)| {
-            let (place, text) = describe::fault(fault);
-            (*at, place, text)
+            let (node, text) = describe::fault(fault);
+            (*at, node, text)
         };
         Self {
             header,
@@ -134,19 +134,19 @@ fn nodes(config: &Config) -> Vec<Node> {
         ("relay", config.relays),
     ];
     let names = groups.into_iter().flat_map(|(role, count)| (0..count).map(move |_| role));
-    let node = |(place, role)| Node { role, hostile: roles.byzantine.contains(&place) };
+    let node = |(index, role)| Node { role, hostile: roles.byzantine.contains(&index) };
     names.enumerate().map(node).collect()
 }
 
 impl Overview {
-    fn new(timeline: &Timeline, places: usize, end: u64) -> Self {
+    fn new(timeline: &Timeline, nodes: usize, end: u64) -> Self {
         let mut overview = timeline.overview.clone();
         let last = overview.advance(end).clone();
         overview.columns.push(last);
-        let lags = |place: usize| {
+        let lags = |node: usize| {
             let mut runs: Vec<(u64, u32)> = Vec::new();
             for Column { heights, best, .. } in &overview.columns {
-                let lag = best - heights.get(place).copied().unwrap_or(0);
+                let lag = best - heights.get(node).copied().unwrap_or(0);
                 match runs.last_mut() {
                     Some((last, count)) if *last == lag => *count += 1,
                     _ => runs.push((lag, 1)),
@@ -157,7 +157,7 @@ impl Overview {
         Self {
             interval: overview.interval_us,
             columns: overview.columns.iter().map(|it| (it.best, it.sent, it.undelivered)).collect(),
-            lags: (0..places).map(lags).collect(),
+            lags: (0..nodes).map(lags).collect(),
         }
     }
 }
@@ -176,7 +176,7 @@ fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
             outages.push((it.place, since, it.at));
         }
     }
-    outages.extend(down.into_iter().map(|(place, since)| (place, since, end)));
+    outages.extend(down.into_iter().map(|(node, since)| (node, since, end)));
     outages
 }
 

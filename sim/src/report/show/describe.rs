@@ -117,10 +117,10 @@ fn consensus(message: &Message) -> (Topic, String) {
     let text = match message {
         Message::Proposal(it) => return proposal("Proposal", &it.block.header),
         Message::Vote(it) => return vote(it),
-        Message::Gathered(gathered) => {
-            let is_notarization = matches!(gathered.quorum, Quorum::Notarization(_));
+        Message::Gathered(aggregate) => {
+            let is_notarization = matches!(aggregate.quorum, Quorum::Notarization(_));
             let topic = if is_notarization { Topic::Notarize } else { Topic::Finalize };
-            let (what, by) = (variant(&gathered.quorum), gathered.by.0);
+            let (what, by) = (variant(&aggregate.quorum), aggregate.by.0);
             return (topic, format!("{what} gathered by validator {by}"));
         }
         Message::Certificate(it) => format!("{} of view {}", variant(it), it.view().0),
@@ -204,17 +204,19 @@ impl fmt::Write for Limited {
 
 /// Describes a timed fault, and returns the node that it concerns.
 pub(super) fn fault(fault: &TimedFault) -> (Option<u16>, String) {
-    let (place, text) = match fault {
-        TimedFault::Crash { place, lied: 0, .. } => (place, "Crash".to_owned()),
-        TimedFault::Crash { place, lied, .. } => {
-            (place, format!("Crash; the disk loses up to {lied} durable records"))
+    let (node, text) = match fault {
+        TimedFault::Crash { place: node, lied: 0, .. } => (node, "Crash".to_owned()),
+        TimedFault::Crash { place: node, lied, .. } => {
+            (node, format!("Crash; the disk loses up to {lied} durable records"))
         }
-        TimedFault::Wipe { place } => (place, "Crash; the disk is lost".to_owned()),
-        TimedFault::Full { place } => (place, "Disk full".to_owned()),
-        TimedFault::Unreadable { place } => (place, "Disk unreadable".to_owned()),
-        TimedFault::Rot { place, .. } => (place, "A journal record is corrupted".to_owned()),
-        TimedFault::Restart { place } => (place, "Restart".to_owned()),
-        TimedFault::Jump { place, by_ms } => (place, format!("Wall clock jumps by {by_ms} ms")),
+        TimedFault::Wipe { place: node } => (node, "Crash; the disk is lost".to_owned()),
+        TimedFault::Full { place: node } => (node, "Disk full".to_owned()),
+        TimedFault::Unreadable { place: node } => (node, "Disk unreadable".to_owned()),
+        TimedFault::Rot { place: node, .. } => (node, "A journal record is corrupted".to_owned()),
+        TimedFault::Restart { place: node } => (node, "Restart".to_owned()),
+        TimedFault::Jump { place: node, by_ms } => {
+            (node, format!("Wall clock jumps by {by_ms} ms"))
+        }
         TimedFault::Heal { id } => return (None, format!("Partition {id} heals")),
         TimedFault::Cut { id, left, right, one_way, breaks } => {
             let (left, right) = (nodes(left), nodes(right));
@@ -227,7 +229,7 @@ pub(super) fn fault(fault: &TimedFault) -> (Option<u16>, String) {
             return (None, format!("Partition {id}: {sides}; links {links}"));
         }
     };
-    (Some(*place), text)
+    (Some(*node), text)
 }
 
 fn nodes(side: &[u16]) -> String {

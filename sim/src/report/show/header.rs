@@ -15,7 +15,7 @@ use crate::verdict::{Requested, Verdict};
 const MAX_DECISIONS: usize = 20_000;
 
 /// Largest network whose links `run` encrypts without `--sealed`.
-const SEALED_PLACES: usize = 64;
+const SEALED_NODES: usize = 64;
 
 #[derive(Serialize)]
 pub(super) struct Header {
@@ -95,7 +95,7 @@ impl Repeat {
             return Self { command: format!("bitcraps-sim run --draw --seed {seed}"), file: None };
         }
         let name = format!("run-{seed}.json");
-        let is_sealed = !config.link.clear && config.places() > SEALED_PLACES;
+        let is_sealed = !config.link.clear && config.node_count() > SEALED_NODES;
         let sealed = if is_sealed { " --sealed" } else { "" };
         let command = format!("bitcraps-sim run --config {name} --seed {seed}{sealed}");
         Self { command, file: Some((name, json(config))) }

@@ -33,7 +33,7 @@ impl Backup {
     pub(super) fn take(world: &World, host: usize) -> Self {
         let node = world.node(host).expect("the host runs");
         let copy =
-            |place: usize| (place, (world.places[place].disk.clone(), world.places[place].lost));
+            |index: usize| (index, (world.places[index].disk.clone(), world.places[index].lost));
         let disks = validators_of(world, node).into_iter().map(copy).collect();
         Self { disks, tip: node.header().hash(), ends: ends_of(node) }
     }
@@ -52,9 +52,9 @@ impl Backup {
     }
 
     /// Replaces the disk of a stopped validator.
-    pub(super) fn put_back(&self, world: &mut World, place: usize, method: Method) {
-        let (disk, was_lost) = &self.disks[&place];
-        let it = &mut world.places[place];
+    pub(super) fn put_back(&self, world: &mut World, node: usize, method: Method) {
+        let (disk, was_lost) = &self.disks[&node];
+        let it = &mut world.places[node];
         it.promises.clear();
         it.lost = *was_lost || method == Method::Restore;
         it.overrides = method == Method::Restore;
@@ -80,7 +80,7 @@ impl Backup {
 pub(super) fn validators_of(world: &World, node: &Node) -> Vec<usize> {
     let validators = node.validators().0;
     let peers = validators.indexes().filter_map(|index| validators.peer(index));
-    peers.filter_map(|peer| world.place_of_peer(&peer)).collect()
+    peers.filter_map(|peer| world.node_of_peer(&peer)).collect()
 }
 
 /// Returns the last final block in a journal.

@@ -63,20 +63,20 @@ struct Rollback<'a> {
 /// first.
 pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     let validators = world.checks.validating();
-    let balance = |place: &usize| {
-        Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
+    let balance = |node: &usize| {
+        Some(world.node(*node)?.state().account(&world.address(*node).peer)?.balance)
     };
     let is_suitable = world.config.has_script(Script::Rollback)
         && validators.len() <= MAX_VALIDATORS
-        && validators.iter().all(|place| !world.roles.faulty().contains(place))
+        && validators.iter().all(|node| !world.roles.faulty().contains(node))
         && world.excluded.is_empty()
-        && world.places.iter().all(|place| !place.gone);
+        && world.places.iter().all(|node| !node.gone);
     let Some(host) = validators.iter().copied().max_by_key(balance).filter(|_| is_suitable) else {
         return Ok(());
     };
-    for place in world.roles.byzantine.clone() {
-        world.stop(place);
-        world.places[place].gone = true;
+    for node in world.roles.byzantine.clone() {
+        world.stop(node);
+        world.places[node].gone = true;
     }
     world.history.has_begun = true;
     world.checks.end();
@@ -124,11 +124,11 @@ impl Rollback<'_> {
         });
         let backup = self.backups[self.rng.below(self.backups.len() as u64) as usize].clone();
         let is_on_chain = self.is_on_chain(backup.tip());
-        let mut places: Vec<usize> = backup.validators().collect();
-        if is_on_chain && places.len() > 1 && self.rng.below(3) == 0 {
-            places = vec![places[self.rng.below(places.len() as u64) as usize]];
+        let mut nodes: Vec<usize> = backup.validators().collect();
+        if is_on_chain && nodes.len() > 1 && self.rng.below(3) == 0 {
+            nodes = vec![nodes[self.rng.below(nodes.len() as u64) as usize]];
             self.world.count("one of several validators went back in time");
-        } else if places.len() > 1 {
+        } else if nodes.len() > 1 {
             self.world.count("all validators went back in time");
         }
         if !is_on_chain {
@@ -137,16 +137,16 @@ impl Rollback<'_> {
         let method = if self.rng.below(2) == 0 { Method::Restore } else { Method::Copy };
         let is_alone = self.validators() == [self.host];
         let players = self.players();
-        places.iter().for_each(|place| self.world.stop(*place));
+        nodes.iter().for_each(|node| self.world.stop(*node));
         self.pause(2_000_000)?;
         self.pass_time(RESTORE_MS);
 
-        let friends = players.iter().filter_map(|place| self.world.node(*place));
+        let friends = players.iter().filter_map(|node| self.world.node(*node));
         let newest = friends.map(Node::header).max_by_key(|header| header.height).map(Header::hash);
-        self.cut(CUT, &places, &players);
-        for place in places {
-            backup.put_back(self.world, place, method);
-            self.world.start(place);
+        self.cut(CUT, &nodes, &players);
+        for node in nodes {
+            backup.put_back(self.world, node, method);
+            self.world.start(node);
         }
         let redial_us = self.rng.below(if method == Method::Restore { REDIAL_US } else { 100_000 });
         self.world.run_for(redial_us)?;
@@ -173,16 +173,16 @@ impl Rollback<'_> {
     /// a node that has not heard of the restore.
     fn welcome_newcomer(&mut self) -> Result<(), Violation> {
         let (host, players) = (self.host, self.players());
-        let is_unaware = |place: &usize| {
-            let it = &self.world.places[*place];
+        let is_unaware = |node: &usize| {
+            let it = &self.world.places[*node];
             let tip = copy::last_block(&it.disk).filter(|_| it.process.is_none());
             tip.is_some_and(|block| !self.is_on_chain(block))
         };
         let Some(unaware) = players.iter().copied().find(is_unaware) else { return Ok(()) };
-        let knows_both = |place: &usize| {
+        let knows_both = |node: &usize| {
             let is_linked =
-                |other: usize| self.world.links.contains(&(other.min(*place), other.max(*place)));
-            *place != unaware && is_linked(host) && is_linked(unaware)
+                |other: usize| self.world.links.contains(&(other.min(*node), other.max(*node)));
+            *node != unaware && is_linked(host) && is_linked(unaware)
         };
         let newcomer = players.iter().copied().find(knows_both);
         let Some(newcomer) = newcomer.filter(|_| self.validators() == [host]) else {
@@ -218,15 +218,12 @@ impl Rollback<'_> {
     /// Starts all nodes, and requires that each ends on the host's branch, if need be after it has said
     /// that the game was restored.
     fn settle(&mut self) -> Result<(), Violation> {
-        let places = 0..self.world.config.member_places();
-        places.clone().for_each(|place| self.world.start(place));
+        let nodes = 0..self.world.config.member_count();
+        nodes.clone().for_each(|node| self.world.start(node));
         let mut failure = None;
         let result = self.wait(|script| {
-            failure = script.reset_halted(places.clone()).err();
-            places
-                .clone()
-                .find_map(|place| script.lacks_branch(place))
-                .filter(|_| failure.is_none())
+            failure = script.reset_halted(nodes.clone()).err();
+            nodes.clone().find_map(|node| script.lacks_branch(node)).filter(|_| failure.is_none())
         });
         failure.map_or(result, Err)
     }
@@ -235,47 +232,47 @@ impl Rollback<'_> {
     /// journal of one that does not vote. A sole validator must need neither.
     fn advise_validators(&mut self) -> Result<(), Violation> {
         let validators = self.validators();
-        for place in validators.iter().copied().filter(|_| validators.len() > 1) {
-            self.reset_halted(place..place + 1)?;
-            if self.status(place).is_some_and(|it| it.abstains.is_some()) {
+        for node in validators.iter().copied().filter(|_| validators.len() > 1) {
+            self.reset_halted(node..node + 1)?;
+            if self.status(node).is_some_and(|it| it.abstains.is_some()) {
                 self.world.count("operator overrode a lost journal");
-                self.world.crash(place, 1_000, 0);
-                self.world.places[place].overrides = true;
-                self.world.start(place);
+                self.world.crash(node, 1_000, 0);
+                self.world.places[node].overrides = true;
+                self.world.start(node);
             }
         }
         Ok(())
     }
 
     /// Resets the nodes that have halted, and checks that they had the reason that they give.
-    fn reset_halted(&mut self, places: Range<usize>) -> Result<(), Violation> {
-        for place in places {
-            let Some(Status { halted: Some(reason), block, .. }) = self.status(place) else {
+    fn reset_halted(&mut self, nodes: Range<usize>) -> Result<(), Violation> {
+        for node in nodes {
+            let Some(Status { halted: Some(reason), block, .. }) = self.status(node) else {
                 continue;
             };
-            let is_lost = !self.is_on_chain(block) || self.epoch(place) > self.epoch(self.host);
+            let is_lost = !self.is_on_chain(block) || self.epoch(node) > self.epoch(self.host);
             if reason != RESTORED_GAME || !is_lost {
                 let branch = if is_lost { "a lost" } else { "the host's" };
                 let message = format!("it has halted on {branch} branch: {reason}");
-                return Err(self.world.failure(Check::Halted, Some(place), message));
+                return Err(self.world.failure(Check::Halted, Some(node), message));
             }
-            self.world.count(match self.world.config.node_kind(place) {
+            self.world.count(match self.world.config.node_kind(node) {
                 NodeKind::Light => "light node was told of a restore",
                 NodeKind::Full | NodeKind::Relay => "full node was told of a restore",
             });
-            self.reset(place);
+            self.reset(node);
         }
         Ok(())
     }
 
     /// Describes a node that has not reached the host's branch above its last jump.
-    fn lacks_branch(&self, place: usize) -> Option<String> {
-        let Status { block, height, view, halted, waiting_for, .. } = self.status(place)?;
+    fn lacks_branch(&self, node: usize) -> Option<String> {
+        let Status { block, height, view, halted, waiting_for, .. } = self.status(node)?;
         let tip = self.host().header();
         let is_there = self.is_on_chain(block) && height.0 + 2 >= tip.height.0 && halted.is_none();
         (!is_there).then(|| {
             format!(
-                "node {place} is at height {height} and view {view}, but the host at {} and {}: \
+                "node {node} is at height {height} and view {view}, but the host at {} and {}: \
                  {waiting_for}",
                 tip.height, tip.view
             )
@@ -284,35 +281,35 @@ impl Rollback<'_> {
 
     /// Crashes and restarts some validators, with their disks intact.
     fn restart_validators(&mut self) -> Result<(), Violation> {
-        let mut places = self.validators();
-        places.truncate(1 + self.rng.below(places.len() as u64 + 1) as usize);
-        for place in &places {
-            self.world.crash(*place, self.rng.below(1_001) as u32, 0);
+        let mut nodes = self.validators();
+        nodes.truncate(1 + self.rng.below(nodes.len() as u64 + 1) as usize);
+        for node in &nodes {
+            self.world.crash(*node, self.rng.below(1_001) as u32, 0);
         }
         self.pause(500_000)?;
-        places.into_iter().for_each(|place| self.world.start(place));
+        nodes.into_iter().for_each(|node| self.world.start(node));
         Ok(())
     }
 
     fn stop_some_players(&mut self) {
-        for place in self.players() {
+        for node in self.players() {
             if self.rng.below(3) == 0 {
-                self.world.crash(place, 1_000, 0);
+                self.world.crash(node, 1_000, 0);
             }
         }
     }
 
     /// Starts a player's node without its chain, as `bitcraps store reset` does.
-    fn reset(&mut self, place: usize) {
-        let keys = self.world.places[place].keys.clone();
-        self.world.wipe(place);
-        self.world.places[place].keys = keys;
-        self.world.start(place);
+    fn reset(&mut self, node: usize) {
+        let keys = self.world.places[node].keys.clone();
+        self.world.wipe(node);
+        self.world.places[node].keys = keys;
+        self.world.start(node);
     }
 
     /// Advances all wall clocks, which is cheaper than simulating that time.
     fn pass_time(&mut self, ms: i64) {
-        (0..self.world.places.len()).for_each(|place| self.world.jump_wall_clock(place, ms));
+        (0..self.world.places.len()).for_each(|node| self.world.jump_wall_clock(node, ms));
     }
 
     /// Runs for a random time below `most_us`.
@@ -355,27 +352,26 @@ impl Rollback<'_> {
     /// Returns the other honest members.
     fn players(&self) -> Vec<usize> {
         let validators = self.validators();
-        let is_player =
-            |place: &usize| !validators.contains(place) && !self.world.places[*place].gone;
-        (0..self.world.config.member_places()).filter(is_player).collect()
+        let is_player = |node: &usize| !validators.contains(node) && !self.world.places[*node].gone;
+        (0..self.world.config.member_count()).filter(is_player).collect()
     }
 
     fn is_on_chain(&self, block: BlockHash) -> bool {
         self.world.history.branches.contains(self.host().header().hash(), block)
     }
 
-    fn status(&self, place: usize) -> Option<Status> {
-        let light = self.world.light_node(place).map(|node| node.status());
-        light.or_else(|| self.world.node(place).map(Node::status))
+    fn status(&self, index: usize) -> Option<Status> {
+        let light = self.world.light_node(index).map(|node| node.status());
+        light.or_else(|| self.world.node(index).map(Node::status))
     }
 
-    fn halt_reason(&self, place: usize) -> Option<String> {
-        self.status(place)?.halted
+    fn halt_reason(&self, node: usize) -> Option<String> {
+        self.status(node)?.halted
     }
 
-    fn epoch(&self, place: usize) -> Option<u64> {
-        let light = self.world.light_node(place).map(|node| node.follower().epoch());
-        light.or_else(|| Some(self.world.node(place)?.validators().1.epoch)).map(|it| it.0)
+    fn epoch(&self, index: usize) -> Option<u64> {
+        let light = self.world.light_node(index).map(|node| node.follower().epoch());
+        light.or_else(|| Some(self.world.node(index)?.validators().1.epoch)).map(|it| it.0)
     }
 }
 
@@ -386,31 +382,31 @@ impl World {
     }
 
     /// Adds a final block that a node writes to the history.
-    pub(super) fn note_record(&mut self, place: usize, record: &Record) {
+    pub(super) fn note_record(&mut self, node: usize, record: &Record) {
         if matches!(record.label, Label::Block(_))
             && self.config.has_script(Script::Rollback)
             && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
             && let Err((check, message)) = self.history.branches.add(decided)
         {
-            self.violate(check, place, message);
+            self.violate(check, node, message);
         }
     }
 
     /// Checks a notice of this phase, in which all nodes are honest.
-    pub(super) fn note_on_branch(&mut self, place: usize, notice: &Notice) {
+    pub(super) fn note_on_branch(&mut self, index: usize, notice: &Notice) {
         if let Notice::PeerUp { peer, .. } = notice {
-            let it = &self.places[place];
+            let it = &self.places[index];
             let view =
-                self.node(place).map(|node| (node.validators().1.epoch.0, node.current_view().0));
+                self.node(index).map(|node| (node.validators().1.epoch.0, node.current_view().0));
             if it.height.0 == 0 && view.is_none_or(|view| view == (0, 1)) {
-                self.history.early_links.insert(((place, it.life), *peer));
+                self.history.early_links.insert(((index, it.life), *peer));
             }
         }
         if let Notice::Misbehaved { peer, fault, .. } = notice {
-            let culprit = peer.and_then(|peer| self.place_of_peer(&peer));
+            let culprit = peer.and_then(|peer| self.node_of_peer(&peer));
             self.violate(
                 Check::Blame,
-                place,
+                index,
                 format!("honest node {culprit:?} is blamed for {fault:?}"),
             );
         }

@@ -47,17 +47,17 @@ impl Rollback<'_> {
     /// Requires a new epoch, with the same validators or one more.
     pub(super) fn change_validators(&mut self) -> Result<(), Violation> {
         let state = self.host().state();
-        if state.council().is_none() {
+        if state.reconfiguration().is_none() {
             return Ok(());
         }
         let epoch = state.meta().epoch;
         let mut approvers = self.validators();
-        let can_join = |place: &usize| {
-            let has_account = state.account(&self.world.address(*place).peer).is_some();
-            approvers.len() < MAX_VALIDATORS && self.world.node(*place).is_some() && has_account
+        let can_join = |node: &usize| {
+            let has_account = state.account(&self.world.address(*node).peer).is_some();
+            approvers.len() < MAX_VALIDATORS && self.world.node(*node).is_some() && has_account
         };
         let joiner = self.players().into_iter().find(can_join).filter(|_| self.rng.below(2) == 0);
-        let card = joiner.map(|place| &self.world.places[place]);
+        let card = joiner.map(|node| &self.world.places[node]);
         let card = card.map(|it| ValidatorCard::new(&it.keypair, it.proof));
         let join = List::new(card.into_iter().collect()).expect("at most one");
         let change = Change { join, ..empty_change() };
@@ -70,11 +70,11 @@ impl Rollback<'_> {
             }
             let proposal = script.host().state().proposals().find(|(by, _)| *by == proposer);
             let approvals = proposal.map(|(_, it)| it.approvals.clone());
-            for place in &approvers {
-                let peer = script.world.address(*place).peer;
+            for node in &approvers {
+                let peer = script.world.address(*node).peer;
                 let is_due = approvals.as_ref().is_some_and(|it| !it.contains(&peer));
-                if is_due && !script.world.is_waiting(*place) {
-                    script.operate(*place, Operation::Approve { proposer, change: change.hash() });
+                if is_due && !script.world.is_waiting(*node) {
+                    script.operate(*node, Operation::Approve { proposer, change: change.hash() });
                 }
             }
             Some(format!("epoch {} does not end", epoch.0))
@@ -90,9 +90,9 @@ impl Rollback<'_> {
             return Ok(());
         };
         let validator = host.validators().0.peer(vote.voter).expect("a voter of this epoch");
-        for place in 0..self.world.config.member_places() {
+        for node in 0..self.world.config.member_count() {
             self.operate(
-                place,
+                node,
                 Operation::Accuse { validator, accusation: accusation.clone().into() },
             );
         }
@@ -101,18 +101,18 @@ impl Rollback<'_> {
     }
 
     fn pay_host(&mut self) {
-        let place = self.rng.below(4 * self.world.config.member_places() as u64) as usize;
-        if place < self.world.config.member_places()
-            && place != self.host
-            && !self.world.is_waiting(place)
+        let node = self.rng.below(4 * self.world.config.member_count() as u64) as usize;
+        if node < self.world.config.member_count()
+            && node != self.host
+            && !self.world.is_waiting(node)
         {
             let to = self.world.address(self.host);
-            self.operate(place, Operation::Transfer { to, amount: Chips(1) });
+            self.operate(node, Operation::Transfer { to, amount: Chips(1) });
         }
     }
 
-    fn operate(&mut self, place: usize, operation: Operation) -> Option<CommandId> {
-        self.world.submit(place, Command::Operate(operation))?.ok()
+    fn operate(&mut self, node: usize, operation: Operation) -> Option<CommandId> {
+        self.world.submit(node, Command::Operate(operation))?.ok()
     }
 }
 

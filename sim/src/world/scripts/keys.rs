@@ -32,7 +32,7 @@ pub(super) fn outdate_absent_node(world: &mut World) -> Result<(), Violation> {
     }
     wait_for(world, |world| !world.owners.waits(world))?;
     without_play(world, |world| {
-        rotate(world, &running(world, 0..world.config.full_places()))?;
+        rotate(world, &running(world, 0..world.config.full_node_count()))?;
         let expires = root(world.config.seed).fork("script").below(2) == 0;
         world.run_for(if expires { EXPIRY_US } else { 0 })
     })
@@ -45,9 +45,9 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
         return Ok(());
     }
     without_play(world, |world| {
-        let relays = world.config.member_places()..world.places.len();
+        let relays = world.config.member_count()..world.places.len();
         relays.clone().for_each(|relay| world.stop(relay));
-        let full = world.config.full_places();
+        let full = world.config.full_node_count();
         rotate(world, &running(world, 0..full / 2))?;
         rotate(world, &running(world, full / 2..full))?;
         for pause_us in [EXPIRY_US, FLAP_PAUSE_US] {
@@ -56,10 +56,10 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
             relays.clone().for_each(|relay| world.start(relay));
             for _ in 0..FLAP_STEPS {
                 world.run_for(FLAP_STEP_US)?;
-                for place in running(world, 0..full) {
+                for node in running(world, 0..full) {
                     let transfer =
-                        Operation::Transfer { to: world.address(place), amount: Chips(1) };
-                    world.submit(place, Command::Operate(transfer));
+                        Operation::Transfer { to: world.address(node), amount: Chips(1) };
+                    world.submit(node, Command::Operate(transfer));
                 }
             }
         }
@@ -69,12 +69,12 @@ pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
 
 /// Lets the validators among `members` replace the newest key of these nodes.
 fn rotate(world: &mut World, members: &BTreeSet<usize>) -> Result<(), Violation> {
-    let version = members.iter().map(|place| key_version(world, *place)).max().unwrap_or(0) + 1;
+    let version = members.iter().map(|node| key_version(world, *node)).max().unwrap_or(0) + 1;
     let mut rotation = Rotation::new(world, members, version);
     wait_for(world, |world| rotation.advance(world).is_none()).map(drop)
 }
 
 /// Returns the sound nodes among `places` that are running.
-fn running(world: &World, places: impl Iterator<Item = usize>) -> BTreeSet<usize> {
-    places.filter(|place| world.is_sound(*place) && world.node(*place).is_some()).collect()
+fn running(world: &World, nodes: impl Iterator<Item = usize>) -> BTreeSet<usize> {
+    nodes.filter(|node| world.is_sound(*node) && world.node(*node).is_some()).collect()
 }

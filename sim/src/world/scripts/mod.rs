@@ -68,9 +68,9 @@ fn strand_rolls(world: &mut World) -> Result<(), Violation> {
     world.start(victim);
     let is_stranded = wait_for(world, |world| has_stranded_rolls(world))?;
     let restarts = is_stranded && root(world.config.seed).fork("script").below(2) == 0;
-    if let Some(place) = chief(world).filter(|_| restarts) {
-        world.crash(place, 0, 0);
-        world.start(place);
+    if let Some(node) = chief(world).filter(|_| restarts) {
+        world.crash(node, 0, 0);
+        world.start(node);
     }
     Ok(())
 }
@@ -79,15 +79,15 @@ fn strand_rolls(world: &mut World) -> Result<(), Violation> {
 fn overload(world: &mut World) -> Result<(), Violation> {
     let Some(payer) = chief(world) else { return Ok(()) };
     let hostile = world.roles.byzantine.clone();
-    for place in &hostile {
-        let to = adversary::overload::account(world.genesis(), *place);
+    for node in &hostile {
+        let to = adversary::overload::account(world.genesis(), *node);
         world.submit(payer, Command::Operate(Operation::Transfer { to, amount: FLOOD_CHIPS }));
     }
     wait_for(world, |world| !world.is_waiting(payer))?;
     for poll in 0..adversary::overload::POLLS {
-        for place in &hostile {
-            adversary::overload::queue(world, *place, poll);
-            world.give(*place, Event::Tick);
+        for node in &hostile {
+            adversary::overload::queue(world, *node, poll);
+            world.give(*node, Event::Tick);
         }
         world.run_for(LOOK_EVERY_US)?;
     }

@@ -4,7 +4,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
     Body, Nonce, Operation, Rejection, SignedTransaction, Transaction, TransactionId,
 };
-use bitcraps_protocol::event::{Notice, Refusal};
+use bitcraps_protocol::event::{CommandError, Notice};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
@@ -50,7 +50,7 @@ pub(super) async fn sign(
 /// The last nonce that this node's account has used, as of the returned final block.
 pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), Failure> {
     let (height, account) = latest_account(handle, handle.status().peer).await?;
-    Ok((account.ok_or(Refusal::Rejected(Rejection::NoAccount))?.nonce, height))
+    Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
 }
 
 /// Searches a full node's blocks above `after` for the one that used or skipped the nonce of `wanted`.

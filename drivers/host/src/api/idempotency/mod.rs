@@ -14,8 +14,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
-use bitcraps_protocol::event::{Command, Notice, Refusal};
-use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, NotTaken};
+use bitcraps_protocol::event::{Command, CommandError, Notice};
+use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, SubmitError};
 
 use self::chain::Search;
 pub use self::key::IdempotencyKey;
@@ -217,7 +217,7 @@ impl Deduplicator {
         // this one distinct from later ones without a key, and from those of other keys.
         let mut lifetime = EXPIRES_AFTER_BLOCKS;
         let (signed, after) = loop {
-            lifetime = lifetime.checked_sub(1).ok_or(Refusal::MempoolFull)?;
+            lifetime = lifetime.checked_sub(1).ok_or(CommandError::MempoolFull)?;
             let (signed, after) =
                 chain::sign(&self.handle, prepared.operation.clone(), lifetime, stored).await?;
             if !self.store()?.has_transaction(signed.id()) {
@@ -243,16 +243,20 @@ impl Deduplicator {
     ) -> Result<Accepted, Failure> {
         self.commit(vec![(key.clone(), Some(with_doubt(&record, None)))])?;
         let Err(refusal) = self.send(key, signed).await else { return Ok(record.into()) };
-        if self.is_light && (refusal == NotTaken::Silence || is_nonce_conflict(&refusal)) {
+        if self.is_light && (refusal == SubmitError::Silence || is_nonce_conflict(&refusal)) {
             return Err(undecided(record.id));
         }
-        if refusal != NotTaken::Refused(Refusal::Halted) {
+        if refusal != SubmitError::Refused(CommandError::Halted) {
             // A full node has sent nothing. A light node has, so its retry repeats these bytes.
             let kept = self.is_light.then(|| with_doubt(&record, Some(Doubt::Refused)));
             self.commit(vec![(key.clone(), kept)])?;
         }
         // The node itself may have signed something in between, such as an accusation.
-        Err(if is_nonce_conflict(&refusal) { Refusal::MempoolFull.into() } else { refusal.into() })
+        Err(if is_nonce_conflict(&refusal) {
+            CommandError::MempoolFull.into()
+        } else {
+            refusal.into()
+        })
     }
 
     async fn resend(
@@ -278,7 +282,11 @@ impl Deduplicator {
         })
     }
 
-    async fn send(&mut self, key: &ScopedKey, signed: SignedTransaction) -> Result<(), NotTaken> {
+    async fn send(
+        &mut self,
+        key: &ScopedKey,
+        signed: SignedTransaction,
+    ) -> Result<(), SubmitError> {
         let roll = signed.read().ok().and_then(|it| roll_of(&it.operation));
         self.hub.forget(signed.id());
         let id = ask::try_submit(&self.handle, Command::Submit(signed)).await?;
@@ -323,8 +331,8 @@ fn was_refused(record: &Record) -> bool {
     matches!(record.state, State::Signed { doubt: Some(Doubt::Refused), .. })
 }
 
-fn is_nonce_conflict(refusal: &NotTaken) -> bool {
-    matches!(refusal, NotTaken::Refused(Refusal::Rejected(Rejection::NonceUsed { .. })))
+fn is_nonce_conflict(refusal: &SubmitError) -> bool {
+    matches!(refusal, SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. })))
 }
 
 fn undecided(id: TransactionId) -> Failure {

@@ -89,7 +89,9 @@ impl Service {
         let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
         // In release 0.2.0, the request succeeds on any node of a network with rules 2.
         let has_no_vote = |node: &Node| {
-            node.state().council().is_some_and(|council| !council.has(&node.address().peer))
+            node.state()
+                .reconfiguration()
+                .is_some_and(|reconfiguration| !reconfiguration.has(&node.address().peer))
         };
         let id = match ask::submit(&self.handle, Command::Upgrade).await {
             Ok(id) => id,

@@ -13,7 +13,7 @@ use super::super::purse::{Reserved, Wanted};
 use super::super::{After, PluginView, ask};
 use super::{
     Answer, Code, EventId, EventStream, Failure, Follow, Guest, IdempotencyKey, Route, Service,
-    elsewhere, parse,
+    parse, spawn_blocking,
 };
 use crate::sys::sync::{StdArc, lock};
 
@@ -101,7 +101,7 @@ impl Service {
         let wanted = ask::query(&self.handle, find).await??;
         let reserve = || {
             let (purse, history, hub) = (purse.clone(), history.clone(), self.hub.clone());
-            elsewhere(move || purse.reserve(&wanted, &history, &hub))
+            spawn_blocking(move || purse.reserve(&wanted, &history, &hub))
         };
         history.catch_up_within(wanted.height, HISTORY_TIMEOUT).await;
         match reserve().await {
@@ -124,7 +124,7 @@ impl Service {
         let count =
             move || purses.iter().try_for_each(|it| it.count(player, height, &history, &hub));
         // The status must not depend on the history; it then shows the previous count.
-        if let Err(failure) = elsewhere(count).await {
+        if let Err(failure) = spawn_blocking(count).await {
             tracing::debug!(error = failure.message, "cannot count the plugins' budgets");
         }
     }

@@ -12,7 +12,7 @@ use bitcraps_protocol::rng::Rng;
 
 use super::relayed_keys::SessionSigner;
 use super::{Answer, Code, Failure, Service, parse};
-use crate::api::elsewhere::elsewhere;
+use crate::api::blocking::spawn_blocking;
 use crate::api::key_copies::{KeyCopies, ReturnCode, ReturnRequest, Source, Standing};
 use crate::api::page::KeyRequest;
 use crate::api::{KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, peer, unhex};
@@ -208,7 +208,7 @@ impl Service {
             }
         };
         let (standing, copies) = (ask::query(&self.handle, standing).await?, keys.copies.clone());
-        elsewhere(move || lock(&copies).deposit(&message, standing)).await
+        spawn_blocking(move || lock(&copies).deposit(&message, standing)).await
     }
 
     /// `GET /v1/key-copies`
@@ -230,7 +230,7 @@ impl Service {
         request: KeyCopiesRequest,
     ) -> Result<KeyCopiesView, Failure> {
         let copies = self.keys()?.copies.clone();
-        elsewhere(move || lock(&copies).set_enabled(request.enabled)).await?;
+        spawn_blocking(move || lock(&copies).set_enabled(request.enabled)).await?;
         self.key_copies().await
     }
 

@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{
-    Command, CommandId, Direction, Endpoint, Event, LinkId, LinkKind, Notice, Refusal,
+    Command, CommandError, CommandId, Direction, Endpoint, Event, LinkId, LinkKind, Notice,
 };
-use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken};
+use bitcraps_protocol::light::{Proven, Query};
+use bitcraps_protocol::node::{LightNode, Node, QueryError, SubmitError};
 use bytes::Bytes;
 
 use crate::runtime::contacts::Contacts;
@@ -30,6 +30,9 @@ use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, 
 pub(crate) use held::HeldFrames;
 pub(crate) use queue::Priority;
 use queue::{Queue, Source};
+
+#[doc(hidden)]
+pub use crate::compat::inbox_names::*;
 
 /// The maximum number of queued frames per link.
 pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
@@ -49,19 +52,19 @@ pub const REQUESTS: usize = 1024;
 const BATCH: usize = 64;
 
 /// The callback for the result of a command.
-pub type Reply = Box<dyn FnOnce(Result<CommandId, Refusal>) + Send>;
+pub type Reply = Box<dyn FnOnce(Result<CommandId, CommandError>) + Send>;
 
 /// The callback for the result of a light node's command.
-pub type LightReply = Box<dyn FnOnce(Result<CommandId, NotTaken>) + Send>;
+pub type LightReply = Box<dyn FnOnce(Result<CommandId, SubmitError>) + Send>;
 
 /// A query that runs on a full node's thread.
-pub type Question = Box<dyn FnOnce(&Node) + Send>;
+pub type NodeQuery = Box<dyn FnOnce(&Node) + Send>;
 
 /// A query that runs on a light node's thread.
-pub type LightQuestion = Box<dyn FnOnce(&LightNode) + Send>;
+pub type LightNodeQuery = Box<dyn FnOnce(&LightNode) + Send>;
 
 /// The callback for the result of a proof request.
-pub type ProofReply = Box<dyn FnOnce(Result<Proven, NoProof>) + Send>;
+pub type ProofReply = Box<dyn FnOnce(Result<Proven, QueryError>) + Send>;
 
 /// The callback for a page of block records, or the read error.
 pub type Readout = Box<dyn FnOnce(Result<Vec<(Height, Bytes)>, String>) + Send>;
@@ -86,13 +89,13 @@ pub enum Input {
     /// A command of a light node's player.
     SubmitLight(Box<Command>, LightReply),
     /// A query of a full node.
-    Query(Question),
+    Query(NodeQuery),
     /// A query of a light node.
-    QueryLight(LightQuestion),
+    QueryLight(LightNodeQuery),
     /// A request for the records of final blocks from this height on.
     Blocks(Height, Readout),
     /// A light node's request for a proof from its peers.
-    Prove(Subject, ProofReply),
+    Prove(Query, ProofReply),
     /// A new observer of notices.
     Subscribe(Observer),
     /// Registers the dialer of the transport with this tag.

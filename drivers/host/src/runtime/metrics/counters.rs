@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::State;
-use bitcraps_protocol::event::{Fault, Notice, Refusal, Suspicion};
+use bitcraps_protocol::event::{CommandError, Fault, Notice, Suspicion};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
 use prometheus_client::metrics::counter::Counter;
@@ -202,19 +202,19 @@ impl Counters {
         }
     }
 
-    pub(crate) fn refused(&self, refusal: &Refusal) {
+    pub(crate) fn refused(&self, refusal: &CommandError) {
         let reason = match refusal {
-            Refusal::Rejected(_) => "rejected",
-            Refusal::MempoolFull => "mempool_full",
-            Refusal::TooManyTables => "too_many_tables",
-            Refusal::NotAtTable => "not_at_table",
-            Refusal::TooMuchTalk => "too_much_talk",
-            Refusal::TooManyLetters => "too_many_letters",
-            Refusal::ToOneself => "to_oneself",
-            Refusal::NoRotation(_) => "no_rotation",
-            Refusal::NotAuthentic => "not_authentic",
-            Refusal::Halted => "halted",
-            Refusal::Muted => "muted",
+            CommandError::Rejected(_) => "rejected",
+            CommandError::MempoolFull => "mempool_full",
+            CommandError::TooManyTables => "too_many_tables",
+            CommandError::NotAtTable => "not_at_table",
+            CommandError::TooMuchTalk => "too_much_talk",
+            CommandError::TooManyLetters => "too_many_letters",
+            CommandError::ToOneself => "to_oneself",
+            CommandError::NoRotation(_) => "no_rotation",
+            CommandError::NotAuthentic => "not_authentic",
+            CommandError::Halted => "halted",
+            CommandError::Muted => "muted",
         };
         self.refusals.get_or_create(&[("reason", reason.to_owned())]).inc();
     }

@@ -22,8 +22,8 @@ impl Loop {
                     }
                     self.act(action)?;
                 }
-                LightOutput::Answer { question, answer } => {
-                    if let Some(reply) = self.proof_replies.remove(&question) {
+                LightOutput::Answer { question: query, answer } => {
+                    if let Some(reply) = self.proof_replies.remove(&query) {
                         reply(answer);
                     }
                 }

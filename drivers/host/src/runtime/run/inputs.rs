@@ -2,8 +2,8 @@
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Command, Direction, Event, RecordKey};
-use bitcraps_protocol::light::Subject;
-use bitcraps_protocol::node::NotTaken;
+use bitcraps_protocol::light::Query;
+use bitcraps_protocol::node::SubmitError;
 use bitcraps_store::journal::Journal;
 use bytes::Bytes;
 
@@ -24,15 +24,15 @@ impl Loop {
             Input::LinkUp(up) => return self.link_up(up),
             Input::Submit(command, reply) => return self.submit(*command, reply),
             Input::SubmitLight(command, reply) => return self.submit_light(*command, reply),
-            Input::QueryLight(question) => {
+            Input::QueryLight(query) => {
                 if let Some(node) = self.machine.light() {
-                    question(node);
+                    query(node);
                 }
             }
-            Input::Prove(subject, reply) => return self.prove(subject, reply),
-            Input::Query(question) => {
+            Input::Prove(query, reply) => return self.prove(query, reply),
+            Input::Query(query) => {
                 if let Some(node) = self.machine.full() {
-                    question(node);
+                    query(node);
                 }
             }
             Input::Blocks(from, readout) => {
@@ -94,7 +94,7 @@ impl Loop {
         let Some(node) = self.machine.full() else {
             let refused = |answer| match answer {
                 Ok(id) => reply(Ok(id)),
-                Err(NotTaken::Refused(refusal)) => reply(Err(refusal)),
+                Err(SubmitError::Refused(refusal)) => reply(Err(refusal)),
                 Err(_) => {}
             };
             return self.submit_light(command, Box::new(refused));
@@ -120,16 +120,16 @@ impl Loop {
             }
             Err(refusal) => {
                 self.metrics.counted.refused(&refusal);
-                reply(Err(NotTaken::Refused(refusal)));
+                reply(Err(SubmitError::Refused(refusal)));
             }
         }
         self.perform()
     }
 
-    fn prove(&mut self, subject: Subject, reply: ProofReply) -> Result<(), Exit> {
-        match self.machine.ask(self.clock.now(), subject) {
-            Some(Ok(question)) => {
-                self.proof_replies.insert(question, reply);
+    fn prove(&mut self, query: Query, reply: ProofReply) -> Result<(), Exit> {
+        match self.machine.ask(self.clock.now(), query) {
+            Some(Ok(query)) => {
+                self.proof_replies.insert(query, reply);
             }
             Some(Err(reason)) => reply(Err(reason)),
             None => {}

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_protocol::event::{Endpoint, Event, LinkId};
-use bitcraps_protocol::node::{QuestionId, SubmissionId};
+use bitcraps_protocol::node::{RequestId, SubmissionId};
 use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::history::Indexer;
@@ -32,9 +32,9 @@ use crate::runtime::links::LinkSink;
 use crate::runtime::lost_blocks::LostBlocks;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
+use crate::runtime::state_file::StateFile;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supply::SupplyCheck;
-use crate::runtime::trail::StateFile;
 use crate::runtime::workers::Workers;
 use crate::sys::clock::{self, Clock};
 use crate::sys::memory;
@@ -91,7 +91,7 @@ pub(crate) struct Loop {
     held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
     observers: Vec<Observer>,
-    proof_replies: BTreeMap<QuestionId, ProofReply>,
+    proof_replies: BTreeMap<RequestId, ProofReply>,
     /// Callbacks of light node commands that no peer has accepted yet.
     submit_replies: BTreeMap<SubmissionId, LightReply>,
     /// Results of actions performed on this thread, handled in the next turn. Bounded by the

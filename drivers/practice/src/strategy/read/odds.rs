@@ -68,7 +68,7 @@ fn sized(text: &str) -> Result<Option<(Vec<Bet>, Size)>, String> {
             }
             _ => rest,
         };
-        let among = among(spoken::bet(name).map_err(|misread| misread.to_string())?)
+        let among = among(spoken::bet(name).map_err(|error| error.to_string())?)
             .map_err(|bet| format!("only odds can be {word}: give an amount in chips for {bet}"))?;
         return Ok(Some((among, size)));
     }

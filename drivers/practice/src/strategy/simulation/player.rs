@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use bitcraps_protocol::craps::hand::{Hand, Why};
-use bitcraps_protocol::craps::{Bet, Call, Chips, Dice, Refusal, Rules, Settlement};
+use bitcraps_protocol::craps::hand::{Hand, RefusalReason};
+use bitcraps_protocol::craps::{Bet, Call, Chips, Dice, Rules, Settlement, TableError};
 use bitcraps_protocol::rng::Rng;
 
 use super::super::bettor::Bettor;
@@ -151,7 +151,7 @@ impl<'a> Player<'a> {
                         // Only put bets can take odds immediately.
                         is_done &= !matches!(bet, Bet::Put(_));
                     }
-                    Err(Why::Table(refusal)) if is_early(&refusal) => {}
+                    Err(RefusalReason::Table(refusal)) if is_early(&refusal) => {}
                     Err(why) => return Err(refused(self.strategy, part, bet, amount, why)),
                 }
             }
@@ -181,8 +181,9 @@ impl<'a> Player<'a> {
                         || bet == Bet::DontPass && point.is_some();
                     self.tally.is_edge_unknown |= is_down && has_number;
                 }
-                (Err(Why::Table(Refusal::ContractBet { .. })), _) | (Err(_), None) => {}
-                (Err(Why::Table(refusal)), _) if is_early(&refusal) => {}
+                (Err(RefusalReason::Table(TableError::ContractBet { .. })), _) | (Err(_), None) => {
+                }
+                (Err(RefusalReason::Table(refusal)), _) if is_early(&refusal) => {}
                 (Err(why), Some(part)) => {
                     // Name the stake that the line asks for, not the difference.
                     let standing = self.up.iter().find(|(up, _)| *up == bet).map_or(0, |it| it.1.0);
@@ -222,20 +223,26 @@ fn stakes(
     *cache.entry((bet, *stake, point)).or_insert_with(ask)
 }
 
-fn refused(strategy: &Strategy, part: usize, bet: Bet, stake: Chips, why: Why) -> BadLine {
+fn refused(
+    strategy: &Strategy,
+    part: usize,
+    bet: Bet,
+    stake: Chips,
+    why: RefusalReason,
+) -> BadLine {
     let error = format!("{bet} {stake}: {why}");
     BadLine { line: strategy.parts[part].line, field: String::new(), error }
 }
 
 /// Returns whether the bet was refused only because it is not open yet.
-const fn is_early(refusal: &Refusal) -> bool {
+const fn is_early(refusal: &TableError) -> bool {
     matches!(
         refusal,
-        Refusal::PuckOn { .. }
-            | Refusal::PuckOff
-            | Refusal::HandUnderway
-            | Refusal::NoSevenBefore
-            | Refusal::NoFlatBet { .. }
+        TableError::PuckOn { .. }
+            | TableError::PuckOff
+            | TableError::HandUnderway
+            | TableError::NoSevenBefore
+            | TableError::NoFlatBet { .. }
     )
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, View};
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
-use bitcraps_protocol::consensus::Past;
+use bitcraps_protocol::consensus::JournalState;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Action, Command, Event, Label};
 use bitcraps_protocol::identity::{Address, Epoch, Keypair, ProofOfWork};
@@ -165,10 +165,10 @@ impl Machine {
         setup.config.snapshots.interval = INTERVAL;
         setup.begins = recovery.begins();
         setup.past = match (recovery.opened().journal_lost, accept_loss) {
-            (false, false) => Past::Known,
-            (false, true) => Past::Accepted,
-            (true, false) => Past::Lost,
-            (true, true) => Past::Overridden,
+            (false, false) => JournalState::Known,
+            (false, true) => JournalState::Accepted,
+            (true, false) => JournalState::Lost,
+            (true, true) => JournalState::Overridden,
         };
         // Views follow the clock, so it must pass those of the last jump.
         self.now = self.now + std::time::Duration::from_secs(5);

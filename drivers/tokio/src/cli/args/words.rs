@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bitcraps_host::parse_error::describe;
-use bitcraps_protocol::craps::spoken::{self, Misread, Typed};
+use bitcraps_protocol::craps::spoken::{self, ParseError, Typed};
 use bitcraps_protocol::craps::{Chips, Number};
 use bitcraps_tokio::strategy::calls;
 use clap::builder::TypedValueParser;
@@ -66,8 +66,8 @@ macro_rules! parse_from_words {
                 let words = matches.get_many::<String>("words").unwrap_or_default();
                 let text = words.map(String::as_str).collect::<Vec<_>>().join(" ");
                 let read: fn(&str) -> Result<Self, Box<dyn std::error::Error>> = $read;
-                read(&text).map_err(|misread| {
-                    Error::raw(ErrorKind::ValueValidation, format!("{text:?}: {misread}"))
+                read(&text).map_err(|error| {
+                    Error::raw(ErrorKind::ValueValidation, format!("{text:?}: {error}"))
                 })
             }
 
@@ -115,12 +115,12 @@ pub(crate) fn reworded(error: Error) -> Error {
 }
 
 /// Parses a positive number of chips, such as `1,000` or `$10`.
-pub(super) fn chips(text: &str) -> Result<u64, Misread> {
+pub(super) fn chips(text: &str) -> Result<u64, ParseError> {
     spoken::chips(text).and_then(spoken::some).map(|Chips(number)| number)
 }
 
 /// Parses a number of chips that may be zero.
-pub(super) fn any_chips(text: &str) -> Result<u64, Misread> {
+pub(super) fn any_chips(text: &str) -> Result<u64, ParseError> {
     spoken::chips(text).map(|Chips(number)| number)
 }
 

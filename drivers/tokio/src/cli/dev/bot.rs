@@ -147,7 +147,7 @@ impl Bot {
 
     /// Executes an operation. Returns `false` if it was rejected, which is normal in play.
     async fn attempt(&self, operation: OperationRequest) -> Result<bool, ClientError> {
-        match self.client.carry_out(operation, |_| {}).await {
+        match self.client.execute(operation, |_| {}).await {
             Ok(view) => {
                 let is_final = matches!(view.state, TransactionState::Final { .. });
                 if is_final && let Some(acknowledged) = &mut self.measurements.lock().acknowledged {

@@ -194,7 +194,7 @@ impl<'a> Game<'a> {
         if self.first().account(&status.peer).await?.balance == 0 {
             let to = status.address;
             let give = OperationRequest::Transfer { to, amount: PLAY_CHIPS };
-            self.first().with_retries(u32::MAX).carry_out(give, |_| {}).await?;
+            self.first().with_retries(u32::MAX).execute(give, |_| {}).await?;
             // The guest's node may finalize the transfer slightly later.
             while guest.client.account(&status.peer).await?.balance == 0 {
                 sleep(POLL_INTERVAL).await;
@@ -441,7 +441,7 @@ async fn expect_guest(node: Client, ticket: String, humans: Humans) -> Option<()
 async fn name_if_unnamed(node: &Client, name: String) -> Result<(), ClientError> {
     let own = node.status().await?.peer;
     if !node.labels(&[&own]).await?.get(&own).is_some_and(|label| has_name(&own, label)) {
-        node.with_retries(u32::MAX).carry_out(OperationRequest::SetName { name }, |_| {}).await?;
+        node.with_retries(u32::MAX).execute(OperationRequest::SetName { name }, |_| {}).await?;
     }
     Ok(())
 }
@@ -481,7 +481,7 @@ pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
         bank: BANK,
     };
     let report_waiting = |waiting_for: &str| aside(&format!("still waiting: {waiting_for}"));
-    let opened = house.with_retries(u32::MAX).carry_out(open, report_waiting).await?;
+    let opened = house.with_retries(u32::MAX).execute(open, report_waiting).await?;
     match opened.state {
         TransactionState::Final { table: Some(table), .. } => Ok(table),
         state => bail!("cannot open the table: {state:?}"),

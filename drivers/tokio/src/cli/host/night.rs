@@ -402,7 +402,7 @@ pub(super) async fn execute(
     client: &Client,
     operation: OperationRequest,
 ) -> anyhow::Result<Option<u32>> {
-    match client.carry_out(operation, aside).await?.state {
+    match client.execute(operation, aside).await?.state {
         TransactionState::Final { table, .. } => Ok(table),
         TransactionState::Failed { reason } => bail!(reason),
         TransactionState::Waiting { .. } | TransactionState::Unknown => {

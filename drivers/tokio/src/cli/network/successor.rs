@@ -9,7 +9,7 @@ use bitcraps_host::api::{self, GroupTerms, PersonView, TrustView};
 use bitcraps_host::launch::successor::{self, Comparison, LastFinal};
 use bitcraps_host::user_file;
 use bitcraps_protocol::chain::{
-    BadSuccession, Heir, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession,
+    Heir, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession, SuccessionError,
 };
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
@@ -295,7 +295,7 @@ fn decode(bytes: &[u8]) -> anyhow::Result<Succession> {
     Succession::decode(bytes).map_err(refused)
 }
 
-fn refused(why: BadSuccession) -> anyhow::Error {
+fn refused(why: SuccessionError) -> anyhow::Error {
     anyhow::anyhow!("the successor is refused: {why}. Do not join it")
 }
 

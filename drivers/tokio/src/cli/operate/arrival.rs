@@ -83,7 +83,7 @@ impl Arrival {
         }
         self.name = None;
         let operation = OperationRequest::SetName { name: name.clone() };
-        let reason = match self.client.carry_out(operation, |_| {}).await.map(|view| view.state) {
+        let reason = match self.client.execute(operation, |_| {}).await.map(|view| view.state) {
             Ok(TransactionState::Failed { reason }) => reason,
             Err(error) => error.to_string(),
             Ok(_) => return drop(self.output.words(&format!("your name is {}", plain(&name)))),

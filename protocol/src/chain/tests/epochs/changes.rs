@@ -31,11 +31,11 @@ proptest! {
     #[test]
     fn whatever_is_proposed_approved_and_proved_validators_stay_in_order(
         deeds in prop::collection::vec(deeds(), 1..40),
-        rules in rules::COUNCIL..=rules::NEWEST,
+        rules in rules::RECONFIGURATION..=rules::NEWEST,
     ) {
         let mut epochs = Epochs::under(rules);
         for deed in &deeds {
-            epochs.carry_out(deed);
+            epochs.execute(deed);
         }
     }
 }
@@ -43,11 +43,11 @@ proptest! {
 #[test]
 fn an_end_with_any_byte_changed_is_refused() {
     let mut epochs = Epochs::new();
-    epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
-    epochs.carry_out(&Deed::Cheat { who: 3, how: Offence::TwoVotes });
-    epochs.carry_out(&Deed::Propose { who: 0, leave: vec![], join: vec![] });
+    epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
+    epochs.execute(&Deed::Cheat { who: 3, how: Offence::TwoVotes });
+    epochs.execute(&Deed::Propose { who: 0, leave: vec![], join: vec![] });
     while !epochs.net.chain.must_close(&epochs.net.tip.hash) {
-        epochs.carry_out(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
+        epochs.execute(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
     }
     epochs.end_epoch();
     let (last, end) = epochs.opened_by.clone().unwrap();
@@ -70,60 +70,60 @@ fn an_end_with_any_byte_changed_is_refused() {
 #[test]
 fn marked_validators_leave_without_approval() {
     let mut epochs = Epochs::new();
-    epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
+    epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
     for (who, how) in [(1, Offence::TwoVotes), (2, Offence::BadDeal)] {
-        epochs.carry_out(&Deed::Cheat { who, how });
-        assert_eq!(epochs.council().mark(&epochs.peer(who)), Some(how));
+        epochs.execute(&Deed::Cheat { who, how });
+        assert_eq!(epochs.reconfiguration().mark(&epochs.peer(who)), Some(how));
     }
     // Who joins has to be approved all the same.
-    epochs.carry_out(&Deed::Propose { who: 0, leave: vec![1], join: vec![5] });
-    assert_eq!(epochs.council().preparing, None);
-    epochs.carry_out(&Deed::Propose { who: 0, leave: vec![1], join: vec![] });
+    epochs.execute(&Deed::Propose { who: 0, leave: vec![1], join: vec![5] });
+    assert_eq!(epochs.reconfiguration().preparing, None);
+    epochs.execute(&Deed::Propose { who: 0, leave: vec![1], join: vec![] });
     epochs.settle();
-    let left = |epochs: &Epochs| epochs.council().peers().collect::<Vec<_>>();
+    let left = |epochs: &Epochs| epochs.reconfiguration().peers().collect::<Vec<_>>();
     assert_eq!(left(&epochs), [epochs.peer(0), epochs.peer(3)]);
-    assert!(epochs.council().marks.is_empty());
+    assert!(epochs.reconfiguration().marks.is_empty());
     // Somebody who left comes back, innocent: what was long ago counts no more.
-    epochs.carry_out(&Deed::Propose { who: 0, leave: vec![], join: vec![1] });
-    epochs.carry_out(&Deed::Approve { who: 3, proposer: 0 });
-    epochs.carry_out(&Deed::Approve { who: 1, proposer: 0 });
+    epochs.execute(&Deed::Propose { who: 0, leave: vec![], join: vec![1] });
+    epochs.execute(&Deed::Approve { who: 3, proposer: 0 });
+    epochs.execute(&Deed::Approve { who: 1, proposer: 0 });
     epochs.settle();
     assert_eq!(left(&epochs), [epochs.peer(0), epochs.peer(3), epochs.peer(1)]);
-    assert!(epochs.council().marks.is_empty());
+    assert!(epochs.reconfiguration().marks.is_empty());
     // Three validators may have gone back in time.
     for how in [Offence::TwoVotes, Offence::TwoDeals] {
-        epochs.carry_out(&Deed::Cheat { who: 0, how });
+        epochs.execute(&Deed::Cheat { who: 0, how });
     }
-    assert!(epochs.council().marks.is_empty());
+    assert!(epochs.reconfiguration().marks.is_empty());
     // The last validator stays, whatever it did.
     for who in [0, 1, 3] {
-        epochs.carry_out(&Deed::Cheat { who, how: Offence::BadDeal });
+        epochs.execute(&Deed::Cheat { who, how: Offence::BadDeal });
     }
-    epochs.carry_out(&Deed::Propose { who: 3, leave: vec![], join: vec![] });
+    epochs.execute(&Deed::Propose { who: 3, leave: vec![], join: vec![] });
     epochs.settle();
     assert_eq!(left(&epochs), [epochs.peer(0)]);
-    assert_eq!(epochs.council().mark(&epochs.peer(0)), Some(Offence::BadDeal));
+    assert_eq!(epochs.reconfiguration().mark(&epochs.peer(0)), Some(Offence::BadDeal));
 }
 
 #[test]
 fn a_complaint_that_holds_marks_the_dealer() {
     let mut epochs = Epochs::new();
-    epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![2] });
-    assert_eq!(epochs.council().mark(&epochs.peer(2)), Some(Offence::WrongShare));
-    assert_eq!(epochs.council().marks.len(), 1);
+    epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![2] });
+    assert_eq!(epochs.reconfiguration().mark(&epochs.peer(2)), Some(Offence::WrongShare));
+    assert_eq!(epochs.reconfiguration().marks.len(), 1);
 }
 
 /// Its members had other indexes and were more, so that an honest deal looks forged or invalid.
 #[test]
 fn deal_for_an_abandoned_change_is_no_offence() {
     let mut epochs = Epochs::new();
-    epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
+    epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
     let prepare = |epochs: &mut Epochs, who, leave, join: Vec<usize>| {
-        epochs.carry_out(&Deed::Propose { who, leave, join: join.clone() });
+        epochs.execute(&Deed::Propose { who, leave, join: join.clone() });
         for other in (0..4).filter(|other| *other != who).chain(join) {
-            epochs.carry_out(&Deed::Approve { who: other, proposer: who });
+            epochs.execute(&Deed::Approve { who: other, proposer: who });
         }
-        assert_eq!(epochs.council().preparing.as_ref().unwrap().proposer, epochs.peer(who));
+        assert_eq!(epochs.reconfiguration().preparing.as_ref().unwrap().proposer, epochs.peer(who));
     };
     prepare(&mut epochs, 0, vec![0], vec![4, 5]);
     let deals: Vec<_> = [1, 2, 4, 5].into_iter().filter_map(|who| epochs.step(who)).collect();
@@ -131,8 +131,10 @@ fn deal_for_an_abandoned_change_is_no_offence() {
     prepare(&mut epochs, 1, vec![2], vec![]);
     for deal in deals {
         let refused = epochs.net.chain.submit_record(deal).unwrap_err();
-        let is_nobodys_fault =
-            matches!(refused, RecordRefusal::Untrue(Untrue::Epoch) | RecordRefusal::Bad(_));
+        let is_nobodys_fault = matches!(
+            refused,
+            RecordPoolError::Untrue(RecordError::Epoch) | RecordPoolError::Bad(_)
+        );
         assert!(is_nobodys_fault, "{refused:?}");
     }
 }
@@ -162,16 +164,16 @@ fn proof_of_two_deals_among_128_fits_into_a_transaction() {
     let change = Box::new(Change { leave, join, rules: None });
     let signed = transaction(Operation::Propose { change }).sign(&key, network);
     assert!(signed.signed().size() > limits::TRANSACTION_BYTES);
-    assert_eq!(signed.signed().read(), Err(crate::wire::Malformed::TooLarge));
+    assert_eq!(signed.signed().read(), Err(crate::wire::DecodeError::TooLarge));
 }
 
 /// Validator 0's change was approved, and then replaced by validator 1's, which removes validator 3.
 fn with_replaced_preparation() -> (Epochs, Generation) {
     let mut epochs = Epochs::new();
     let [replaced, _] = [(0, vec![]), (1, vec![3])].map(|(proposer, leave)| {
-        epochs.carry_out(&Deed::Propose { who: proposer, leave, join: vec![] });
+        epochs.execute(&Deed::Propose { who: proposer, leave, join: vec![] });
         epochs.block();
-        (0..3).for_each(|who| epochs.carry_out(&Deed::Approve { who, proposer }));
+        (0..3).for_each(|who| epochs.execute(&Deed::Approve { who, proposer }));
         epochs.block();
         epochs.net.state().next_generation().unwrap().clone()
     });
@@ -196,7 +198,7 @@ fn a_pending_record_for_other_members_is_not_proposed() {
 #[test]
 fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
     let (mut epochs, _) = with_replaced_preparation();
-    epochs.carry_out(&Deed::Approve { who: 3, proposer: 0 });
+    epochs.execute(&Deed::Approve { who: 3, proposer: 0 });
     let approval = epochs.net.chain.waiting_of(&epochs.peer(3)).next().unwrap().signed().clone();
     let (slot, tip, epoch) = (epochs.slot(), epochs.net.tip, epochs.epoch());
     let (_, honest) = epochs.net.propose(tip, slot);
@@ -217,7 +219,7 @@ fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
     assert_eq!(epochs.preparing_for(), epochs.peer(0));
 
     // One approval restores the newer change.
-    epochs.carry_out(&Deed::Approve { who: 2, proposer: 1 });
+    epochs.execute(&Deed::Approve { who: 2, proposer: 1 });
     epochs.block();
     assert_eq!(epochs.preparing_for(), epochs.peer(1));
 }

@@ -6,15 +6,15 @@ impl Epochs {
     /// Under these rules, with a dice key.
     fn with_key(rules: u32) -> Self {
         let mut epochs = Self::under(rules);
-        epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
+        epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
         epochs
     }
 
     /// A validator proposes a change, and `approvers` approve it.
     fn vote_on(&mut self, proposer: usize, leave: &[usize], join: &[usize], approvers: &[usize]) {
         let (leave, join) = (leave.to_vec(), join.to_vec());
-        self.carry_out(&Deed::Propose { who: proposer, leave, join });
-        approvers.iter().for_each(|who| self.carry_out(&Deed::Approve { who: *who, proposer }));
+        self.execute(&Deed::Propose { who: proposer, leave, join });
+        approvers.iter().for_each(|who| self.execute(&Deed::Approve { who: *who, proposer }));
     }
 
     fn proposal(&self, proposer: usize) -> Option<&Proposal> {
@@ -60,7 +60,7 @@ fn first_closing_block_fixes_the_rules() {
         assert_eq!(verdict.is_ok(), (2..=rules::NEWEST).contains(&rules), "{rules}");
         for again in [2, 3].into_iter().filter(|_| verdict.is_ok()) {
             let (child, _) = epochs.first_closing(tip, again);
-            let expected = if again == rules { Ok(()) } else { Err(Invalid::NotOver) };
+            let expected = if again == rules { Ok(()) } else { Err(BlockError::NotOver) };
             assert_eq!(epochs.net.chain.check(&child.header, &child.body), expected);
         }
     }
@@ -81,7 +81,7 @@ fn validator_votes_only_for_wanted_and_supported_rules() {
 
 #[test]
 fn repeating_the_previous_closing_block_is_invalid_from_rules_3() {
-    for (rules, verdict) in [(2, Ok(())), (3, Err(Invalid::WrongNetwork))] {
+    for (rules, verdict) in [(2, Ok(())), (3, Err(BlockError::WrongNetwork))] {
         let mut epochs = Epochs::at_genesis();
         let (block, _) = epochs.first_closing(epochs.net.tip, rules);
         let header = Header { epoch: Epoch(1), ..block.header };
@@ -91,11 +91,11 @@ fn repeating_the_previous_closing_block_is_invalid_from_rules_3() {
 
 #[test]
 fn a_late_approval_overrides_a_newer_change_only_under_rules_2() {
-    for (rules, prepared) in [(rules::COUNCIL, 0), (rules::HOSTED, 1)] {
+    for (rules, prepared) in [(rules::RECONFIGURATION, 0), (rules::HOSTED, 1)] {
         let mut epochs = Epochs::with_key(rules);
         epochs.vote_on(0, &[], &[4], &[1, 2]);
         epochs.vote_on(1, &[], &[5], &[5, 0, 2]);
-        epochs.carry_out(&Deed::Approve { who: 4, proposer: 0 });
+        epochs.execute(&Deed::Approve { who: 4, proposer: 0 });
         assert_eq!(epochs.preparing_for(), epochs.peer(prepared));
     }
 }
@@ -106,7 +106,7 @@ fn a_replaced_change_needs_a_new_quorum() {
     epochs.vote_on(0, &[], &[], &[1, 3]);
     epochs.vote_on(1, &[3], &[], &[0, 2]);
     for (who, prepared) in [(3, 1), (0, 1), (2, 0)] {
-        epochs.carry_out(&Deed::Approve { who, proposer: 0 });
+        epochs.execute(&Deed::Approve { who, proposer: 0 });
         assert_eq!(epochs.preparing_for(), epochs.peer(prepared), "{who}");
     }
     assert!(epochs.approvers(1).is_empty());
@@ -117,11 +117,11 @@ fn one_validator_cannot_restart_an_expired_preparation_to_clear_other_approvals(
     let mut epochs = Epochs::with_key(rules::HOSTED);
     epochs.vote_on(3, &[], &[], &[0, 1]);
     epochs.vote_on(0, &[3], &[], &[1]);
-    while epochs.council().preparing.is_some() {
+    while epochs.reconfiguration().preparing.is_some() {
         epochs.block();
     }
-    epochs.carry_out(&Deed::Approve { who: 3, proposer: 3 });
-    assert_eq!(epochs.council().preparing, None);
+    epochs.execute(&Deed::Approve { who: 3, proposer: 3 });
+    assert_eq!(epochs.reconfiguration().preparing, None);
     assert_eq!((epochs.approvers(3), epochs.approvers(0)), (vec![3], vec![0, 1]));
 }
 
@@ -135,9 +135,9 @@ fn approvals_and_proposals_can_be_withdrawn_until_the_preparation_begins() {
 
     epochs.vote_on(3, &[3], &[], &[1]);
     assert_eq!(epochs.withdraw(1, 3), Ok(()));
-    epochs.carry_out(&Deed::Approve { who: 2, proposer: 3 });
-    assert_eq!((epochs.approvers(3), &epochs.council().preparing), (vec![2, 3], &None));
-    epochs.carry_out(&Deed::Approve { who: 0, proposer: 3 });
+    epochs.execute(&Deed::Approve { who: 2, proposer: 3 });
+    assert_eq!((epochs.approvers(3), &epochs.reconfiguration().preparing), (vec![2, 3], &None));
+    epochs.execute(&Deed::Approve { who: 0, proposer: 3 });
     for who in [2, 3] {
         assert_eq!(epochs.withdraw(who, 3), Err(Rejection::AlreadyPreparing));
     }
@@ -145,7 +145,7 @@ fn approvals_and_proposals_can_be_withdrawn_until_the_preparation_begins() {
     epochs.vote_on(3, &[], &[], &[]);
     assert_eq!(epochs.withdraw(3, 3), Ok(()));
     epochs.settle();
-    assert!(!epochs.council().has(&epochs.peer(3)));
+    assert!(!epochs.reconfiguration().has(&epochs.peer(3)));
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_withdrawal_is_neither_valid_nor_stored_under_rules_2() {
     epochs.vote_on(0, &[], &[], &[]);
     assert_eq!(epochs.withdraw(0, 0), Err(Rejection::OldRules));
     let operation = Operation::WithdrawApproval { proposer: epochs.peer(0), change: Hash([1; 32]) };
-    assert_eq!(epochs.submit(0, operation), Err(SubmitRefusal::Rejected(Rejection::OldRules)));
+    assert_eq!(epochs.submit(0, operation), Err(MempoolError::Rejected(Rejection::OldRules)));
 }
 
 #[test]
@@ -162,14 +162,14 @@ fn removing_more_than_f_marked_validators_needs_a_quorum() {
     for (marked, approvers) in [(vec![3], vec![]), (vec![2, 3], vec![1, 2])] {
         let mut epochs = Epochs::with_key(rules::HOSTED);
         for who in &marked {
-            epochs.carry_out(&Deed::Cheat { who: *who, how: Offence::TwoVotes });
+            epochs.execute(&Deed::Cheat { who: *who, how: Offence::TwoVotes });
         }
         epochs.vote_on(0, &[], &[], &[]);
         for who in approvers {
-            assert_eq!(epochs.council().preparing, None);
-            epochs.carry_out(&Deed::Approve { who, proposer: 0 });
+            assert_eq!(epochs.reconfiguration().preparing, None);
+            epochs.execute(&Deed::Approve { who, proposer: 0 });
         }
         epochs.settle();
-        assert_eq!(epochs.council().cards.len(), 4 - marked.len());
+        assert_eq!(epochs.reconfiguration().cards.len(), 4 - marked.len());
     }
 }

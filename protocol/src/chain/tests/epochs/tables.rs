@@ -6,13 +6,13 @@ impl Epochs {
     /// Upgrades to the rules with hosted tables.
     fn host_tables(&mut self) {
         while self.net.state().meta().dice_key.is_none() {
-            self.carry_out(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
+            self.execute(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
         }
         let (leave, join) = (List::new(vec![]).unwrap(), List::new(vec![]).unwrap());
         let change = Box::new(Change { leave, join, rules: Some(rules::HOSTED) });
         self.submit(0, Operation::Propose { change }).unwrap();
         self.block();
-        (1..4).for_each(|who| self.carry_out(&Deed::Approve { who, proposer: 0 }));
+        (1..4).for_each(|who| self.execute(&Deed::Approve { who, proposer: 0 }));
         self.settle();
         assert_eq!(self.net.state().rules(), rules::HOSTED);
     }
@@ -47,9 +47,9 @@ fn upgraded_table_closes_despite_an_off_bet() {
     epochs.operate(5, Operation::SetWorking { table, round, bet, on: false });
     let pause = Operation::Manage { table, action: TableAction::Pause { paused: true } };
     let close = Operation::CloseTable { table };
-    assert_eq!(epochs.submit(4, pause.clone()), Err(SubmitRefusal::Rejected(Rejection::OldRules)));
+    assert_eq!(epochs.submit(4, pause.clone()), Err(MempoolError::Rejected(Rejection::OldRules)));
     assert_eq!(epochs.rejection(4, pause.clone()), Some(Rejection::OldRules));
-    assert_eq!(epochs.rejection(4, close.clone()), Some(craps::Refusal::BetsUp.into()));
+    assert_eq!(epochs.rejection(4, close.clone()), Some(craps::TableError::BetsUp.into()));
 
     epochs.host_tables();
     assert_eq!(epochs.rejection(5, pause), Some(Rejection::NotOwner));

@@ -31,7 +31,7 @@ fn an_application_is_withdrawn_declined_or_expires() {
     night.refuses(VALIDATOR, apply(VALIDATOR), No::AlreadyValidator);
     let mut forged = card_of(2);
     forged.sealing = card(0).sealing;
-    night.refuses(2, Op::Apply { card: Box::new(forged) }, No::BadCard(BadCard::Signature));
+    night.refuses(2, Op::Apply { card: Box::new(forged) }, No::BadCard(CardError::Signature));
     for who in [2, 3, 4, 2] {
         night.run(who, apply(who));
     }

@@ -119,7 +119,7 @@ fn a_claim_is_bound_to_its_player_host_network_and_key() {
     ] {
         night.refuses(9, claim, No::BadSignature);
         let refusal = night.net.chain.submit(night.sign(9, claim));
-        assert_eq!(refusal, Err(SubmitRefusal::Rejected(No::BadSignature.into())));
+        assert_eq!(refusal, Err(MempoolError::Rejected(No::BadSignature.into())));
     }
     night.refuses(LINK, Op::Revoke, Rejection::NoAccount);
 
@@ -128,7 +128,7 @@ fn a_claim_is_bound_to_its_player_host_network_and_key() {
     let lazy = Transaction { sender: Address { peer: player, proof }, ..valid };
     let (lazy, why) = (lazy.sign(&key(9), network), Rejection::TooLittleWork { bits: WORK_BITS });
     assert_eq!(night.net.trial(&lazy), Err(why.clone()));
-    assert_eq!(night.net.chain.submit(lazy), Err(SubmitRefusal::Rejected(why)));
+    assert_eq!(night.net.chain.submit(lazy), Err(MempoolError::Rejected(why)));
     night.run(9, night.claim(9));
 }
 

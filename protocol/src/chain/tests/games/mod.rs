@@ -54,9 +54,10 @@ impl Night {
     fn with_rules(rules: u32) -> Self {
         let mut night = Self { net: TestChain::with_rules(rules::FIRST, 1, 4) };
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
-        let council = Council { rules, cards, preparing: None, next_version: 0, marks };
+        let reconfiguration =
+            Reconfiguration { rules, cards, preparing: None, next_version: 0, marks };
         night.edit(|entries| {
-            entries.insert(StateKey::Council, StateEntry::Council(Box::new(council)));
+            entries.insert(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
             entries.insert(StateKey::Account(peer(100)), StateEntry::Account(Account::default()));
         });
         night
@@ -135,14 +136,14 @@ impl Night {
 
 #[test]
 fn games_need_rules_3() {
-    let mut night = Night::with_rules(rules::COUNCIL);
+    let mut night = Night::with_rules(rules::RECONFIGURATION);
     night.run(HOST, open(100));
     let start = Op::StartNight { table: TABLE, buy_in: Chips(1) };
     night.refuses(HOST, start.clone(), Rejection::OldRules);
     for transaction in [night.sign(HOST, start), night.sign(9, night.claim(9))] {
         assert_eq!(
             night.net.chain.submit(transaction),
-            Err(SubmitRefusal::Rejected(Rejection::OldRules))
+            Err(MempoolError::Rejected(Rejection::OldRules))
         );
     }
 }

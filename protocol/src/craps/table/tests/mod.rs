@@ -23,7 +23,7 @@ struct Game {
     at: Moment,
 }
 
-type Events = Result<Vec<TableEvent>, Refusal>;
+type Events = Result<Vec<TableEvent>, TableError>;
 
 fn bet(name: &str) -> Bet {
     name.parse().unwrap()
@@ -55,7 +55,7 @@ impl Game {
     fn act<T>(
         &mut self,
         player: Player,
-        action: impl FnOnce(&mut Table, Round, Moment) -> Result<T, Refusal>,
+        action: impl FnOnce(&mut Table, Round, Moment) -> Result<T, TableError>,
     ) -> Events {
         let round = self.table.round();
         action(&mut self.table, round, self.at)?;
@@ -139,7 +139,7 @@ impl Game {
 fn an_early_roll_waits_for_a_player_without_bets_also_on_an_empty_layout() {
     let mut game = Game::new();
     game.bet(ANNA, "dont_pass", 10);
-    let open = |until| Some(Refusal::BettingOpen { until });
+    let open = |until| Some(TableError::BettingOpen { until });
     assert_eq!(game.table.roll_refusal(Some(ANNA), game.at), open(moment(2, 20_000)));
     assert_eq!(Vec::from_iter(game.table.waiting_for()), [BERT]);
     game.act(BERT, |table, round, _| table.ready(BERT, round)).unwrap();
@@ -157,11 +157,11 @@ fn a_shooter_for_whom_the_house_rolled_is_skipped_until_sitting_down_again() {
     assert_eq!(game.house_throws(3, 3), [Away { player: ANNA }]);
     assert_eq!((game.table.shooter(), game.table.waiting_for().count()), (Some(BERT), 0));
     let passed = game.act(BERT, |table, round, at| table.pass_dice(BERT, round, at));
-    assert_eq!(passed, Err(Refusal::NobodyElse));
+    assert_eq!(passed, Err(TableError::NobodyElse));
     game.throw(3, 4);
     assert_eq!(game.table.shooter(), Some(BERT));
     assert_eq!(game.sit(ANNA), Ok(vec![Back { player: ANNA }]));
-    assert_eq!(game.sit(ANNA), Err(Refusal::AlreadySeated));
+    assert_eq!(game.sit(ANNA), Err(TableError::AlreadySeated));
 }
 
 #[test]
@@ -229,7 +229,7 @@ fn one_players_bets_that_are_off_reserve_at_most_a_tenth_of_the_bank() {
     let mut game = Game::new();
     game.table.draw(OWNER, Chips(BANK.0 - 1_009)).unwrap();
     let (place, buy) = (bet("place:6"), bet("buy:4"));
-    let refused = Err(Refusal::TooMuchOff { limit: Chips(100) });
+    let refused = Err(TableError::TooMuchOff { limit: Chips(100) });
     // A bet that is off only because of the come-out does not count.
     game.bet(BERT, "place:8", 300);
     assert_eq!(game.call(BERT, bet("place:8"), false), refused);
@@ -245,14 +245,14 @@ fn one_players_bets_that_are_off_reserve_at_most_a_tenth_of_the_bank() {
     let full = game.table.clone();
     assert_eq!((game.try_bet(BERT, buy, 1), &game.table), (refused, &full));
     let uncovered = game.try_bet(BERT, place, 600);
-    assert!(matches!(uncovered, Err(Refusal::BankCannotCover { .. })), "{uncovered:?}");
+    assert!(matches!(uncovered, Err(TableError::BankCannotCover { .. })), "{uncovered:?}");
 
     game.bet(ANNA, "place:6", 84);
     game.call(ANNA, place, false).unwrap();
 
     // A smaller bank prevents only further calls off.
     game.table.draw(OWNER, Chips(310)).unwrap();
-    assert_eq!(game.call(BERT, place, false), Err(Refusal::TooMuchOff { limit: Chips(69) }));
+    assert_eq!(game.call(BERT, place, false), Err(TableError::TooMuchOff { limit: Chips(69) }));
     game.bet(BERT, "place:8", 6);
     game.call(BERT, buy, true).unwrap();
     game.table.take_down(BERT, game.table.round(), place, Some(Chips(6))).unwrap();
@@ -273,11 +273,11 @@ fn closing_returns_fair_bets_and_plays_out_contracts_and_dont_bets_at_once() {
     let expected = [anna, returned(ANNA, "odds:pass", 30), bert, returned(BERT, "field", 5)];
     assert_eq!(game.close(), expected);
     assert!(game.table.system_roll_due(game.at));
-    let closing = Err(Refusal::Closing);
+    let closing = Err(TableError::Closing);
     assert_eq!([game.sit(ANNA), game.try_bet(ANNA, Bet::Field, 5)], [closing.clone(), closing]);
     assert_eq!(
         (game.pause(true), game.table.fund(BANK)),
-        (Err(Refusal::Closing), Err(Refusal::Closing))
+        (Err(TableError::Closing), Err(TableError::Closing))
     );
     assert_eq!(game.house_throws(3, 4), [Closed { owner: OWNER, bank: Chips(BANK.0 + 1) }]);
 }
@@ -290,10 +290,10 @@ fn a_bet_that_favours_a_removed_player_is_called_on_and_comes_down_after_its_win
     game.bet(BERT, "place:6", 6);
     game.call(BERT, bet("place:6"), false).unwrap();
     assert_eq!(game.remove(BERT), [unseated(BERT, Unseated::Removed)]);
-    assert_eq!(game.call(BERT, bet("place:6"), false), Err(Refusal::Removed));
+    assert_eq!(game.call(BERT, bet("place:6"), false), Err(TableError::Removed));
     assert_eq!(game.throw(3, 3), [returned(BERT, "place:6", 6)]);
     assert_eq!((game.table.seats().len(), game.table.bank()), (1, Chips(BANK.0 - 12)));
-    assert_eq!(game.sit(BERT), Err(Refusal::Removed));
+    assert_eq!(game.sit(BERT), Err(TableError::Removed));
     game.table.set_removed(BERT, false);
     assert_eq!(game.sit(BERT), Ok(vec![]));
 }
@@ -318,13 +318,13 @@ fn pauses_hold_a_contract_bet_for_an_hour_per_round_and_cost_no_seat() {
     let mut game = Game::new().with_point();
     game.pause(true).unwrap();
     assert_eq!(game.table.deadline(), None);
-    assert_eq!(game.table.roll_refusal(Some(ANNA), game.at), Some(Refusal::Paused));
-    assert_eq!(game.try_bet(ANNA, Bet::Field, 5), Err(Refusal::Paused));
+    assert_eq!(game.table.roll_refusal(Some(ANNA), game.at), Some(TableError::Paused));
+    assert_eq!(game.try_bet(ANNA, Bet::Field, 5), Err(TableError::Paused));
     assert_eq!(game.wait(59 * MINUTE), []);
     assert_eq!((game.pause(false), game.pause(true)), (Ok(vec![]), Ok(vec![])));
     assert_eq!(game.wait(MINUTE), [Resumed]);
     assert_eq!(game.table.deadline(), Some(game.at.time.plus_millis(MINUTE)));
-    assert_eq!(game.pause(true), Err(Refusal::PauseUsedUp));
+    assert_eq!(game.pause(true), Err(TableError::PauseUsedUp));
     game.throw(3, 3);
     assert_eq!(game.pause(true), Ok(vec![]));
 }
@@ -352,7 +352,7 @@ fn the_owner_cannot_draw_the_cover_for_full_odds_not_even_during_the_roll() {
     game.settle(2, 2);
     // The flat bet wins 10, and three times odds on the 4 win 60.
     assert_eq!(game.table.bank(), Chips(70));
-    assert_eq!(game.table.draw(OWNER, Chips(1)), Err(Refusal::Reserved { free: Chips::ZERO }));
+    assert_eq!(game.table.draw(OWNER, Chips(1)), Err(TableError::Reserved { free: Chips::ZERO }));
     game.bet(ANNA, "odds:pass", 30);
     game.table.fund(Chips(5)).unwrap();
     assert_eq!(game.table.drawable(), Chips(5));

@@ -92,7 +92,8 @@ fn generations(state: &State) -> impl Iterator<Item = &Generation> {
 /// Returns the index of `peer` in a generation, unless this release does not know its epoch's
 /// rules.
 fn member_index(state: &State, generation: &Generation, peer: PeerId) -> Option<ValidatorIndex> {
-    let preparing = state.council().and_then(|council| council.preparing.as_ref());
+    let preparing =
+        state.reconfiguration().and_then(|reconfiguration| reconfiguration.preparing.as_ref());
     let is_next = generation.epoch > state.meta().epoch;
     if is_next && preparing.is_none_or(|next| next.rules > rules::NEWEST) {
         return None;

@@ -7,10 +7,10 @@ mod keygen;
 use alloc::vec::Vec;
 
 use super::Node;
-use crate::beacon::generation::{BadRecord, SignedRecord, Step, Untrue};
+use crate::beacon::generation::{InclusionError, RecordError, SignedRecord, Step};
 use crate::beacon::{self, Beacon, CoinProof, CoinShare, DiceKeyId, SealingSecret};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
-use crate::chain::{Chain, Offence, RecordRefusal, TableId};
+use crate::chain::{Chain, Offence, RecordPoolError, TableId};
 use crate::consensus::{Message, Proposal, Statement, Vote, Voters};
 use crate::craps::{Dice, Round};
 use crate::event::{Fault, LinkId, Notice};
@@ -283,11 +283,11 @@ impl Node {
         let outcome = self.chain.submit_record(signed);
         #[cfg(feature = "simulation")]
         crate::node::simulated::count_record(&outcome, &self.hooks.coverage);
-        if !matches!(outcome, Ok(()) | Err(RecordRefusal::Known)) {
+        if !matches!(outcome, Ok(()) | Err(RecordPoolError::Known)) {
             self.charge_for(Work::Validators, link, cost);
         }
         match outcome {
-            Ok(()) | Err(RecordRefusal::Known) => {
+            Ok(()) | Err(RecordPoolError::Known) => {
                 // Without an author, every node would offer the record to every other.
                 if let Some(author) = heading.and_then(|it| self.dealer(it.epoch, it.author))
                     && let Some(gossip) = &mut self.gossip
@@ -296,16 +296,16 @@ impl Node {
                 }
                 self.relay();
             }
-            Err(RecordRefusal::Untrue(untrue)) => match untrue {
-                Untrue::Malformed(malformed) => self.penalise(link, malformed.into()),
-                Untrue::NotAMember => self.penalise(link, Fault::NotAValidator),
-                Untrue::BadSignature => self.penalise(link, Fault::BadSignature),
+            Err(RecordPoolError::Untrue(error)) => match error {
+                RecordError::Malformed(malformed) => self.penalise(link, malformed.into()),
+                RecordError::NotAMember => self.penalise(link, Fault::NotAValidator),
+                RecordError::BadSignature => self.penalise(link, Fault::BadSignature),
                 // This node may be an epoch behind.
-                Untrue::Epoch => self.allow_redelivery(),
-                // Reported as `RecordRefusal::Evidence` instead.
-                Untrue::BadDeal(..) => {}
+                RecordError::Epoch => self.allow_redelivery(),
+                // Reported as `RecordPoolError::Evidence` instead.
+                RecordError::BadDeal(..) => {}
             },
-            Err(RecordRefusal::Evidence(evidence)) => {
+            Err(RecordPoolError::Evidence(evidence)) => {
                 let offence = evidence.offence;
                 self.on_bad_deal(evidence);
                 match offence {
@@ -316,9 +316,9 @@ impl Node {
                     Offence::TwoDeals | Offence::WrongShare | Offence::TwoVotes => {}
                 }
             }
-            Err(RecordRefusal::Bad(BadRecord::Early)) => self.allow_redelivery(),
+            Err(RecordPoolError::Bad(InclusionError::Early)) => self.allow_redelivery(),
             // This node or the peer is behind: no penalty, and no relaying.
-            Err(RecordRefusal::Bad(_) | RecordRefusal::Occupied) => {}
+            Err(RecordPoolError::Bad(_) | RecordPoolError::Occupied) => {}
         }
     }
 }

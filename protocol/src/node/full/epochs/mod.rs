@@ -43,8 +43,8 @@ impl Node {
     /// mean that someone holds the keys of former validators.
     pub fn expect_milestone(&mut self, milestone: Milestone) {
         let newest = self.consensus.ended().map(|ended| &ended.end);
-        let past = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
-        if let Err(reason) = self.epochs.expect(milestone, past) {
+        let journal_state = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
+        if let Err(reason) = self.epochs.expect(milestone, journal_state) {
             self.actions.halt(reason);
         }
     }

@@ -4,7 +4,7 @@
 use alloc::boxed::Box;
 
 use crate::beacon::threshold;
-use crate::chain::{Change, Council, Operation, PROPOSAL_MS, Proposal, State, rules};
+use crate::chain::{Change, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State, rules};
 use crate::node::full::Node;
 use crate::wire::List;
 
@@ -32,19 +32,20 @@ impl Node {
             return None;
         }
         let own = self.signer.peer();
-        let council = state.council().filter(|it| it.has(&own) && it.preparing.is_none())?;
+        let reconfiguration =
+            state.reconfiguration().filter(|it| it.has(&own) && it.preparing.is_none())?;
         let change = automatic_removal(state)?;
         let now = self.wall_clock();
         let open = || state.proposals().filter(|(_, it)| now <= it.made.plus_millis(PROPOSAL_MS));
         // Any change removes the dealer, so the operator's own choice is as good.
         let has_precedence = |it: &Proposal| {
             it.approvals.contains(&own)
-                && !is_removal(council, &it.change)
+                && !is_removal(reconfiguration, &it.change)
                 && now < it.made.plus_millis(PRECEDENCE_MS)
         };
         // A vote that has become invalid stays pending, and must not block the next one.
         let is_vote = |operation: &Operation| match operation {
-            Operation::Propose { change } => council.after(change).is_ok(),
+            Operation::Propose { change } => reconfiguration.after(change).is_ok(),
             Operation::Approve { proposer, change } => {
                 open().any(|(by, it)| by == *proposer && it.change.hash() == *change)
             }
@@ -57,7 +58,7 @@ impl Node {
         }
         // A faulty validator can withdraw or renew its proposal at will. So each validator makes its
         // own, and the oldest are approved first.
-        let removals = || open().filter(|(_, it)| is_removal(council, &it.change));
+        let removals = || open().filter(|(_, it)| is_removal(reconfiguration, &it.change));
         if removals().all(|(by, _)| by != own) {
             return Some(Operation::Propose { change: Box::new(change) });
         }
@@ -70,17 +71,17 @@ impl Node {
 /// The change with which validators free the stranded rolls by themselves. `None` if it is up to
 /// their operators: the rules need an upgrade, or more than f marked validators would leave (V3).
 pub(crate) fn automatic_removal(state: &State) -> Option<Change> {
-    let council = state.council().filter(|it| it.rules >= rules::REDRAW)?;
+    let reconfiguration = state.reconfiguration().filter(|it| it.rules >= rules::REDRAW)?;
     let dealers = state.faulty_dealers(state.stranded_rolls().next()?).collect();
     let change = Change { leave: List::new(dealers).ok()?, join: List::default(), rules: None };
-    let remaining = council.after(&change).ok()?.len();
-    let is_tolerated = remaining >= usize::from(threshold(council.cards.len()));
-    (is_tolerated && is_removal(council, &change)).then_some(change)
+    let remaining = reconfiguration.after(&change).ok()?.len();
+    let is_tolerated = remaining >= usize::from(threshold(reconfiguration.cards.len()));
+    (is_tolerated && is_removal(reconfiguration, &change)).then_some(change)
 }
 
 /// Whether a change does nothing but remove the marked validators.
-fn is_removal(council: &Council, change: &Change) -> bool {
+fn is_removal(reconfiguration: &Reconfiguration, change: &Change) -> bool {
     change.join.is_empty()
         && change.rules.is_none()
-        && change.leave.iter().all(|peer| council.mark(peer).is_some())
+        && change.leave.iter().all(|peer| reconfiguration.mark(peer).is_some())
 }

@@ -17,7 +17,7 @@ use crate::wire::{Text, limits};
 /// The state of the validators and of this node's mempool.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Standing {
+pub struct ValidatorReport {
     /// Validators that provably broke the rules.
     pub marked: Vec<Marked>,
     /// Whether this node may go offline, if a validator change removes it.
@@ -78,13 +78,13 @@ pub enum Leaving {
 
 impl Node {
     /// Returns the state of the validators, as of the newest final block.
-    pub fn standing(&self) -> Standing {
+    pub fn standing(&self) -> ValidatorReport {
         let state = self.chain.state();
         let progress = self.consensus.progress();
         let voted = progress.notarize.union(&progress.nullify).map(|index| index.0).collect();
         let members = self.privacy.keyring().members().map(Iterator::collect);
         let (build_failures, last_build_failure) = self.proposer.failures();
-        let standing = Standing {
+        let standing = ValidatorReport {
             members,
             voted,
             build_failures,
@@ -97,24 +97,24 @@ impl Node {
             validators: self.validator_peers().collect(),
             inactive: self.consensus.inactive().map(|index| index.0).collect(),
             stranded_rolls: describe_stranded(state),
-            ..Standing::default()
+            ..ValidatorReport::default()
         };
-        let Some(council) = state.council() else { return standing };
+        let Some(reconfiguration) = state.reconfiguration() else { return standing };
         let own = self.signer.peer();
-        let marked = council.marks.iter().map(|(peer, offence)| Marked {
+        let marked = reconfiguration.marks.iter().map(|(peer, offence)| Marked {
             peer: *peer,
             name: state.name(peer).map(|name| name.name.clone()),
             offence: *offence,
         });
-        let leaving = if council.has(&own) {
+        let leaving = if reconfiguration.has(&own) {
             let stays = |card: &crate::chain::ValidatorCard| card.address.peer == own;
-            let next = council.preparing.as_ref();
+            let next = reconfiguration.preparing.as_ref();
             let next = next.filter(|next| !next.cards.iter().any(stays));
             next.map(|next| Leaving::MustStay { until: next.until() })
         } else {
             self.was_validator(state).then_some(Leaving::MayGo)
         };
-        Standing { marked: marked.collect(), leaving, ..standing }
+        ValidatorReport { marked: marked.collect(), leaving, ..standing }
     }
 
     /// Describes the latest block built by this node that failed its own validation.

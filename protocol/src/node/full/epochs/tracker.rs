@@ -56,7 +56,7 @@ impl Epochs {
     /// Records the newest rules that a validator's release supports.
     pub(super) fn set_supported_rules(&mut self, peer: PeerId, version: u32) {
         if version < rules::NEWEST {
-            self.outdated.insert(peer, version.max(rules::COUNCIL));
+            self.outdated.insert(peer, version.max(rules::RECONFIGURATION));
         } else {
             self.outdated.remove(&peer);
         }
@@ -111,9 +111,9 @@ impl Epochs {
     pub(super) fn expect(
         &mut self,
         milestone: Milestone,
-        mut past: impl Iterator<Item = Closing>,
+        mut journal_state: impl Iterator<Item = Closing>,
     ) -> Result<(), String> {
-        if past.any(|closing| milestone.contradicts(&closing)) {
+        if journal_state.any(|closing| milestone.contradicts(&closing)) {
             return Err(milestone.contradiction());
         }
         self.milestone = Some(milestone);

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use crate::beacon::generation::MEMBERS;
-use crate::chain::{BadChange, Change, Operation, PROPOSAL_MS, Proposal, Rejection, rules};
-use crate::event::{CommandId, Refusal};
+use crate::chain::{Change, ChangeError, Operation, PROPOSAL_MS, Proposal, Rejection, rules};
+use crate::event::{CommandError, CommandId};
 use crate::identity::PeerId;
 use crate::node::full::Node;
 use crate::time::Time;
@@ -31,10 +31,10 @@ impl Node {
     /// # Errors
     ///
     /// Fails if this node is not a validator, or if the network already has these rules.
-    pub fn upgrade_to(&mut self, now: Time, version: u32) -> Result<CommandId, Refusal> {
+    pub fn upgrade_to(&mut self, now: Time, version: u32) -> Result<CommandId, CommandError> {
         self.now = now;
         if self.actions.is_halted() {
-            return Err(Refusal::Halted);
+            return Err(CommandError::Halted);
         }
         let id = self.request_upgrade(version.min(rules::NEWEST))?;
         self.run_until_idle();
@@ -42,20 +42,20 @@ impl Node {
     }
 
     /// Records the operator's request to upgrade, and acts on it.
-    pub(crate) fn request_upgrade(&mut self, version: u32) -> Result<CommandId, Refusal> {
-        let refuse = |rejection| Err(Refusal::Rejected(rejection));
+    pub(crate) fn request_upgrade(&mut self, version: u32) -> Result<CommandId, CommandError> {
+        let refuse = |rejection| Err(CommandError::Rejected(rejection));
         if self.chain.state().rules() >= version {
-            return refuse(Rejection::BadChange(BadChange::OldRules(version)));
+            return refuse(Rejection::BadChange(ChangeError::OldRules(version)));
         }
         if self.consensus.index().is_none() {
             return refuse(Rejection::NotAValidator);
         }
         if self.consensus.validators().len() > MEMBERS {
             let count = u16::try_from(self.consensus.validators().len()).unwrap_or(u16::MAX);
-            return refuse(Rejection::BadChange(BadChange::Count(count)));
+            return refuse(Rejection::BadChange(ChangeError::Count(count)));
         }
         let mut id = Hash::of("bitcraps 2026 upgrade", &self.chain.network());
-        if self.chain.state().council().is_none() {
+        if self.chain.state().reconfiguration().is_none() {
             self.chain.want_upgrade_to(version);
         } else if self.may_vote_on_upgrade() {
             // Approving again restarts a preparation that has expired.
@@ -107,7 +107,9 @@ impl Node {
         let mut pending = self.chain.waiting_of(&own).map(|it| &it.transaction().operation);
         let state = self.chain.state();
         let is_blocked = state.is_preparation_blocked();
-        state.council().is_some_and(|it| it.has(&own) && (it.preparing.is_none() || is_blocked))
+        state
+            .reconfiguration()
+            .is_some_and(|it| it.has(&own) && (it.preparing.is_none() || is_blocked))
             && !pending
                 .any(|it| matches!(it, Operation::Propose { .. } | Operation::Approve { .. }))
     }

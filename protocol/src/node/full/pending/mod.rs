@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 use super::Node;
 use crate::block::Height;
 use crate::chain::{
-    Evicted, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
+    AuthenticationError, Evicted, MempoolError, Operation, Rejection, SignedTransaction, TableId,
     TransactionId, VerifiedTransaction,
 };
-use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, CommandId, Fault, LinkId, Notice};
 use crate::identity::PeerId;
-use crate::light::Objection;
+use crate::light::RejectReason;
 use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::Packet;
 use crate::node::common::signer::EXPIRES_AFTER_BLOCKS;
@@ -46,7 +46,7 @@ impl Node {
         &self,
         operation: Operation,
         lifetime: u64,
-    ) -> Result<SignedTransaction, Refusal> {
+    ) -> Result<SignedTransaction, CommandError> {
         let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer(), &operation);
         let nonce = nonce.ok_or(Rejection::NoAccount)?;
         Ok(self.signer.sign(operation, nonce, self.header().height, lifetime).signed().clone())
@@ -57,7 +57,7 @@ impl Node {
         self.chain.contains(id)
     }
 
-    pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, Refusal> {
+    pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, CommandError> {
         let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer(), &operation);
         let (nonce, height) = (nonce.ok_or(Rejection::NoAccount)?, self.chain.finalized().1.height);
         Ok(self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS))
@@ -65,10 +65,13 @@ impl Node {
 
     /// Submits a transaction for the local player. It is never evicted, so [`Notice::Failed`]
     /// always means that it cannot become final.
-    pub(super) fn submit_local(&mut self, new: VerifiedTransaction) -> Result<CommandId, Refusal> {
+    pub(super) fn submit_local(
+        &mut self,
+        new: VerifiedTransaction,
+    ) -> Result<CommandId, CommandError> {
         let (own, sender) = (self.signer.peer(), new.transaction().sender.peer);
         if !self.pending.admits_local(&self.chain, &own, new.transaction()) {
-            return Err(Refusal::MempoolFull);
+            return Err(CommandError::MempoolFull);
         }
         let id = self.publish(new)?;
         self.chain.pin(&id);
@@ -80,17 +83,20 @@ impl Node {
     }
 
     /// Adds a client's transaction to the mempool and broadcasts it, unless it is pending.
-    pub(super) fn publish(&mut self, new: VerifiedTransaction) -> Result<TransactionId, Refusal> {
+    pub(super) fn publish(
+        &mut self,
+        new: VerifiedTransaction,
+    ) -> Result<TransactionId, CommandError> {
         // Refuse what would fail after the pending transactions, unless it is merely too early.
         let tip = self.consensus.tip().hash;
         let base = if self.chain.knows(&tip) { tip } else { self.chain.finalized().0 };
         if let Err(rejection) = self.chain.trial(&base, self.wall_clock(), &new)
             && !rejection.is_early()
         {
-            return Err(Refusal::Rejected(rejection));
+            return Err(CommandError::Rejected(rejection));
         }
         if !self.pending.may_open(self.now, &self.chain, &new) {
-            return Err(Refusal::TooManyTables);
+            return Err(CommandError::TooManyTables);
         }
         let (id, signed) = (new.id(), new.signed().clone());
         // Later transactions must not keep postponing the offer of earlier ones.
@@ -99,10 +105,12 @@ impl Node {
         }
         match self.chain.submit(new) {
             Ok(displaced) => self.on_displaced(id, displaced),
-            Err(SubmitRefusal::Known) if self.chain.take_deferred_relay(&signed) => {}
-            Err(SubmitRefusal::Known) => return Ok(id),
-            Err(SubmitRefusal::Rejected(rejection)) => return Err(Refusal::Rejected(rejection)),
-            Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
+            Err(MempoolError::Known) if self.chain.take_deferred_relay(&signed) => {}
+            Err(MempoolError::Known) => return Ok(id),
+            Err(MempoolError::Rejected(rejection)) => {
+                return Err(CommandError::Rejected(rejection));
+            }
+            Err(MempoolError::Full) => return Err(CommandError::MempoolFull),
         }
         self.broadcast(&Packet::Transaction(signed), Attempt::default());
         Ok(id)
@@ -144,19 +152,19 @@ impl Node {
                 let evicted = self.chain.evict_excess();
                 self.report_evicted(evicted);
             }
-            Err(SubmitRefusal::Known) => {}
-            Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
+            Err(MempoolError::Known) => {}
+            Err(MempoolError::Rejected(Rejection::NotProved)) => {
                 self.charge_for(Work::Players, link, FALSE_ACCUSATION_COST);
             }
             // The transaction is stale, or this node is behind: no penalty, and no relaying.
-            Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => {
+            Err(MempoolError::Rejected(why)) if !why.may_pass() => {
                 self.charge_for(Work::Players, link, 1)
             }
-            Err(SubmitRefusal::Rejected(_)) => {
+            Err(MempoolError::Rejected(_)) => {
                 self.allow_redelivery();
                 self.charge_for(Work::Players, link, 1);
             }
-            Err(SubmitRefusal::Full) => self.allow_redelivery(),
+            Err(MempoolError::Full) => self.allow_redelivery(),
         }
     }
 
@@ -178,8 +186,8 @@ impl Node {
     ) -> Option<VerifiedTransaction> {
         let fault = match self.chain.verify_once(signed) {
             Ok(transaction) => return Some(transaction),
-            Err(NotAuthentic::Malformed(malformed)) => malformed.into(),
-            Err(NotAuthentic::BadSignature) => Fault::ForgedTransaction,
+            Err(AuthenticationError::Malformed(malformed)) => malformed.into(),
+            Err(AuthenticationError::BadSignature) => Fault::ForgedTransaction,
         };
         self.penalise(link, fault);
         None
@@ -270,7 +278,7 @@ impl Node {
     /// Reports dropped transactions to the local player and to light nodes.
     fn report_failed(&mut self, dropped: impl IntoIterator<Item = (TransactionId, Rejection)>) {
         for (id, rejection) in dropped {
-            self.report_dropped_to_clients(&id, &Objection::Rejected(rejection.clone()));
+            self.report_dropped_to_clients(&id, &RejectReason::Rejected(rejection.clone()));
             if self.pending.remove_command(&id) {
                 self.notify(Notice::Failed { id, rejection });
             }
@@ -283,8 +291,8 @@ impl Node {
             #[cfg(feature = "simulation")]
             rejection.iter().for_each(|why| why.count(&self.hooks.coverage));
             // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
-            let objection = Objection::Rejected(rejection.unwrap_or(Rejection::NoRoom));
-            self.report_dropped_to_clients(&transaction.id(), &objection);
+            let reject_reason = RejectReason::Rejected(rejection.unwrap_or(Rejection::NoRoom));
+            self.report_dropped_to_clients(&transaction.id(), &reject_reason);
             let packet = Packet::Transaction(transaction.signed().clone());
             let message = self.seal_gossip(None, packet.traits().lane, packet.encode());
             self.mesh.discard(self.now, message);

@@ -17,7 +17,7 @@ use crate::consensus::{Block, Decided};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
-use crate::keyring::{Endorsed, Heard, KEYS, KeyId, Keyring, NetworkKey, NoRotation};
+use crate::keyring::{Endorsed, Heard, KEYS, KeyId, Keyring, NetworkKey, RotationError};
 use crate::mesh::{Attempt, Bucket, Buckets, Rate};
 use crate::node::common::packet::Packet;
 use crate::node::common::sealing::{learn_ends, replay_epochs};
@@ -256,10 +256,10 @@ impl Privacy {
         roster: &Roster,
         changes: &MemberChanges,
         is_validator: bool,
-    ) -> Result<(Endorsed, Heard), NoRotation> {
+    ) -> Result<(Endorsed, Heard), RotationError> {
         let plan = roster.plan(changes);
         if is_validator && plan.values().any(|it| *it == Membership::Undecided) {
-            return Err(NoRotation::Unsound);
+            return Err(RotationError::Unsound);
         }
         let members = plan.iter().filter(|(_, it)| it.is_member()).map(|(peer, _)| *peer).collect();
         self.keyring.propose(now, &mut self.rng, &members, roster.height())
@@ -272,11 +272,11 @@ impl Privacy {
         now: Time,
         id: Hash,
         height: Height,
-    ) -> Result<(Endorsed, Heard), NoRotation> {
+    ) -> Result<(Endorsed, Heard), RotationError> {
         let listed_at = self.keyring.pending_key(&id).and_then(|key| key.listed_at());
         let earliest = self.keyring.key().and_then(NetworkKey::listed_at).unwrap_or(Height(0));
         if listed_at.is_some_and(|it| it < earliest || it.0 > height.0 + MAX_ENDORSER_LAG) {
-            return Err(NoRotation::Unsound);
+            return Err(RotationError::Unsound);
         }
         self.keyring.endorse(now, id)
     }

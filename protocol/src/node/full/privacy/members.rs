@@ -15,7 +15,7 @@ use crate::chain::{Body, Genesis, Operation, State, Transaction};
 use crate::consensus::Block;
 use crate::craps::Chips;
 use crate::identity::PeerId;
-use crate::keyring::{Keyring, NoRotation};
+use crate::keyring::{Keyring, RotationError};
 use crate::ledger::{Account, Nonce};
 
 /// An index of who first funded each account, built from consecutive final blocks.
@@ -227,8 +227,8 @@ impl Roster {
         genesis: &Genesis,
         state: &State,
         validators: BTreeSet<PeerId>,
-    ) -> Result<Self, NoRotation> {
-        let key = keyring.key().ok_or(NoRotation::NotPrivate)?;
+    ) -> Result<Self, RotationError> {
+        let key = keyring.key().ok_or(RotationError::NotPrivate)?;
         Ok(Self {
             state: state.clone(),
             sponsors: sponsors.clone(),

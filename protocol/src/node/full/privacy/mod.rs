@@ -14,10 +14,10 @@ use bytes::Bytes;
 
 use super::Node;
 use crate::consensus::Decided;
-use crate::event::{CommandId, Fault, LinkId, Refusal};
+use crate::event::{CommandError, CommandId, Fault, LinkId};
 use crate::hooks::{Hooks, Limit};
 use crate::identity::{Epoch, PeerId};
-use crate::keyring::{Endorsed, Heard, KeyId, NetworkKey, NoRotation};
+use crate::keyring::{Endorsed, Heard, KeyId, NetworkKey, RotationError};
 use crate::mesh::{self, Attempt, CircuitRole, Work};
 use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::{ENDS, Packet};
@@ -54,7 +54,7 @@ impl Node {
     /// # Errors
     ///
     /// Fails if the network is not private.
-    pub fn roster(&self) -> Result<Roster, NoRotation> {
+    pub fn roster(&self) -> Result<Roster, RotationError> {
         let (keyring, sponsors) = (self.privacy.keyring(), self.privacy.sponsors());
         let validators = self.current_and_next_validators();
         Roster::new(keyring, sponsors, &self.genesis, self.chain.state(), validators)
@@ -264,7 +264,7 @@ impl Node {
         &mut self,
         without: &[PeerId],
         with: &[PeerId],
-    ) -> Result<CommandId, Refusal> {
+    ) -> Result<CommandId, CommandError> {
         let [without, with] = [without, with].map(|peers| peers.iter().copied().collect());
         let changes = MemberChanges { without, with, ..MemberChanges::default() };
         let (roster, key) = (self.roster()?, self.privacy.key_id());
@@ -274,7 +274,7 @@ impl Node {
     }
 
     /// Approves a key that another validator proposed.
-    pub(super) fn endorse(&mut self, id: Hash) -> Result<CommandId, Refusal> {
+    pub(super) fn endorse(&mut self, id: Hash) -> Result<CommandId, CommandError> {
         let key = self.privacy.key_id();
         let rotation = self.privacy.endorse(self.now, id, self.chain.finalized().1.height)?;
         Ok(self.broadcast_rotation(key, rotation))
@@ -462,8 +462,8 @@ pub(crate) fn page_of_ends<'a>(
     List::new(page).expect("at most `ENDS` were taken")
 }
 
-impl From<NoRotation> for Refusal {
-    fn from(reason: NoRotation) -> Self {
+impl From<RotationError> for CommandError {
+    fn from(reason: RotationError) -> Self {
         Self::NoRotation(reason)
     }
 }

@@ -8,7 +8,7 @@ use crate::block::Height;
 use crate::chain::{Chain, Nonce, SignedTransaction, Transaction, TransactionId};
 use crate::event::LinkId;
 use crate::identity::PeerId;
-use crate::light::Question;
+use crate::light::Request;
 use crate::mesh::{Bucket, Rate};
 use crate::node::full::pending::{CONGESTED_SHARE, admits};
 use crate::time::Time;
@@ -61,7 +61,7 @@ struct Client {
     /// Whether it has had a pending transaction since its last push.
     needs_headers: bool,
     /// Queries that wait for the block above the first one's height. At most [`MAX_DEFERRED`].
-    deferred: Vec<Question>,
+    deferred: Vec<Request>,
 }
 
 impl LightClients {
@@ -101,7 +101,7 @@ impl LightClients {
         self.clients.get(&link).is_some_and(|client| !client.deferred.is_empty())
     }
 
-    pub(super) fn defer(&mut self, link: LinkId, query: Question) {
+    pub(super) fn defer(&mut self, link: LinkId, query: Request) {
         if let Some(client) = self.clients.get_mut(&link)
             && client.deferred.len() < MAX_DEFERRED
         {
@@ -110,7 +110,7 @@ impl LightClients {
     }
 
     /// Removes the queries that wait for the block at `height`.
-    pub(super) fn take_deferred(&mut self, height: Height) -> Vec<(LinkId, Vec<Question>)> {
+    pub(super) fn take_deferred(&mut self, height: Height) -> Vec<(LinkId, Vec<Request>)> {
         let waits = |it: &Client| it.deferred.first().is_some_and(|it| it.above.next() == height);
         let clients = self.clients.iter_mut().filter(|(_, client)| waits(client));
         clients.map(|(link, client)| (*link, core::mem::take(&mut client.deferred))).collect()

@@ -141,7 +141,7 @@ impl StateSync {
     }
 
     #[cfg(test)]
-    pub(crate) fn headers_above(&self, height: Height) -> Option<crate::light::Trail> {
+    pub(crate) fn headers_above(&self, height: Height) -> Option<crate::light::HeaderChain> {
         self.proofs.headers_above(height)
     }
 

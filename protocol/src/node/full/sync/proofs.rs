@@ -16,9 +16,10 @@ use crate::craps::{Moment, Round};
 use crate::hooks::{Hooks, Limit};
 use crate::identity::{Epoch, PeerId};
 use crate::light::{
-    EntryProof, Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail,
+    EntryProof, Found, HeaderChain, InclusionProver, Query, Recent, Request, Response,
+    SubmitStatus, Unavailable,
 };
-use crate::receipt::{NoReceipt, RECEIPT_BYTES, Receipt, Rolls};
+use crate::receipt::{BuildReceiptError, RECEIPT_BYTES, Receipt, Rolls};
 use crate::time::BlockTime;
 use crate::wire::{List, decode_prefix, encode_exact};
 
@@ -34,7 +35,7 @@ const RECEIPT_CACHE_BYTES: Limit<usize> = Limit::capacity(2 << 20, 2048, "receip
 pub(super) struct ProofCache {
     rolls: Rolls,
     headers: Recent,
-    transactions: Settled,
+    transactions: InclusionProver,
     /// The newest header and its hash, if it has a finalization.
     tip: Option<(Header, BlockHash)>,
     /// Encoded proofs for the newest block, and their size. Cleared when it is full.
@@ -103,12 +104,12 @@ impl ProofCache {
         &self.rolls
     }
 
-    pub(super) fn headers_above(&self, height: Height) -> Option<Trail> {
+    pub(super) fn headers_above(&self, height: Height) -> Option<HeaderChain> {
         self.headers.above(height)
     }
 
     /// Returns the proof that a transaction is in a recent final block.
-    pub(super) fn prove_final(&mut self, signed: &SignedTransaction) -> Option<Reaction> {
+    pub(super) fn prove_final(&mut self, signed: &SignedTransaction) -> Option<SubmitStatus> {
         self.transactions.prove(signed)
     }
 
@@ -118,7 +119,7 @@ impl ProofCache {
     }
 
     /// Returns [`headers_above`](Self::headers_above), encoded.
-    pub(super) fn encoded_trail(&mut self, height: Height) -> Option<Bytes> {
+    pub(super) fn encoded_header_chain(&mut self, height: Height) -> Option<Bytes> {
         self.cached(Piece::Trail(height), |it| Some(encode_exact(&it.headers_above(height)?)))
     }
 
@@ -160,7 +161,11 @@ impl ProofCache {
     }
 
     /// Returns the encoded receipt of a roll, for no particular player.
-    pub(super) fn encoded_receipt(&mut self, table: TableId, round: Round) -> Result<Bytes, Lack> {
+    pub(super) fn encoded_receipt(
+        &mut self,
+        table: TableId,
+        round: Round,
+    ) -> Result<Bytes, Unavailable> {
         let Receipts { encoded, order, bytes, coins } = &mut self.receipts;
         if let Some(known) = encoded.get(&(table, round)) {
             return Ok(known.clone());
@@ -195,32 +200,29 @@ impl ProofCache {
         table: TableId,
         round: Round,
         player: Option<PeerId>,
-    ) -> Result<Receipt, Lack> {
+    ) -> Result<Receipt, Unavailable> {
         let encoded = self.encoded_receipt(table, round)?;
         if encoded.len() > RECEIPT_BYTES {
-            return Err(Lack::TooLarge);
+            return Err(Unavailable::TooLarge);
         }
-        Ok(decode_prefix::<Receipt>(&encoded).map_err(|_| Lack::TooLarge)?.for_player(player)?)
+        Ok(decode_prefix::<Receipt>(&encoded)
+            .map_err(|_| Unavailable::TooLarge)?
+            .for_player(player)?)
     }
 
-    pub(super) fn answer(
-        &mut self,
-        chain: &Chain,
-        query: Question,
-        reads_slices: bool,
-    ) -> LightAnswer {
-        let (subject, trail) = (query.subject, self.headers_above(query.above));
+    pub(super) fn answer(&mut self, chain: &Chain, query: Request, reads_slices: bool) -> Response {
+        let (requested, header_chain) = (query.subject, self.headers_above(query.above));
         let is_current = self.provable_header(chain).is_some();
-        let found = match subject {
-            Subject::Headers if is_current => Found::Headers,
-            Subject::Entry(key) if is_current => prove_entry(chain.state(), &key, reads_slices),
-            Subject::Headers | Subject::Entry(_) => Found::Nothing(Lack::Behind),
-            Subject::Receipt { table, round, player } => match self.receipt(table, round, player) {
+        let found = match requested {
+            Query::Headers if is_current => Found::Headers,
+            Query::Entry(key) if is_current => prove_entry(chain.state(), &key, reads_slices),
+            Query::Headers | Query::Entry(_) => Found::Nothing(Unavailable::Behind),
+            Query::Receipt { table, round, player } => match self.receipt(table, round, player) {
                 Ok(receipt) => Found::Receipt(Box::new(receipt)),
-                Err(lack) => Found::Nothing(lack),
+                Err(reason) => Found::Nothing(reason),
             },
         };
-        LightAnswer { subject, trail, found }
+        Response { subject: requested, trail: header_chain, found }
     }
 }
 
@@ -234,16 +236,16 @@ fn prove_entry(state: &State, key: &StateKey, reads_slices: bool) -> Found {
     } else {
         state.subtree(bucket, WHOLE_BUCKET_BYTES)
     };
-    part.map_or(Found::Nothing(Lack::TooLarge), |part| Found::Absent(Box::new(part)))
+    part.map_or(Found::Nothing(Unavailable::TooLarge), |part| Found::Absent(Box::new(part)))
 }
 
-impl From<NoReceipt> for Lack {
-    fn from(none: NoReceipt) -> Self {
+impl From<BuildReceiptError> for Unavailable {
+    fn from(none: BuildReceiptError) -> Self {
         match none {
-            NoReceipt::Unknown | NoReceipt::BadCoin(_) => Self::Unknown,
-            NoReceipt::Unsettled => Self::Unsettled,
-            NoReceipt::Unsigned => Self::Unsigned,
-            NoReceipt::NoBet => Self::NoBet,
+            BuildReceiptError::Unknown | BuildReceiptError::BadCoin(_) => Self::Unknown,
+            BuildReceiptError::Unsettled => Self::Unsettled,
+            BuildReceiptError::Unsigned => Self::Unsigned,
+            BuildReceiptError::NoBet => Self::NoBet,
         }
     }
 }

@@ -8,11 +8,11 @@ use super::slot;
 use super::snapshots::MAX_DESCENDANTS;
 use crate::block::{BlockHash, Header, Height};
 use crate::chain::{Part, State};
-use crate::consensus::{Block, Certified, Decided, Past};
+use crate::consensus::{Block, Certified, Decided, JournalState};
 use crate::event::{Position, Record};
 use crate::journal::Entry;
 use crate::node::full::Node;
-use crate::node::full::setup::CannotStart;
+use crate::node::full::setup::StartError;
 use crate::time::Time;
 
 /// The maximum size of the block bodies that recovery buffers in case a later snapshot covers them.
@@ -34,19 +34,19 @@ impl Node {
     pub(crate) fn recover(
         &mut self,
         now: Time,
-        past: Past,
+        journal_state: JournalState,
         begins: Position,
         records: impl IntoIterator<Item = Record>,
-    ) -> Result<(), CannotStart> {
+    ) -> Result<(), StartError> {
         let Position(mut next) = begins;
         let mut recovered = Recovered::default();
         self.privacy.reset_sponsors(&self.chain);
         for record in records {
             let entry = Entry::from_bytes(&record.bytes).map_err(|malformed| {
-                CannotStart(format!("record {next} of the journal {malformed}"))
+                StartError(format!("record {next} of the journal {malformed}"))
             })?;
             let misplaced =
-                |misplaced| CannotStart(format!("record {next} of the journal {misplaced}"));
+                |misplaced| StartError(format!("record {next} of the journal {misplaced}"));
             if Position(next) == begins {
                 match &entry {
                     Entry::Base { header, .. } => {
@@ -82,7 +82,7 @@ impl Node {
             self.privacy.replay_epochs(&self.chain, closing.epoch);
             self.enter_epoch(&closing);
         }
-        self.consensus.resume(now, next, past);
+        self.consensus.resume(now, next, journal_state);
         if next == 0 {
             // No previous process can have signed transactions.
             self.pending.clear_nonce_gap();
@@ -99,7 +99,7 @@ impl Node {
         &mut self,
         recovered: &mut Recovered,
         entry: &Entry,
-    ) -> Result<(), CannotStart> {
+    ) -> Result<(), StartError> {
         match entry {
             Entry::Decided(decided) => {
                 recovered.bytes += decided.block.body.len();
@@ -135,7 +135,7 @@ impl Node {
         &mut self,
         recovered: &mut Recovered,
         certified: &Certified,
-    ) -> Result<(), CannotStart> {
+    ) -> Result<(), StartError> {
         let header = &certified.header;
         let parts = core::mem::take(&mut recovered.parts);
         if recovered.checkpoint.is_some_and(|checkpoint| header.height < checkpoint.height) {
@@ -147,7 +147,7 @@ impl Node {
             .filter(|state| is_complete && state.root() == header.commitments.state);
         let state = state.ok_or_else(|| {
             let Height(height) = header.height;
-            CannotStart(format!(
+            StartError(format!(
                 "the journal's snapshot of height {height} does not match its block"
             ))
         })?;
@@ -169,7 +169,7 @@ impl Node {
         &mut self,
         recovered: &mut Recovered,
         max_blocks: usize,
-    ) -> Result<(), CannotStart> {
+    ) -> Result<(), StartError> {
         if recovered.checkpoint.is_some() && recovered.blocks.len() > max_blocks {
             return Err(no_snapshot());
         }
@@ -182,7 +182,7 @@ impl Node {
             recovered.bytes -= body.len();
             self.chain.check(&header, &body).map_err(|invalid| {
                 let height = header.height;
-                CannotStart(format!(
+                StartError(format!(
                     "the journal's block of height {height} is not valid: {invalid}"
                 ))
             })?;
@@ -193,6 +193,6 @@ impl Node {
     }
 }
 
-fn no_snapshot() -> CannotStart {
-    CannotStart("the journal lacks the snapshot of its first checkpoint".into())
+fn no_snapshot() -> StartError {
+    StartError("the journal lacks the snapshot of its first checkpoint".into())
 }

@@ -12,8 +12,10 @@ use crate::block::{Height, View};
 use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
 use crate::consensus::branches::is_jump;
 use crate::consensus::{self, Decided, Message};
-use crate::event::{Action, Fault, LinkId, RecordKey, Refusal};
-use crate::light::{Found, Lack, LightAnswer, Objection, PushMessage, Question, Reaction, Reason};
+use crate::event::{Action, CommandError, Fault, LinkId, RecordKey};
+use crate::light::{
+    Found, PushMessage, Reason, RejectReason, Request, Response, SubmitStatus, Unavailable,
+};
 use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::{PACKET_BYTES, Packet};
 use crate::node::full::Node;
@@ -60,7 +62,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
+    pub(crate) fn serve_query(&mut self, link: LinkId, query: Request) {
         // Responses may skip headers, which would hide that the light node's block was abandoned.
         // After a restore, it is therefore first sent the block that should follow its own.
         let tip = self.consensus.finalized();
@@ -81,16 +83,16 @@ impl Node {
         let answer = match answer.found {
             // Receipts are verified with real signatures only.
             Found::Receipt(_) if self.hooks.has_stand_in_signatures() => {
-                LightAnswer { found: Found::Nothing(Lack::Unsigned), ..answer }
+                Response { found: Found::Nothing(Unavailable::Unsigned), ..answer }
             }
             _ => answer,
         };
-        if matches!(answer.found, Found::Nothing(Lack::TooLarge)) {
+        if matches!(answer.found, Found::Nothing(Unavailable::TooLarge)) {
             self.charge_bytes(link, WHOLE_BUCKET_BYTES);
         }
         if !self.respond(link, &Packet::Light(answer)) {
-            let (subject, found) = (query.subject, Found::Nothing(Lack::TooLarge));
-            self.unicast(link, &Packet::Light(LightAnswer { subject, trail: None, found }));
+            let (requested, found) = (query.subject, Found::Nothing(Unavailable::TooLarge));
+            self.unicast(link, &Packet::Light(Response { subject: requested, trail: None, found }));
         }
     }
 
@@ -191,16 +193,16 @@ impl Node {
             // One that is pending or may be final must not be refused. The peer sends it again.
             if account.is_none() && !is_known {
                 self.sync.clients.refuse(self.now, link, &claimed);
-                self.refuse_submission(link, id, &Objection::MempoolFull);
+                self.refuse_submission(link, id, &RejectReason::MempoolFull);
             }
             return;
         }
         if let Some(account) = account {
             let next = Nonce(account.nonce.0.saturating_add(1));
-            let used = Objection::Rejected(Rejection::NonceUsed { next });
+            let used = RejectReason::Rejected(Rejection::NonceUsed { next });
             let proof = self.sync.proofs.prove_final(&signed);
             self.charge(link, if proof.is_some() { REPEAT_COST } else { SUBMISSION_COST });
-            return self.react(link, id, proof.unwrap_or(Reaction::Refused(Reason::of(&used))));
+            return self.react(link, id, proof.unwrap_or(SubmitStatus::Refused(Reason::of(&used))));
         }
         if is_known && self.sync.clients.has_room(link, &id) {
             self.charge(link, REPEAT_COST);
@@ -212,13 +214,13 @@ impl Node {
         // Decided before the signature is verified, so that overload is cheap to refuse.
         if !self.sync.clients.admit(self.now, link, &self.chain, (&id, &claimed), has_passed) {
             self.charge(link, SUBMISSION_COST);
-            return self.refuse_submission(link, id, &Objection::MempoolFull);
+            return self.refuse_submission(link, id, &RejectReason::MempoolFull);
         }
         self.charge(link, SUBMISSION_COST.max(self.chain.pending_weight(&claimed.sender.peer) / 2));
         let Some(transaction) = self.authenticate(link, &signed) else { return };
-        match self.publish(transaction).map_err(objection) {
+        match self.publish(transaction).map_err(reject_reason) {
             Ok(id) => self.accept_submission(link, id, signed),
-            Err(Some(objection)) => self.refuse_submission(link, id, &objection),
+            Err(Some(reject_reason)) => self.refuse_submission(link, id, &reject_reason),
             Err(None) => {}
         }
     }
@@ -233,39 +235,43 @@ impl Node {
     }
 
     /// Reports that a transaction has left the mempool to the light nodes that submitted it.
-    pub(crate) fn report_dropped_to_clients(&mut self, id: &TransactionId, objection: &Objection) {
+    pub(crate) fn report_dropped_to_clients(
+        &mut self,
+        id: &TransactionId,
+        reject_reason: &RejectReason,
+    ) {
         for (link, _) in self.sync.clients.resolve(id) {
-            self.refuse_submission(link, *id, objection);
+            self.refuse_submission(link, *id, reject_reason);
         }
     }
 
     fn accept_submission(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
         self.sync.clients.track(link, id, signed);
-        self.react(link, id, Reaction::Taken);
+        self.react(link, id, SubmitStatus::Taken);
     }
 
-    fn refuse_submission(&mut self, link: LinkId, id: TransactionId, objection: &Objection) {
-        self.react(link, id, Reaction::Refused(Reason::of(objection)));
+    fn refuse_submission(&mut self, link: LinkId, id: TransactionId, reject_reason: &RejectReason) {
+        self.react(link, id, SubmitStatus::Refused(Reason::of(reject_reason)));
     }
 
-    fn react(&mut self, link: LinkId, id: TransactionId, reaction: Reaction) {
-        self.unicast(link, &Packet::Reaction { id, reaction });
+    fn react(&mut self, link: LinkId, id: TransactionId, status: SubmitStatus) {
+        self.unicast(link, &Packet::Reaction { id, reaction: status });
     }
 }
 
 /// Converts a refusal to its wire form; `None` for those that publishing never causes.
-fn objection(refusal: Refusal) -> Option<Objection> {
+fn reject_reason(refusal: CommandError) -> Option<RejectReason> {
     match refusal {
-        Refusal::Rejected(rejection) => Some(Objection::Rejected(rejection)),
-        Refusal::MempoolFull => Some(Objection::MempoolFull),
-        Refusal::TooManyTables => Some(Objection::TooManyTables),
-        Refusal::NotAtTable
-        | Refusal::TooMuchTalk
-        | Refusal::TooManyLetters
-        | Refusal::ToOneself
-        | Refusal::NoRotation(_)
-        | Refusal::NotAuthentic
-        | Refusal::Muted
-        | Refusal::Halted => None,
+        CommandError::Rejected(rejection) => Some(RejectReason::Rejected(rejection)),
+        CommandError::MempoolFull => Some(RejectReason::MempoolFull),
+        CommandError::TooManyTables => Some(RejectReason::TooManyTables),
+        CommandError::NotAtTable
+        | CommandError::TooMuchTalk
+        | CommandError::TooManyLetters
+        | CommandError::ToOneself
+        | CommandError::NoRotation(_)
+        | CommandError::NotAuthentic
+        | CommandError::Muted
+        | CommandError::Halted => None,
     }
 }

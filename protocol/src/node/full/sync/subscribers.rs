@@ -239,7 +239,7 @@ impl Subscriber {
     ) -> Option<Bytes> {
         let root = header.commitments.state;
         let above = if needs_headers { self.height.min(header.height) } else { header.height };
-        let trail = proofs.encoded_trail(above)?;
+        let header_chain = proofs.encoded_header_chain(above)?;
         let leaves: Vec<_> = self.keys.iter().map(|key| state.leaf(key)).collect();
         let known = |index: usize| match &self.sent {
             Some(sent) if sent.root == root => Known::State,
@@ -250,7 +250,7 @@ impl Subscriber {
         let entries = keys.map(|(index, key)| proofs.encoded_entry(state, key, known(index)));
         let entries: Vec<Bytes> = entries.collect::<Option<_>>()?;
         // The other fields take fewer than 32 bytes.
-        let fixed = 32 + trail.len() + entries.iter().map(Bytes::len).sum::<usize>();
+        let fixed = 32 + header_chain.len() + entries.iter().map(Bytes::len).sum::<usize>();
         let mut room = PACKET_BYTES.checked_sub(fixed)?;
         let mut receipts = Vec::new();
         for (table, round) in self.backlog(proofs.rolls()).into_iter().take(PUSHED_RECEIPTS) {
@@ -265,7 +265,8 @@ impl Subscriber {
             }
             self.rolls = Some((table, round.next()));
         }
-        let message = PushMessage::assemble((self.id, self.sequence), &trail, &entries, &receipts);
+        let message =
+            PushMessage::assemble((self.id, self.sequence), &header_chain, &entries, &receipts);
         let timers = proofs.timers(self.rolls.map(|(table, _)| table), header, state);
         (self.sequence, self.height) = (self.sequence + 1, header.height);
         self.sent = Some(Sent { root, leaves, timers });

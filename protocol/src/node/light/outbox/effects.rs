@@ -14,7 +14,7 @@ use crate::chain::{Nonce, Operation, StateKey, TableEntry, TableId, Transaction,
 use crate::craps::{Dice, Round};
 use crate::event::Notice;
 use crate::identity::PeerId;
-use crate::light::Subject;
+use crate::light::Query;
 use crate::wire::{Text, limits};
 
 /// The number of newest tables searched for one that was opened.
@@ -118,7 +118,7 @@ impl Effects {
     }
 
     /// Returns the subjects to query, given the height of the newest header.
-    pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = Subject> {
+    pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = Query> {
         let openings = self.openings.iter().filter_map(|it| match it.search {
             Search::Starting => Some(StateKey::Meta),
             Search::Checking { table, .. } => Some(StateKey::Table(table)),
@@ -127,8 +127,8 @@ impl Effects {
         });
         let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
         let entries = openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)));
-        let receipt = |&(table, round)| Subject::Receipt { table, round, player: None };
-        entries.map(Subject::Entry).chain(self.at_closed_tables.iter().map(receipt))
+        let receipt = |&(table, round)| Query::Receipt { table, round, player: None };
+        entries.map(Query::Entry).chain(self.at_closed_tables.iter().map(receipt))
     }
 
     /// Handles the dice from a roll's receipt, or `None` if no peer has one.

@@ -18,11 +18,11 @@ use crate::chain::{
     Meta, Nonce, Operation, Proof, Rejection, SignedTransaction, StateEntry, StateKey, Transaction,
     TransactionId, VerifiedTransaction,
 };
-use crate::event::{Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::ledger::Account;
-use crate::light::{Follower, Objection, Proven, Reason, Subject};
-use crate::node::common::output::{NoProof, NotTaken, SubmissionId};
+use crate::light::{Follower, Proven, Query, Reason, RejectReason};
+use crate::node::common::output::{QueryError, SubmissionId, SubmitError};
 use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
 use crate::time::Time;
 use crate::wire::limits;
@@ -49,11 +49,11 @@ pub(crate) enum Output {
     /// Send a transaction to a peer.
     Send(LinkId, SignedTransaction),
     /// Start a query.
-    Prove(Subject),
+    Prove(Query),
     /// Request newer headers from a peer.
     RequestHeaders(LinkId),
     /// Report whether a submission was accepted.
-    Submitted(SubmissionId, Result<TransactionId, NotTaken>),
+    Submitted(SubmissionId, Result<TransactionId, SubmitError>),
     /// Report a transaction's result.
     Notify(Notice),
     /// Penalise a peer for an invalid proof.
@@ -72,10 +72,10 @@ pub(crate) struct Outbox {
     /// The last proven account of each sender that has something in flight.
     accounts: BTreeMap<PeerId, ProvenAccount>,
     /// The pending queries.
-    queries: BTreeSet<Subject>,
+    queries: BTreeSet<Query>,
     effects: Effects,
     /// Why the last query failed, and when to start new ones.
-    last_error: NoProof,
+    last_error: QueryError,
     query_at: Time,
     /// The earliest time to request the headers that a proof needs.
     headers_at: Time,
@@ -90,10 +90,10 @@ pub(crate) struct Outbox {
     /// proof two transactions with one nonce cannot be told apart.
     abandoned: Nonce,
     /// Whether any peer has responded to a transaction. Those of an older release never do.
-    has_reactions: bool,
+    has_statuses: bool,
     /// Simulates peers of an older release, which never respond to transactions.
     #[cfg(test)]
-    pub(crate) ignores_reactions: bool,
+    pub(crate) ignores_statuses: bool,
     next: SubmissionId,
     outputs: VecDeque<Output>,
 }
@@ -123,7 +123,7 @@ struct Sent {
     /// The newest known height at that time.
     height: Height,
     /// The peers that it was sent to, each with its response, if any.
-    reactions: BTreeMap<LinkId, Option<Result<(), Reason>>>,
+    statuses: BTreeMap<LinkId, Option<Result<(), Reason>>>,
     resend_at: Time,
     interval: Duration,
     /// Whether no other transaction was signed here with its nonce.
@@ -145,16 +145,16 @@ impl Outbox {
             accounts: BTreeMap::new(),
             queries: BTreeSet::new(),
             effects: Effects::default(),
-            last_error: NoProof::TooSlow,
+            last_error: QueryError::TooSlow,
             query_at: now,
             headers_at: now,
             nonce_gap,
             last_signed: Nonce(0),
             inherited: None,
             abandoned: Nonce(0),
-            has_reactions: false,
+            has_statuses: false,
             #[cfg(test)]
-            ignores_reactions: false,
+            ignores_statuses: false,
             next: SubmissionId(0),
             outputs: VecDeque::new(),
         }
@@ -179,7 +179,7 @@ impl Outbox {
         &mut self,
         now: Time,
         operation: Operation,
-    ) -> Result<SubmissionId, Refusal> {
+    ) -> Result<SubmissionId, CommandError> {
         let submission = self.next_id()?;
         self.unsigned.push_back(Unsigned {
             submission,
@@ -195,7 +195,7 @@ impl Outbox {
         now: Time,
         height: Height,
         transaction: VerifiedTransaction,
-    ) -> Result<SubmissionId, Refusal> {
+    ) -> Result<SubmissionId, CommandError> {
         let submission = self.next_id()?;
         if self.sent.contains_key(&transaction.id()) {
             self.outputs.push_back(Output::Submitted(submission, Ok(transaction.id())));
@@ -213,9 +213,9 @@ impl Outbox {
         submission
     }
 
-    fn next_id(&mut self) -> Result<SubmissionId, Refusal> {
+    fn next_id(&mut self) -> Result<SubmissionId, CommandError> {
         if self.unsigned.len() + self.sent.len() + self.effects.openings() >= MAX_PENDING {
-            return Err(Refusal::MempoolFull);
+            return Err(CommandError::MempoolFull);
         }
         let submission = self.next;
         self.next = SubmissionId(submission.0 + 1);
@@ -242,22 +242,22 @@ impl Outbox {
     pub(crate) fn link_down(&mut self, link: LinkId) {
         self.peers.remove(&link);
         for sent in self.sent.values_mut() {
-            sent.reactions.remove(&link);
+            sent.statuses.remove(&link);
             sent.proofs.remove(&link);
         }
     }
 
     /// Handles the result of a query.
-    pub(crate) fn on_proof(&mut self, subject: &Subject, answer: &Result<Proven, NoProof>) {
-        self.queries.remove(subject);
-        if let Subject::Receipt { table, round, .. } = *subject {
+    pub(crate) fn on_proof(&mut self, query: &Query, answer: &Result<Proven, QueryError>) {
+        self.queries.remove(query);
+        if let Query::Receipt { table, round, .. } = *query {
             let dice = match answer {
                 Ok(Proven::Receipt(_, proven)) => Some(proven.settlement.dice),
                 Ok(Proven::Headers(_) | Proven::Entry(..)) | Err(_) => None,
             };
             self.outputs.extend(self.effects.on_receipt(table, round, dice).map(Output::Notify));
         }
-        let Subject::Entry(key) = subject else { return };
+        let Query::Entry(key) = query else { return };
         let proven = match answer {
             Ok(Proven::Entry(header, entry)) => Ok((header.height, entry.as_deref())),
             Ok(Proven::Headers(_) | Proven::Receipt(..)) => return,
@@ -312,7 +312,7 @@ impl Outbox {
         self.now = now;
         self.check_proofs(follower);
         self.compare_nonces();
-        self.apply_reactions(follower.height());
+        self.apply_statuses(follower.height());
         self.report_openings();
         self.sign_queued(follower);
         if !self.sent.is_empty() {
@@ -331,7 +331,7 @@ impl Outbox {
         let unsigned = core::mem::take(&mut self.unsigned).into_iter().map(|it| it.submission);
         let sent = core::mem::take(&mut self.sent).into_values().filter_map(|it| it.submission);
         for submission in unsigned.chain(sent) {
-            let answer = Err(NotTaken::Refused(Refusal::Halted));
+            let answer = Err(SubmitError::Refused(CommandError::Halted));
             self.outputs.push_back(Output::Submitted(submission, answer));
         }
         self.effects = Effects::default();
@@ -354,14 +354,14 @@ impl Outbox {
                     return;
                 }
                 self.unsigned.pop_front();
-                let answer = Err(NotTaken::Unproven(self.last_error));
+                let answer = Err(SubmitError::Unproven(self.last_error));
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
             let Some(Unsigned { operation, .. }) = self.unsigned.pop_front() else { return };
             let created = (!operation.needs_account()).then(Account::default);
             let Some(account) = account.or(created) else {
-                let answer = Err(NotTaken::Refused(Rejection::NoAccount.into()));
+                let answer = Err(SubmitError::Refused(Rejection::NoAccount.into()));
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
@@ -406,7 +406,7 @@ impl Outbox {
             submission: Some(submission),
             since: now,
             height,
-            reactions: BTreeMap::new(),
+            statuses: BTreeMap::new(),
             resend_at: now,
             interval: MIN_RESEND_INTERVAL,
             has_unique_nonce,
@@ -427,19 +427,19 @@ impl Outbox {
         for sent in order {
             let is_due = self.now >= sent.resend_at;
             for link in &self.peers {
-                let is_silent = sent.reactions.get(link).is_some_and(Option::is_none);
+                let is_silent = sent.statuses.get(link).is_some_and(Option::is_none);
                 // An accepted transaction that was evicted for lack of room is submitted again.
                 let reason = sent
-                    .reactions
+                    .statuses
                     .get(link)
                     .and_then(|response| response.as_ref()?.as_ref().err()?.read());
                 let is_evicted = sent.submission.is_none()
                     && matches!(
                         reason,
-                        Some(Objection::MempoolFull | Objection::Rejected(Rejection::NoRoom))
+                        Some(RejectReason::MempoolFull | RejectReason::Rejected(Rejection::NoRoom))
                     );
-                if !sent.reactions.contains_key(link) || (is_due && (is_silent || is_evicted)) {
-                    sent.reactions.entry(*link).or_insert(None);
+                if !sent.statuses.contains_key(link) || (is_due && (is_silent || is_evicted)) {
+                    sent.statuses.entry(*link).or_insert(None);
                     self.outputs.push_back(Output::Send(*link, sent.transaction.signed().clone()));
                 }
             }
@@ -464,20 +464,20 @@ impl Outbox {
                 |known: &ProvenAccount| known.height < height && self.now >= known.at + interval;
             let known = self.accounts.get(&sender);
             if known.map_or(self.now >= sent.since + POLL_INTERVAL, is_old) {
-                needed.insert(Subject::Entry(StateKey::Account(sender)));
+                needed.insert(Query::Entry(StateKey::Account(sender)));
             }
         }
         if !self.unsigned.is_empty() {
             senders.insert(own);
             if !self.accounts.contains_key(&own) {
-                needed.insert(Subject::Entry(StateKey::Account(own)));
+                needed.insert(Query::Entry(StateKey::Account(own)));
             }
         }
         self.accounts.retain(|peer, _| senders.contains(peer));
         needed.extend(self.effects.needs(height));
-        for subject in needed {
-            if self.now >= self.query_at && self.queries.insert(subject) {
-                self.outputs.push_back(Output::Prove(subject));
+        for query in needed {
+            if self.now >= self.query_at && self.queries.insert(query) {
+                self.outputs.push_back(Output::Prove(query));
             }
         }
     }
@@ -490,19 +490,19 @@ impl Sent {
 
     /// Whether a peer has accepted it.
     fn is_accepted(&self) -> bool {
-        self.reactions.values().any(|response| matches!(response, Some(Ok(()))))
+        self.statuses.values().any(|response| matches!(response, Some(Ok(()))))
     }
 
     /// The first reason that a peer gave for refusing it.
-    fn objection(&self) -> Option<NotTaken> {
+    fn reject_reason(&self) -> Option<SubmitError> {
         let mut reasons =
-            self.reactions.values().filter_map(|response| response.as_ref()?.as_ref().err());
+            self.statuses.values().filter_map(|response| response.as_ref()?.as_ref().err());
         let reason = reasons.next()?;
         Some(match reason.read() {
-            Some(Objection::Rejected(rejection)) => NotTaken::Refused(rejection.into()),
-            Some(Objection::MempoolFull) => NotTaken::Refused(Refusal::MempoolFull),
-            Some(Objection::TooManyTables) => NotTaken::Refused(Refusal::TooManyTables),
-            None => NotTaken::Unnamed,
+            Some(RejectReason::Rejected(rejection)) => SubmitError::Refused(rejection.into()),
+            Some(RejectReason::MempoolFull) => SubmitError::Refused(CommandError::MempoolFull),
+            Some(RejectReason::TooManyTables) => SubmitError::Refused(CommandError::TooManyTables),
+            None => SubmitError::Unnamed,
         })
     }
 }

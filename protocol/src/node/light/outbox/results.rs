@@ -11,13 +11,13 @@ use core::time::Duration;
 use super::{Outbox, Output, POLL_INTERVAL, ProvenAccount};
 use crate::block::Height;
 use crate::chain::{Item, Nonce, Operation, Rejection, Transaction, TransactionId};
-use crate::event::{Fault, LinkId, Notice, Refusal};
+use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::ledger::Account;
-use crate::light::{Follower, Reaction};
-use crate::node::common::output::NotTaken;
+use crate::light::{Follower, SubmitStatus};
+use crate::node::common::output::SubmitError;
 
 /// The time that peers have to accept or refuse a transaction.
-const REACTION_TIMEOUT: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time that peers which never respond have to include a transaction in a block.
 const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
 /// The time that silent peers have to prove which transaction used a nonce. It covers a resend.
@@ -27,18 +27,23 @@ const MIN_MISSED_BLOCKS: u64 = 2;
 
 impl Outbox {
     /// Records a peer's response to a transaction.
-    pub(crate) fn on_reaction(&mut self, link: LinkId, id: &TransactionId, reaction: Reaction) {
+    pub(crate) fn on_submit_status(
+        &mut self,
+        link: LinkId,
+        id: &TransactionId,
+        status: SubmitStatus,
+    ) {
         let Some(sent) = self.sent.get_mut(id) else { return };
-        let Some(response) = sent.reactions.get_mut(&link) else { return };
+        let Some(response) = sent.statuses.get_mut(&link) else { return };
         #[cfg(test)]
-        if self.ignores_reactions {
+        if self.ignores_statuses {
             return;
         }
-        self.has_reactions = true;
-        match reaction {
-            Reaction::Taken => *response = Some(Ok(())),
-            Reaction::Refused(reason) => *response = Some(Err(reason)),
-            Reaction::Final { height, proof } => {
+        self.has_statuses = true;
+        match status {
+            SubmitStatus::Taken => *response = Some(Ok(())),
+            SubmitStatus::Refused(reason) => *response = Some(Err(reason)),
+            SubmitStatus::Final { height, proof } => {
                 *response = Some(Ok(()));
                 sent.proofs.insert(link, (height, proof));
             }
@@ -99,14 +104,14 @@ impl Outbox {
             }
             // Another transaction may have used this nonce or a later one; a peer can prove which.
             let nonce_used_at = *sent.nonce_used_at.get_or_insert_with(|| {
-                sent.reactions.clear();
+                sent.statuses.clear();
                 self.now
             });
             // An earlier process may have used it. Only peers that never respond leave no choice
             // but to assume that it has not.
-            let needs_proof = may_collide && self.has_reactions;
-            let is_unanswered = is_last && needs_proof && sent.objection().is_none();
-            let timeout = if is_unanswered { PROOF_TIMEOUT } else { REACTION_TIMEOUT };
+            let needs_proof = may_collide && self.has_statuses;
+            let is_unanswered = is_last && needs_proof && sent.reject_reason().is_none();
+            let timeout = if is_unanswered { PROOF_TIMEOUT } else { STATUS_TIMEOUT };
             if self.now < nonce_used_at + timeout {
                 continue;
             }
@@ -131,34 +136,40 @@ impl Outbox {
     }
 
     /// Reports the peers' acceptance or refusal of each transaction.
-    pub(super) fn apply_reactions(&mut self, height: Height) {
+    pub(super) fn apply_statuses(&mut self, height: Height) {
         for id in self.sent.keys().copied().collect::<Vec<_>>() {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
-            let is_late = self.now >= sent.since + REACTION_TIMEOUT;
+            let is_late = self.now >= sent.since + STATUS_TIMEOUT;
             let all_responded =
-                self.peers.iter().all(|it| matches!(sent.reactions.get(it), Some(Some(_))));
+                self.peers.iter().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
             if sent.is_accepted() {
                 self.accept(&id);
-            } else if let Some(objection) = sent.objection().filter(|_| all_responded || is_late) {
-                match (objection, sent.submission) {
+            } else if let Some(reject_reason) =
+                sent.reject_reason().filter(|_| all_responded || is_late)
+            {
+                match (reject_reason, sent.submission) {
                     // The proven nonce will show whether this transaction itself used it.
-                    (NotTaken::Refused(Refusal::Rejected(Rejection::NonceUsed { .. })), _)
-                        if !is_late || sent.submission.is_none() => {}
-                    (objection, Some(submission)) => {
+                    (
+                        SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed {
+                            ..
+                        })),
+                        _,
+                    ) if !is_late || sent.submission.is_none() => {}
+                    (reject_reason, Some(submission)) => {
                         self.sent.remove(&id);
-                        self.outputs.push_back(Output::Submitted(submission, Err(objection)));
+                        self.outputs.push_back(Output::Submitted(submission, Err(reject_reason)));
                     }
-                    (NotTaken::Refused(Refusal::Rejected(rejection)), None)
+                    (SubmitError::Refused(CommandError::Rejected(rejection)), None)
                         if rejection != Rejection::NoRoom =>
                     {
                         self.fail(&id, rejection);
                     }
                     // Other peers may still accept it.
                     (
-                        NotTaken::Refused(_)
-                        | NotTaken::Unproven(_)
-                        | NotTaken::Unnamed
-                        | NotTaken::Silence,
+                        SubmitError::Refused(_)
+                        | SubmitError::Unproven(_)
+                        | SubmitError::Unnamed
+                        | SubmitError::Silence,
                         None,
                     ) => {}
                 }
@@ -166,9 +177,9 @@ impl Outbox {
                 // Peers of an older release never respond, even when they refuse.
                 let was_skipped = height.0 >= sent.height.0.saturating_add(MIN_MISSED_BLOCKS);
                 match sent.submission {
-                    Some(submission) if was_skipped && !sent.reactions.is_empty() => {
+                    Some(submission) if was_skipped && !sent.statuses.is_empty() => {
                         self.abandon(&id);
-                        let answer = Err(NotTaken::Silence);
+                        let answer = Err(SubmitError::Silence);
                         self.outputs.push_back(Output::Submitted(submission, answer));
                     }
                     Some(_) | None => self.accept(&id),
@@ -238,7 +249,7 @@ impl Outbox {
         let Some(sent) = self.sent.remove(id) else { return };
         self.outputs.push_back(match sent.submission {
             Some(submission) => {
-                Output::Submitted(submission, Err(NotTaken::Refused(rejection.into())))
+                Output::Submitted(submission, Err(SubmitError::Refused(rejection.into())))
             }
             None => Output::Notify(Notice::Failed { id: *id, rejection }),
         });

@@ -157,6 +157,9 @@ fn a_misdated_proposal_is_not_endorsed() {
         let rotation = proposal.id();
         send_from(&mut net, 0, &Packet::Rotation(proposal));
         net.run_for(SECOND);
-        assert_eq!(net.command(1, Command::Endorse { rotation }), Err(NoRotation::Unsound.into()));
+        assert_eq!(
+            net.command(1, Command::Endorse { rotation }),
+            Err(RotationError::Unsound.into())
+        );
     }
 }

@@ -156,7 +156,7 @@ fn a_clock_that_was_set_back_repeats_no_dice_and_needs_one_override() {
     net.connect(FULL, HOST);
     wait(&mut net);
     assert!(status(&net, HOST).abstains.unwrap().ends_with("--accept-lost-journal"));
-    net.hosts[HOST].past = Past::Accepted;
+    net.hosts[HOST].journal_state = JournalState::Accepted;
     let journal = net.hosts[HOST].journal.clone();
     start_in_1970(&mut net, &journal);
     grow(&mut net, 1);

@@ -12,13 +12,13 @@ fn playing(validators: usize) -> Network {
     net
 }
 
-fn go_back(net: &mut Network, journals: &[Vec<Record>], past: Past) {
+fn go_back(net: &mut Network, journals: &[Vec<Record>], journal_state: JournalState) {
     (0..journals.len()).for_each(|index| net.crash(index));
     wait(net);
     for (host, journal) in net.hosts.iter_mut().zip(journals) {
         host.journal.clone_from(journal);
         host.durable = journal.len();
-        host.past = past;
+        host.journal_state = journal_state;
         host.notices.clear();
     }
     net.start_all(0..journals.len());
@@ -35,7 +35,7 @@ fn restoring_all_validators_does_not_repeat_the_dice() {
         let mut net = playing(validators);
         let backups = vec![back_up(&net); validators];
         let nights = [(); 2].map(|()| {
-            go_back(&mut net, &backups, Past::Overridden);
+            go_back(&mut net, &backups, JournalState::Overridden);
             four_rolls(&mut net, 1)
         });
         assert_ne!(nights[0], nights[1], "{validators}");
@@ -48,7 +48,7 @@ fn old_copies_of_all_validators_do_not_repeat_the_dice() {
         let mut net = playing(validators);
         let copies = copies(&net, validators);
         let nights = [(); 2].map(|()| {
-            go_back(&mut net, &copies, Past::Known);
+            go_back(&mut net, &copies, JournalState::Known);
             four_rolls(&mut net, 1)
         });
         assert_ne!(nights[0], nights[1], "{validators}");
@@ -64,7 +64,7 @@ fn a_player_on_the_lost_branch_is_told() {
     four_rolls(&mut net, 1);
     wait(&mut net);
     net.crash(2);
-    go_back(&mut net, &copies, Past::Known);
+    go_back(&mut net, &copies, JournalState::Known);
     net.start(2);
     wait(&mut net);
     assert_eq!(status(&net, 2).halted.as_deref(), Some(RESTORED_GAME));
@@ -77,7 +77,7 @@ fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
     for (validators, restarted) in [(2, 1), (3, 2), (4, 4)] {
         let mut net = playing(validators);
         let copies = copies(&net, restarted);
-        go_back(&mut net, &copies, Past::Known);
+        go_back(&mut net, &copies, JournalState::Known);
         four_rolls(&mut net, 1);
         assert!(status(&net, 0).view < View(1_000), "{restarted} of {validators}");
     }
@@ -88,13 +88,13 @@ fn old_overrides_and_a_false_offer_make_nobody_jump() {
     let mut net = playing(4);
     for index in [1, 2] {
         let backup = back_up(&net);
-        for past in [Past::Overridden, Past::Lost] {
+        for journal_state in [JournalState::Overridden, JournalState::Lost] {
             net.crash(index);
-            if past == Past::Overridden {
+            if journal_state == JournalState::Overridden {
                 net.hosts[index].durable = backup.len();
                 net.hosts[index].journal.clone_from(&backup);
             }
-            net.hosts[index].past = past;
+            net.hosts[index].journal_state = journal_state;
             net.start(index);
             net.run_for(MINUTE);
         }

@@ -172,7 +172,7 @@ impl<'a> ChainPair<'a> {
 
     /// Makes the next block the last one that changes nothing before the next deadline.
     pub(super) fn skip_to_deadline(&mut self, run: &Generation) {
-        let preparing = self.model.council.as_ref().and_then(|it| it.preparing.as_ref());
+        let preparing = self.model.reconfiguration.as_ref().and_then(|it| it.preparing.as_ref());
         let expiry = preparing.map(|it| it.since.0 + 8 * (32 + it.cards.len() as u64) + 1);
         let deadline = match run.stage {
             Stage::Dealing { until } | Stage::Attesting { until } if until >= self.slot.height => {

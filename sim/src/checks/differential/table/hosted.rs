@@ -123,11 +123,11 @@ impl TablePair {
 /// Makes many bets worth more than their chips, so that they must play out.
 fn favour_players(rules: &mut Rules) {
     (rules.allow_player_edge, rules.bar) = (true, Bar::None);
-    let (place, against) = (&mut rules.place, &mut rules.place_to_lose);
+    let (node, against) = (&mut rules.place, &mut rules.place_to_lose);
     let pays = [
-        &mut place.four_ten,
-        &mut place.five_nine,
-        &mut place.six_eight,
+        &mut node.four_ten,
+        &mut node.five_nine,
+        &mut node.six_eight,
         &mut against.four_ten,
         &mut against.five_nine,
         &mut against.six_eight,

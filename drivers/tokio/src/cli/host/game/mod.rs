@@ -118,7 +118,7 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             (OperationRequest::LastHand { table }, change, done)
         }
     };
-    carry_out(session, operation, change, done).await
+    execute(session, operation, change, done).await
 }
 
 /// Requests a re-buy, or withdraws the request.
@@ -135,7 +135,7 @@ pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result
         let done = format!("asked {label} for a re-buy; the chips arrive once it is approved");
         (OperationRequest::RequestRebuy { host }, done)
     };
-    carry_out(session, operation, change, done).await
+    execute(session, operation, change, done).await
 }
 
 /// Returns what the host of this account's game must attend to, as lines for `status`.
@@ -210,7 +210,7 @@ async fn at_table(client: &Client, arguments: AtTable) -> anyhow::Result<(u32, P
     Ok((table, find::person(client, game.as_ref(), &player).await?, change))
 }
 
-async fn carry_out(
+async fn execute(
     session: &Session,
     operation: OperationRequest,
     change: Change,

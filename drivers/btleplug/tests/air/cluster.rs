@@ -34,14 +34,14 @@ enum Step {
     Beacons,
 }
 
-pub(crate) struct World {
+pub(crate) struct RadioCluster {
     net: Network,
     stations: Vec<Station>,
     queue: EventQueue<Step>,
     pub(crate) air: Air,
 }
 
-impl World {
+impl RadioCluster {
     pub(crate) fn new(stations: usize, faults: Faults, sizes: &[u16]) -> Self {
         Self::seeded(0, stations, faults, sizes)
     }
@@ -60,14 +60,14 @@ impl World {
         };
         let stations = (0..stations).map(station).collect();
         let air = Air::new(rng.fork("air"), faults, sizes);
-        let mut world = Self { net, stations, queue: EventQueue::default(), air };
-        for index in 0..world.stations.len() {
-            world.net.hosts[index].seed = rng.fork(&format!("node {index}")).bytes32();
-            world.net.start(index);
-            world.return_radio(index);
+        let mut cluster = Self { net, stations, queue: EventQueue::default(), air };
+        for index in 0..cluster.stations.len() {
+            cluster.net.hosts[index].seed = rng.fork(&format!("node {index}")).bytes32();
+            cluster.net.start(index);
+            cluster.return_radio(index);
         }
-        world.later(Duration::ZERO, Step::Beacons);
-        world
+        cluster.later(Duration::ZERO, Step::Beacons);
+        cluster
     }
 
     pub(crate) fn return_radio(&mut self, index: usize) {
@@ -106,7 +106,7 @@ impl World {
         while let Some(output) = self.stations[index].transport.poll() {
             match output {
                 Output::Radio(command) => {
-                    for (delay, station, event) in self.air.obey(self.net.now, index, command) {
+                    for (delay, station, event) in self.air.execute(self.net.now, index, command) {
                         self.later(delay, Step::Heard { station, event });
                     }
                 }
@@ -223,7 +223,7 @@ impl World {
 
     /// Runs for so long, in which nobody is without anybody at any time.
     pub(crate) fn run_linked_for(&mut self, span: Duration) {
-        let lacks = |world: &Self| world.links() < world.pairs();
+        let lacks = |cluster: &Self| cluster.links() < cluster.pairs();
         assert!(!self.run_until(span, lacks), "{} links at {:?}", self.links(), self.net.now);
     }
 
@@ -242,7 +242,7 @@ impl World {
 
     /// Waits until everybody is linked with everybody.
     pub(crate) fn gather(&mut self) {
-        let all = |world: &Self| world.links() >= world.pairs();
+        let all = |cluster: &Self| cluster.links() >= cluster.pairs();
         let gathered = self.run_until(3 * MINUTE, all);
         let links: Vec<usize> = (0..self.stations.len()).map(|it| self.links_of(it)).collect();
         assert!(gathered, "links of each: {links:?}");
@@ -276,7 +276,7 @@ impl World {
     fn roll(&mut self) {
         let round = self.net.table(1).round();
         self.complete(1, Operation::Roll { table: TABLE, round });
-        let settled = |world: &Self| world.net.table(1).round() > round;
+        let settled = |cluster: &Self| cluster.net.table(1).round() > round;
         assert!(self.run_until(5 * MINUTE, settled), "{}", self.net.node(1).waiting_for());
     }
 
@@ -284,16 +284,16 @@ impl World {
     fn complete(&mut self, index: usize, operation: Operation) {
         let id = self.net.submit(index, operation).expect("the operation is valid");
         self.execute();
-        let done = |world: &Self| {
-            let height = world.net.done(index, id);
-            height.is_some_and(|height| world.net.node(1).status().height >= height)
+        let done = |cluster: &Self| {
+            let height = cluster.net.done(index, id);
+            height.is_some_and(|height| cluster.net.node(1).status().height >= height)
         };
         assert!(self.run_until(5 * MINUTE, done), "{}", self.net.node(index).waiting_for());
     }
 
     /// Asserts that all nodes reach the same state, and that none reports a fault.
     pub(crate) fn assert_agreement(&mut self) {
-        assert!(self.run_until(2 * MINUTE, |world| world.net.is_level()));
+        assert!(self.run_until(2 * MINUTE, |cluster| cluster.net.is_level()));
         self.net.assert_equal_states();
         for host in &self.net.hosts {
             assert_eq!(host.keys, StoredKeys::nothing(), "this network is not private");

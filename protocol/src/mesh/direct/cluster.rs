@@ -11,14 +11,14 @@ use crate::wire::Hash;
 
 const HOP: Duration = Duration::from_millis(5);
 
-pub(crate) struct World {
+pub(crate) struct DirectCluster {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<DirectMessages>,
     /// The two nodes, and the link's id at both ends.
     pub(crate) links: BTreeMap<(usize, usize), (LinkId, LinkId)>,
     queue: EventQueue<(usize, Input)>,
     /// All relayed parcels, with their sender and receiver.
-    pub(crate) carried: Vec<(usize, usize, Parcel)>,
+    pub(crate) carried: Vec<(usize, usize, DirectMessage)>,
     /// Nodes that relay nothing.
     pub(crate) black_holes: BTreeSet<usize>,
     pub(crate) delivered: Vec<(usize, PeerId, Vec<u8>)>,
@@ -42,9 +42,9 @@ pub(super) fn text(words: &str) -> List<u8, TEXT_BYTES> {
     List::new(words.as_bytes().to_vec()).expect("short")
 }
 
-impl World {
+impl DirectCluster {
     pub(crate) fn new(size: usize, pairs: &[(usize, usize)]) -> Self {
-        let mut world = Self {
+        let mut cluster = Self {
             now: Time::ZERO,
             nodes: (0..size).map(|index| node(index, 0, 1_000_000)).collect(),
             links: BTreeMap::new(),
@@ -55,8 +55,8 @@ impl World {
             ends: Vec::new(),
             faults: Vec::new(),
         };
-        pairs.iter().for_each(|(one, other)| world.link(*one, *other));
-        world
+        pairs.iter().for_each(|(one, other)| cluster.link(*one, *other));
+        cluster
     }
 
     pub(crate) fn line(size: usize) -> Self {
@@ -119,14 +119,16 @@ impl World {
     fn execute(&mut self, index: usize) {
         while let Some(output) = self.nodes[index].poll() {
             match output {
-                Output::Send { link, parcel } => {
+                Output::Send { link, direct_message } => {
                     let ends = self.links.iter().find(|(_, names)| names.0 == link);
                     let Some((&(_, to), &(_, far))) = ends else { continue };
-                    let own = parcel.envelope.from.peer == peer(index);
+                    let own = direct_message.envelope.from.peer == peer(index);
                     if own || !self.black_holes.contains(&index) {
-                        self.carried.push((index, to, parcel.clone()));
-                        self.queue
-                            .push(self.now + HOP, (to, Input::Received { link: far, parcel }));
+                        self.carried.push((index, to, direct_message.clone()));
+                        self.queue.push(
+                            self.now + HOP,
+                            (to, Input::Received { link: far, direct_message }),
+                        );
                     }
                 }
                 Output::Deliver { from, message } => self.delivered.push((index, from, message)),

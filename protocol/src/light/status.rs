@@ -25,7 +25,7 @@ const BYTES_PER_LEAF: usize = 256;
 
 /// The status of a submitted transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Reaction {
+pub enum SubmitStatus {
     /// The full node accepted and relayed it.
     Taken,
     /// It was finalized.
@@ -46,7 +46,7 @@ pub struct Reason(List<u8, REASON_BYTES>);
 
 /// A rejection reason known to this version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Objection {
+pub enum RejectReason {
     /// The transaction is invalid when applied after its sender's pending transactions.
     Rejected(Rejection),
     /// Too many transactions are pending.
@@ -57,19 +57,19 @@ pub enum Objection {
 
 impl Reason {
     /// Encodes an objection.
-    pub fn of(objection: &Objection) -> Self {
-        Self(List::new(encode(objection)).expect("every rejection fits"))
+    pub fn of(reject_reason: &RejectReason) -> Self {
+        Self(List::new(encode(reject_reason)).expect("every rejection fits"))
     }
 
     /// The reason, if this version knows it.
-    pub fn read(&self) -> Option<Objection> {
+    pub fn read(&self) -> Option<RejectReason> {
         decode(&self.0, REASON_BYTES).ok()
     }
 }
 
 /// Recent finalized blocks, from which a full node builds inclusion proofs.
 #[derive(Clone, Debug, Default)]
-pub struct Settled {
+pub struct InclusionProver {
     /// Oldest first.
     blocks: VecDeque<SettledBlock>,
     /// The sum of their weights.
@@ -91,7 +91,7 @@ enum Content {
     Tree(Leaves),
 }
 
-impl Settled {
+impl InclusionProver {
     /// Records a finalized block's leaves.
     pub fn note(&mut self, height: Height, leaves: Leaves) {
         self.push(SettledBlock { height, weight: leaves.len(), content: Content::Tree(leaves) });
@@ -113,13 +113,13 @@ impl Settled {
     }
 
     /// Returns an inclusion proof for the transaction, if it is in one of these blocks.
-    pub fn find(&self, signed: &SignedTransaction) -> Option<Reaction> {
+    pub fn find(&self, signed: &SignedTransaction) -> Option<SubmitStatus> {
         let leaf = Item::Transaction(signed).leaf();
         self.blocks.iter().rev().find_map(|block| block.prove(&leaf))
     }
 
     /// Like [`find`](Self::find), but also builds the trees of the bodies that it has to search.
-    pub(crate) fn prove(&mut self, signed: &SignedTransaction) -> Option<Reaction> {
+    pub(crate) fn prove(&mut self, signed: &SignedTransaction) -> Option<SubmitStatus> {
         let leaf = Item::Transaction(signed).leaf();
         self.blocks.iter_mut().rev().find_map(|block| {
             if let Content::Body(bytes) = &block.content {
@@ -132,9 +132,9 @@ impl Settled {
 }
 
 impl SettledBlock {
-    fn prove(&self, leaf: &Hash) -> Option<Reaction> {
+    fn prove(&self, leaf: &Hash) -> Option<SubmitStatus> {
         let Content::Tree(leaves) = &self.content else { return None };
-        Some(Reaction::Final { height: self.height, proof: leaves.prove_leaf(leaf)? })
+        Some(SubmitStatus::Final { height: self.height, proof: leaves.prove_leaf(leaf)? })
     }
 }
 
@@ -162,17 +162,21 @@ mod tests {
 
     #[test]
     fn only_the_trees_that_a_proof_searches_are_built() {
-        let (bodies, mut settled) = ([body(0..5), body(5..24), body(24..25)], Settled::default());
+        let (bodies, mut settled) =
+            ([body(0..5), body(5..24), body(24..25)], InclusionProver::default());
         for (body, height) in bodies.iter().zip(1..) {
             settled.note_body(Height(height), body.encode());
         }
-        let built = |settled: &Settled| -> Vec<bool> {
+        let built = |settled: &InclusionProver| -> Vec<bool> {
             settled.blocks.iter().map(|it| matches!(it.content, Content::Tree(_))).collect()
         };
         assert_eq!(built(&settled), [false; 3]);
         for (index, signed) in bodies[1].transactions.iter().enumerate() {
             let proof = bodies[1].prove(index).unwrap();
-            assert_eq!(settled.prove(signed), Some(Reaction::Final { height: Height(2), proof }));
+            assert_eq!(
+                settled.prove(signed),
+                Some(SubmitStatus::Final { height: Height(2), proof })
+            );
         }
         assert_eq!(built(&settled), [false, true, true]);
         assert_eq!(settled.prove(&body(30..31).transactions[0]), None);
@@ -180,7 +184,8 @@ mod tests {
 
     #[test]
     fn unbuilt_bodies_are_bounded_by_their_size() {
-        let (large, mut settled) = (Bytes::from(alloc::vec![0; 256 << 10]), Settled::default());
+        let (large, mut settled) =
+            (Bytes::from(alloc::vec![0; 256 << 10]), InclusionProver::default());
         (0..100).for_each(|height| settled.note_body(Height(height), large.clone()));
         assert_eq!(settled.blocks.len(), 16);
     }

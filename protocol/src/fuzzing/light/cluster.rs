@@ -13,7 +13,7 @@ use crate::event::{Action, Event};
 use crate::identity::{Keypair, ProofOfWork};
 use crate::keyring::StoredKeys;
 use crate::light::{
-    Found, LightAnswer, PushMessage, Question, Recent, Subject, Subscription, TRAIL,
+    Found, MAX_HEADERS, PushMessage, Query, Recent, Request, Response, Subscription,
 };
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::{self, Lane, Mesh};
@@ -30,40 +30,40 @@ const MTU: u32 = 1 << 20;
 
 /// What an honest full node with this state answers about an entry of it, or to who asks for
 /// nothing but headers.
-pub(crate) fn found(state: &State, subject: &Subject) -> Option<Found> {
-    match subject {
-        Subject::Headers => Some(Found::Headers),
-        Subject::Entry(key) => Some(match state.prove(key) {
+pub(crate) fn found(state: &State, query: &Query) -> Option<Found> {
+    match query {
+        Query::Headers => Some(Found::Headers),
+        Query::Entry(key) => Some(match state.prove(key) {
             Some((entry, proof)) => Found::Entry(entry.clone().into(), proof),
             None => Found::Absent(state.part(PartId::holding(key), 0).unwrap().into()),
         }),
-        Subject::Receipt { .. } => None,
+        Query::Receipt { .. } => None,
     }
 }
 
 /// What a full node of this network keeps of its newest blocks.
 pub(crate) fn recent(net: &Net) -> Recent {
     let mut recent = Recent::default();
-    for (header, finalization) in &net.headers[net.headers.len().saturating_sub(TRAIL)..] {
+    for (header, finalization) in &net.headers[net.headers.len().saturating_sub(MAX_HEADERS)..] {
         recent.note(header, finalization.as_ref());
     }
     recent
 }
 
 /// The whole answer, if this is what was found.
-pub(crate) fn answer(recent: &Recent, question: Question, found: Found) -> LightAnswer {
-    LightAnswer { subject: question.subject, trail: recent.above(question.above), found }
+pub(crate) fn answer(recent: &Recent, request: Request, found: Found) -> Response {
+    Response { subject: request.subject, trail: recent.above(request.above), found }
 }
 
 /// A light node with its neighbours.
-pub(crate) struct World {
+pub(crate) struct LightCluster {
     pub(crate) now: Time,
     genesis: Genesis,
     pub(crate) light: LightNode,
     pub(crate) neighbours: BTreeMap<LinkId, Mesh>,
     links: u64,
     /// What it has asked, oldest first.
-    pub(crate) asked: VecDeque<(LinkId, Question)>,
+    pub(crate) asked: VecDeque<(LinkId, Request)>,
     /// The latest subscription at each neighbour, and the number of pushes for it.
     pub(crate) subscriptions: BTreeMap<LinkId, (Subscription, u64)>,
     /// The neighbours from which it has requested the network key.
@@ -72,7 +72,7 @@ pub(crate) struct World {
     pub(crate) said: Vec<LightOutput>,
 }
 
-impl World {
+impl LightCluster {
     pub(crate) fn new(genesis: Genesis, kept: Option<Bytes>) -> Self {
         let light = light_node(genesis.clone(), kept, Time::ZERO);
         let (asked, said) = (VecDeque::new(), Vec::new());
@@ -127,9 +127,9 @@ impl World {
     /// The owner asks something.
     pub(crate) fn ask(
         &mut self,
-        subject: Subject,
-    ) -> Result<crate::node::QuestionId, crate::node::NoProof> {
-        let asked = self.light.ask(self.now, subject);
+        query: Query,
+    ) -> Result<crate::node::RequestId, crate::node::QueryError> {
+        let asked = self.light.ask(self.now, query);
         self.carry();
         asked
     }
@@ -161,14 +161,14 @@ impl World {
     /// Carries frames until nobody has anything to say.
     pub(crate) fn carry(&mut self) {
         loop {
-            let is_quiet = !self.carry_out() & !self.carry_in();
+            let is_quiet = !self.execute() & !self.carry_in();
             if is_quiet {
                 return;
             }
         }
     }
 
-    fn carry_out(&mut self) -> bool {
+    fn execute(&mut self) -> bool {
         let mut count = 0;
         while let Some(output) = self.light.poll_output() {
             count += 1;
@@ -210,7 +210,7 @@ impl World {
                         self.give(Event::Received { link, frame });
                     }
                     mesh::Output::Deliver { message, .. } => match Packet::decode(&message) {
-                        Ok(Packet::AskLight(question)) => self.asked.push_back((link, question)),
+                        Ok(Packet::AskLight(request)) => self.asked.push_back((link, request)),
                         Ok(Packet::AskRotation) => self.key_requests.push(link),
                         Ok(_) => {}
                         Err(_) => {

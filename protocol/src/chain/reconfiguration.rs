@@ -10,7 +10,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::card::{BadCard, ValidatorCard};
+use super::card::{CardError, ValidatorCard};
 use super::execute::Execution;
 use super::state::{StateEntry, StateKey};
 use super::{Offence, Rejection, rules};
@@ -42,7 +42,7 @@ pub struct Change {
 
 /// The current validators and rules. Part of the state from rules 2 on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Council {
+pub struct Reconfiguration {
     /// The version of the rules by which the epoch's blocks are executed.
     pub rules: u32,
     /// The cards of the epoch's validators, in index order.
@@ -83,13 +83,13 @@ pub struct Proposal {
 
 /// The reason why a change cannot be proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum BadChange {
+pub enum ChangeError {
     /// A leaving identity is not a validator.
     NotThere(PeerId),
     /// A joining identity is already a validator and does not leave, or is listed twice.
     There(PeerId),
     /// A joining identity's card is invalid.
-    Card(PeerId, BadCard),
+    Card(PeerId, CardError),
     /// There would be no validators left, or more than [`MEMBERS`].
     Count(u16),
     /// The network already has this rules version or a later one.
@@ -120,11 +120,11 @@ impl Change {
     /// # Errors
     ///
     /// If the change does not apply to the `present` validators. Cards are not verified.
-    pub fn apply(&self, present: &[ValidatorCard]) -> Result<Vec<ValidatorCard>, BadChange> {
+    pub fn apply(&self, present: &[ValidatorCard]) -> Result<Vec<ValidatorCard>, ChangeError> {
         let leaving: BTreeSet<PeerId> = self.leave.iter().copied().collect();
         let is_present = |peer: &PeerId| present.iter().any(|card| card.address.peer == *peer);
         if let Some(peer) = leaving.iter().find(|peer| !is_present(peer)) {
-            return Err(BadChange::NotThere(*peer));
+            return Err(ChangeError::NotThere(*peer));
         }
         let mut joining = self.join.iter();
         let mut cards: Vec<ValidatorCard> = Vec::new();
@@ -135,16 +135,16 @@ impl Change {
         cards.extend(joining);
         let mut seen = BTreeSet::new();
         if let Some(card) = cards.iter().find(|card| !seen.insert(card.address.peer)) {
-            return Err(BadChange::There(card.address.peer));
+            return Err(ChangeError::There(card.address.peer));
         }
         if !(1..=MEMBERS).contains(&cards.len()) {
-            return Err(BadChange::Count(u16::try_from(cards.len()).unwrap_or(u16::MAX)));
+            return Err(ChangeError::Count(u16::try_from(cards.len()).unwrap_or(u16::MAX)));
         }
         Ok(cards)
     }
 }
 
-impl Council {
+impl Reconfiguration {
     /// The epoch's validators, in index order.
     pub fn peers(&self) -> impl Iterator<Item = PeerId> + '_ {
         self.cards.iter().map(|card| card.address.peer)
@@ -160,7 +160,7 @@ impl Council {
     /// # Errors
     ///
     /// If the change does not apply to the current validators.
-    pub fn after(&self, change: &Change) -> Result<Vec<ValidatorCard>, BadChange> {
+    pub fn after(&self, change: &Change) -> Result<Vec<ValidatorCard>, ChangeError> {
         let mut cards = change.apply(&self.cards)?;
         let is_marked = |card: &ValidatorCard| self.marks.contains_key(&card.address.peer);
         if cards.iter().all(is_marked) {
@@ -226,17 +226,17 @@ impl Preparation {
 
 impl Execution<'_> {
     pub(super) fn propose(&mut self, sender: PeerId, change: &Change) -> Result<(), Rejection> {
-        let council = self.writes.council().ok_or(Rejection::OldRules)?;
-        if !council.has(&sender) {
+        let reconfiguration = self.writes.reconfiguration().ok_or(Rejection::OldRules)?;
+        if !reconfiguration.has(&sender) {
             return Err(Rejection::NotAValidator);
         }
-        council.after(change)?;
-        if let Some(rules) = change.rules.filter(|rules| *rules <= council.rules) {
-            return Err(BadChange::OldRules(rules).into());
+        reconfiguration.after(change)?;
+        if let Some(rules) = change.rules.filter(|rules| *rules <= reconfiguration.rules) {
+            return Err(ChangeError::OldRules(rules).into());
         }
         for card in change.join.iter() {
             let bits = self.terms.proof_of_work_bits;
-            card.check(bits).map_err(|bad| BadChange::Card(card.address.peer, bad))?;
+            card.check(bits).map_err(|bad| ChangeError::Card(card.address.peer, bad))?;
         }
         let approvals = [sender].into();
         let proposal = Proposal { change: change.clone(), approvals, made: self.slot.time };
@@ -250,17 +250,17 @@ impl Execution<'_> {
         proposer: PeerId,
         change: Hash,
     ) -> Result<(), Rejection> {
-        let council = self.writes.council().ok_or(Rejection::OldRules)?;
+        let reconfiguration = self.writes.reconfiguration().ok_or(Rejection::OldRules)?;
         let proposal = self.writes.proposal(&proposer).ok_or(Rejection::NoSuchProposal)?;
         let is_over = self.slot.time > proposal.made.plus_millis(PROPOSAL_MS);
         if is_over || proposal.change.hash() != change {
             return Err(Rejection::NoSuchProposal);
         }
         let joins = proposal.change.join.iter().any(|card| card.address.peer == sender);
-        if !joins && !council.has(&sender) {
+        if !joins && !reconfiguration.has(&sender) {
             return Err(Rejection::NotAValidator);
         }
-        if self.is_superseded(council, proposal, &sender) {
+        if self.is_superseded(reconfiguration, proposal, &sender) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NoSuchProposal);
             }
@@ -279,10 +279,10 @@ impl Execution<'_> {
         proposer: PeerId,
         change: Hash,
     ) -> Result<(), Rejection> {
-        let council = self.writes.council().filter(|it| it.rules >= rules::HOSTED);
-        let council = council.ok_or(Rejection::OldRules)?;
+        let reconfiguration = self.writes.reconfiguration().filter(|it| it.rules >= rules::HOSTED);
+        let reconfiguration = reconfiguration.ok_or(Rejection::OldRules)?;
         // Otherwise a validator could approve its own removal and then cancel it.
-        if council.preparing.as_ref().is_some_and(|it| it.change == change) {
+        if reconfiguration.preparing.as_ref().is_some_and(|it| it.change == change) {
             return Err(Rejection::AlreadyPreparing);
         }
         let proposal = self.writes.proposal(&proposer).filter(|it| it.change.hash() == change);
@@ -299,11 +299,15 @@ impl Execution<'_> {
     }
 
     /// From rules 3 on, clears the approvals of the selected proposals (C7).
-    fn clear_approvals(&mut self, council: &Council, select: impl Fn(PeerId, &Proposal) -> bool) {
-        if council.rules < rules::HOSTED {
+    fn clear_approvals(
+        &mut self,
+        reconfiguration: &Reconfiguration,
+        select: impl Fn(PeerId, &Proposal) -> bool,
+    ) {
+        if reconfiguration.rules < rules::HOSTED {
             return;
         }
-        for proposer in council.peers() {
+        for proposer in reconfiguration.peers() {
             let found = self.writes.proposal(&proposer);
             let Some(proposal) = found.filter(|it| select(proposer, it)) else { continue };
             let cleared = Proposal { approvals: BTreeSet::new(), ..proposal.clone() };
@@ -318,9 +322,14 @@ impl Execution<'_> {
     /// only the validators that it removes are kept from cancelling it.
     ///
     /// From rules 3 on there is no such proposal, because a preparation clears its approvals.
-    fn is_superseded(&self, council: &Council, proposal: &Proposal, approver: &PeerId) -> bool {
-        let Some(preparing) = &council.preparing else { return false };
-        let is_approved = |proposal: &Proposal| council.lacks(proposal) == (0, Vec::new());
+    fn is_superseded(
+        &self,
+        reconfiguration: &Reconfiguration,
+        proposal: &Proposal,
+        approver: &PeerId,
+    ) -> bool {
+        let Some(preparing) = &reconfiguration.preparing else { return false };
+        let is_approved = |proposal: &Proposal| reconfiguration.lacks(proposal) == (0, Vec::new());
         if !is_approved(proposal) || preparing.change == proposal.change.hash() {
             return false;
         }
@@ -328,7 +337,7 @@ impl Execution<'_> {
         match latest.filter(|it| it.change.hash() == preparing.change && is_approved(it)) {
             Some(prepared) => prepared.made >= proposal.made,
             None => {
-                council.has(approver)
+                reconfiguration.has(approver)
                     && preparing.cards.iter().all(|card| card.address.peer != *approver)
             }
         }
@@ -336,67 +345,68 @@ impl Execution<'_> {
 
     /// Writes a proposal, and begins its preparation if it has enough approvals.
     fn set_proposal(&mut self, proposer: PeerId, proposal: Proposal) {
-        let mut council = self.writes.council().expect("checked by the caller").clone();
-        let (lacking, silent) = council.lacks_with(&proposal, self.writes.generation());
+        let mut reconfiguration =
+            self.writes.reconfiguration().expect("checked by the caller").clone();
+        let (lacking, silent) = reconfiguration.lacks_with(&proposal, self.writes.generation());
         let (change, rules) = (proposal.change.hash(), proposal.change.rules);
-        let cards = council.after(&proposal.change).expect("checked when it was proposed");
+        let cards = reconfiguration.after(&proposal.change).expect("checked when it was proposed");
         self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(proposal)));
-        let is_prepared = council.preparing.as_ref().is_some_and(|it| it.change == change);
+        let is_prepared = reconfiguration.preparing.as_ref().is_some_and(|it| it.change == change);
         if lacking > 0 || !silent.is_empty() || is_prepared {
             return;
         }
-        self.drop_preparation(&mut council);
-        self.clear_approvals(&council, |other, _| other != proposer);
+        self.drop_preparation(&mut reconfiguration);
+        self.clear_approvals(&reconfiguration, |other, _| other != proposer);
         let member =
             |card: &ValidatorCard| Member { peer: card.address.peer, sealing: card.sealing };
         let members = List::new(cards.iter().map(member).collect()).expect("counted above");
         let (epoch, since) = (Epoch(self.writes.meta().epoch.0 + 1), self.slot.height);
         let is_flawed = self.terms.hooks.has(Flaw::VersionReused);
-        let version = if is_flawed { 0 } else { council.next_version };
+        let version = if is_flawed { 0 } else { reconfiguration.next_version };
         let next = Generation::open_from(epoch, version, members, since);
-        council.next_version += 1;
-        council.preparing = Some(Preparation {
+        reconfiguration.next_version += 1;
+        reconfiguration.preparing = Some(Preparation {
             proposer,
             change,
-            rules: rules.unwrap_or(council.rules),
+            rules: rules.unwrap_or(reconfiguration.rules),
             cards: List::new(cards).expect("as many as there are members"),
             since,
         });
         self.writes.set(StateKey::NextGeneration, StateEntry::Generation(Box::new(next)));
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
     }
 
     /// Runs at the end of a block: cancels a preparation that has timed out.
     pub(super) fn advance_preparation(&mut self) {
-        let Some(council) = self.writes.council() else { return };
-        let Some(preparation) = &council.preparing else { return };
+        let Some(reconfiguration) = self.writes.reconfiguration() else { return };
+        let Some(preparation) = &reconfiguration.preparing else { return };
         let next = self.writes.next_generation();
-        if self.slot.height <= preparation.until() || council.is_ready(next) {
+        if self.slot.height <= preparation.until() || reconfiguration.is_ready(next) {
             return;
         }
-        let (expired, mut council) = (preparation.change, council.clone());
-        self.drop_preparation(&mut council);
+        let (expired, mut reconfiguration) = (preparation.change, reconfiguration.clone());
+        self.drop_preparation(&mut reconfiguration);
         // Otherwise one validator could restart it, and so clear the approvals of its own removal.
-        self.clear_approvals(&council, |_, proposal| proposal.change.hash() == expired);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+        self.clear_approvals(&reconfiguration, |_, proposal| proposal.change.hash() == expired);
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
     }
 
     /// F2: cancels the preparation and all approvals, in the block that strands a roll. Only a
     /// quorum that knows of the dealer's fault can then cause a redraw.
     pub(super) fn restart_changes(&mut self) {
-        let council = self.writes.council().filter(|it| it.rules >= rules::REDRAW);
-        let Some(mut council) = council.cloned() else { return };
-        self.drop_preparation(&mut council);
-        self.clear_approvals(&council, |_, _| true);
-        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+        let reconfiguration = self.writes.reconfiguration().filter(|it| it.rules >= rules::REDRAW);
+        let Some(mut reconfiguration) = reconfiguration.cloned() else { return };
+        self.drop_preparation(&mut reconfiguration);
+        self.clear_approvals(&reconfiguration, |_, _| true);
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(reconfiguration)));
     }
 
     /// Ends a preparation. Its key versions are never reused: two sets that were dealt the same
     /// secrets could combine their shares to recover them.
-    fn drop_preparation(&mut self, council: &mut Council) {
-        council.preparing = None;
+    fn drop_preparation(&mut self, reconfiguration: &mut Reconfiguration) {
+        reconfiguration.preparing = None;
         if let Some(next) = self.writes.next_generation().cloned() {
-            council.next_version = council.next_version.max(next.version + 1);
+            reconfiguration.next_version = reconfiguration.next_version.max(next.version + 1);
             self.forget_generation(&next);
             self.writes.remove(StateKey::DiceKey(next.epoch, next.version));
             self.writes.remove(StateKey::NextGeneration);
@@ -406,18 +416,19 @@ impl Execution<'_> {
     /// Whether rolls are paused because the next epoch is ready. All coins are then recorded before
     /// the epoch ends, so that each roll is settled by the validators that hold its key.
     pub(super) fn dice_rest(&self) -> bool {
-        let council = self.writes.council();
-        council.is_some_and(|council| council.is_ready(self.writes.next_generation()))
+        let reconfiguration = self.writes.reconfiguration();
+        reconfiguration
+            .is_some_and(|reconfiguration| reconfiguration.is_ready(self.writes.next_generation()))
     }
 }
 
-impl From<BadChange> for Rejection {
-    fn from(bad: BadChange) -> Self {
+impl From<ChangeError> for Rejection {
+    fn from(bad: ChangeError) -> Self {
         Self::BadChange(bad)
     }
 }
 
-impl fmt::Display for BadChange {
+impl fmt::Display for ChangeError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotThere(peer) => {
@@ -439,4 +450,4 @@ impl fmt::Display for BadChange {
     }
 }
 
-impl core::error::Error for BadChange {}
+impl core::error::Error for ChangeError {}

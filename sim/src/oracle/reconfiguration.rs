@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bitcraps_protocol::beacon::generation::{self, Stage};
 use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{
-    Accusation, Change, Council, Offence, Preparation, Proposal, ValidatorCard,
+    Accusation, Change, Offence, Preparation, Proposal, Reconfiguration, ValidatorCard,
 };
 use bitcraps_protocol::consensus::{Decided, Statement};
 use bitcraps_protocol::identity::{Epoch, PeerId};
@@ -26,7 +26,7 @@ const PROPOSAL_MS: u64 = 14 * 86_400_000;
 /// Proposals (C1 to C9).
 impl Model {
     pub(super) fn propose(&mut self, proposer: PeerId, change: &Change) -> Result<(), Illegal> {
-        let present = self.present_council()?.rules;
+        let present = self.current_reconfiguration()?.rules;
         require(self.validates(&proposer), "the proposer is no validator")?;
         require(change.rules.is_none_or(|rules| rules > present), "the rules are not newer")?;
         require(change.join.iter().all(|card| self.is_valid_card(card)), "a card is invalid")?;
@@ -139,8 +139,11 @@ impl Model {
             && verifier.verify(&card.address.peer, "card", Epoch(0), &bytes, &signature)
     }
 
-    fn present_council(&mut self) -> Result<&mut Council, Illegal> {
-        self.council.as_mut().filter(|_| self.features.council).ok_or("these rules have no council")
+    fn current_reconfiguration(&mut self) -> Result<&mut Reconfiguration, Illegal> {
+        self.reconfiguration
+            .as_mut()
+            .filter(|_| self.features.reconfiguration)
+            .ok_or("these rules have no council")
     }
 
     pub(super) fn validates(&self, peer: &PeerId) -> bool {
@@ -160,11 +163,11 @@ impl Model {
         self.cancel_preparation();
         self.clear_approvals(|by, _| *by != proposer);
         let (next, since) = (self.next_epoch(), self.slot.height);
-        let council = self.present_council()?;
-        let run = keygen::begin(next, council.next_version, &cards, since);
-        let rules = rules.unwrap_or(council.rules);
-        council.preparing = Some(Preparation { proposer, change, rules, cards, since });
-        council.next_version += 1;
+        let reconfiguration = self.current_reconfiguration()?;
+        let run = keygen::begin(next, reconfiguration.next_version, &cards, since);
+        let rules = rules.unwrap_or(reconfiguration.rules);
+        reconfiguration.preparing = Some(Preparation { proposer, change, rules, cards, since });
+        reconfiguration.next_version += 1;
         self.generations.insert(next, run);
         Ok(())
     }
@@ -191,10 +194,12 @@ impl Model {
     /// P2: the versions of a cancelled preparation are not used again.
     fn cancel_preparation(&mut self) {
         let next = self.next_epoch();
-        let Some((run, council)) = self.generations.remove(&next).zip(self.council.as_mut()) else {
+        let Some((run, reconfiguration)) =
+            self.generations.remove(&next).zip(self.reconfiguration.as_mut())
+        else {
             return;
         };
-        (council.preparing, council.next_version) = (None, run.version + 1);
+        (reconfiguration.preparing, reconfiguration.next_version) = (None, run.version + 1);
         self.dice_keys.retain(|(epoch, _), _| *epoch != next);
         self.deals.retain(|(epoch, ..), _| *epoch != next);
     }
@@ -226,7 +231,7 @@ impl Model {
             Some(preparing) if self.must_close_after(header.parent.view) => {
                 (preparing.rules, preparing.cards.clone())
             }
-            None if !self.features.council => {
+            None if !self.features.reconfiguration => {
                 // The first change may name any later rules.
                 let rules = closing_of(&end).map_or(0, |it| it.rules).max(2);
                 require(self.rolls_allow_end(header.parent.view, rules), "a roll is pending")?;
@@ -256,9 +261,14 @@ impl Model {
             self.dice_keys.get(&(epoch, version)).map(|key| (version, hash("dice key", &**key)));
         (self.epoch, self.cards) = (epoch, cards.to_vec().into());
         self.validators = hash("validators", &validators);
-        let mut marks = self.council.take().map(|council| council.marks).unwrap_or_default();
+        let mut marks = self
+            .reconfiguration
+            .take()
+            .map(|reconfiguration| reconfiguration.marks)
+            .unwrap_or_default();
         marks.retain(|peer, _| validators.contains(peer));
-        self.council = Some(Council { rules, cards, preparing: None, next_version: 0, marks });
+        self.reconfiguration =
+            Some(Reconfiguration { rules, cards, preparing: None, next_version: 0, marks });
         self.proposals.clear();
         for peer in validators {
             self.account(peer);
@@ -288,7 +298,7 @@ impl Model {
     }
 
     pub(super) fn preparing(&self) -> Option<&Preparation> {
-        self.council.as_ref()?.preparing.as_ref()
+        self.reconfiguration.as_ref()?.preparing.as_ref()
     }
 
     pub(super) const fn next_epoch(&self) -> Epoch {
@@ -303,7 +313,7 @@ impl Model {
         accused: PeerId,
         accusation: &Accusation,
     ) -> Result<(), Illegal> {
-        self.present_council()?;
+        self.current_reconfiguration()?;
         require(self.validates(&accused), "the accused is no validator")?;
         require(!self.is_marked(&accused), "the accused is marked already")?;
         let deal_in = |signed| {
@@ -357,14 +367,16 @@ impl Model {
     /// Marks a validator, once.
     pub(super) fn mark(&mut self, guilty: PeerId, offence: Offence) {
         if self.validates(&guilty)
-            && let Some(council) = &mut self.council
+            && let Some(reconfiguration) = &mut self.reconfiguration
         {
-            council.marks.entry(guilty).or_insert(offence);
+            reconfiguration.marks.entry(guilty).or_insert(offence);
         }
     }
 
     fn is_marked(&self, peer: &PeerId) -> bool {
-        self.council.as_ref().is_some_and(|council| council.marks.contains_key(peer))
+        self.reconfiguration
+            .as_ref()
+            .is_some_and(|reconfiguration| reconfiguration.marks.contains_key(peer))
     }
 }
 

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     /// A pool between a node's inbox and the queues for the relay.
-    struct Door {
+    struct Fixture {
         now: Instant,
         pool: Pool,
         inbox: Inbox,
@@ -135,7 +135,7 @@ mod tests {
         SecretKey::from_bytes(&[page as u8; 32]).public()
     }
 
-    impl Door {
+    impl Fixture {
         fn new() -> Self {
             let inbox = Inbox::new();
             let ((to_frames, frames), (to_control, control)) =
@@ -170,23 +170,23 @@ mod tests {
 
     #[tokio::test]
     async fn lost_datagram_takes_the_link_down_before_the_node_sees_a_gap() {
-        let mut door = Door::new();
-        door.receive(1, 0, b"first");
-        let inputs = door.inputs(2).await;
+        let mut fixture = Fixture::new();
+        fixture.receive(1, 0, b"first");
+        let inputs = fixture.inputs(2).await;
         let [Input::LinkUp(_), Input::Event(Event::Received { frame, .. })] = &inputs[..] else {
             panic!("the link opens with its first frame")
         };
         assert_eq!(&frame[..], b"first");
-        door.receive(1, 2, b"third");
-        door.has_closed(&[1]);
-        assert!(matches!(door.inputs(1).await[..], [Input::Event(Event::LinkDown { .. })]));
+        fixture.receive(1, 2, b"third");
+        fixture.has_closed(&[1]);
+        assert!(matches!(fixture.inputs(1).await[..], [Input::Event(Event::LinkDown { .. })]));
     }
 
     #[tokio::test]
     async fn frames_of_the_node_are_numbered_and_end_with_a_close() {
-        let mut door = Door::new();
-        door.receive(1, 0, b"first");
-        let Input::LinkUp(mut up) = door.inputs(1).await.remove(0) else { panic!() };
+        let mut fixture = Fixture::new();
+        fixture.receive(1, 0, b"first");
+        let Input::LinkUp(mut up) = fixture.inputs(1).await.remove(0) else { panic!() };
         up.sink.send("a".into());
         up.sink.send("b".into());
         up.sink.close(CloseReason::Full);
@@ -194,50 +194,50 @@ mod tests {
         for bytes in [&b"\0\0\0\0\0a"[..], b"\0\x01\0\0\0b", b"\x01"] {
             let (dst_endpoint_id, datagrams) = (key(1), bytes.into());
             let expected = ClientToRelayMsg::Datagrams { dst_endpoint_id, datagrams };
-            assert_eq!(door.frames.recv().await, Some(expected));
+            assert_eq!(fixture.frames.recv().await, Some(expected));
         }
     }
 
     #[tokio::test]
     async fn unknown_malformed_and_overflowing_links_are_closed() {
-        let mut door = Door::new();
-        door.receive(1, 7, b"from before a restart");
-        door.receive(2, 0, b"");
-        door.receive(3, 0, &[0; MTU as usize + 1]);
+        let mut fixture = Fixture::new();
+        fixture.receive(1, 7, b"from before a restart");
+        fixture.receive(2, 0, b"");
+        fixture.receive(3, 0, &[0; MTU as usize + 1]);
         // Nothing is delivered while this task does not yield.
-        (0..8).for_each(|sequence| door.receive(4, sequence, &[0; MTU as usize]));
-        (0..QUEUED_FRAMES as u32).for_each(|sequence| door.receive(5, sequence, b"a"));
-        door.has_closed(&[1, 2, 3]);
-        door.receive(4, 8, b"a");
-        door.receive(5, QUEUED_FRAMES as u32, b"a");
-        door.has_closed(&[4, 5]);
-        assert_eq!(door.pool.keys().count(), 0);
+        (0..8).for_each(|sequence| fixture.receive(4, sequence, &[0; MTU as usize]));
+        (0..QUEUED_FRAMES as u32).for_each(|sequence| fixture.receive(5, sequence, b"a"));
+        fixture.has_closed(&[1, 2, 3]);
+        fixture.receive(4, 8, b"a");
+        fixture.receive(5, QUEUED_FRAMES as u32, b"a");
+        fixture.has_closed(&[4, 5]);
+        assert_eq!(fixture.pool.keys().count(), 0);
     }
 
     #[tokio::test]
     async fn one_key_cannot_use_up_the_rate_of_new_links() {
-        let mut door = Door::new();
+        let mut fixture = Fixture::new();
         for _ in 0..2 * PAGES {
-            door.receive(1, 0, b"a");
-            door.pool.receive(door.now, key(1), &Datagram::Close.encode());
+            fixture.receive(1, 0, b"a");
+            fixture.pool.receive(fixture.now, key(1), &Datagram::Close.encode());
         }
-        door.receive(2, 0, b"a");
-        assert_eq!(door.pool.keys().collect::<Vec<_>>(), [key(2)]);
+        fixture.receive(2, 0, b"a");
+        assert_eq!(fixture.pool.keys().collect::<Vec<_>>(), [key(2)]);
     }
 
     #[tokio::test]
     async fn full_pool_limits_new_links_and_evicts_only_unfinished_handshakes() {
-        let mut door = Door::new();
-        (0..PAGES).for_each(|page| door.receive(page, 0, b"a"));
-        (1..PAGES).for_each(|page| door.receive(page, 1, b"a"));
-        door.receive(200, 0, b"too soon");
-        door.has_closed(&[200]);
-        door.now += 2 * OPEN_INTERVAL;
-        door.receive(201, 0, b"a");
-        door.receive(201, 1, b"a");
-        door.has_closed(&[0]);
-        door.receive(202, 0, b"no room");
-        door.has_closed(&[202]);
-        assert_eq!(door.pool.keys().count(), PAGES);
+        let mut fixture = Fixture::new();
+        (0..PAGES).for_each(|page| fixture.receive(page, 0, b"a"));
+        (1..PAGES).for_each(|page| fixture.receive(page, 1, b"a"));
+        fixture.receive(200, 0, b"too soon");
+        fixture.has_closed(&[200]);
+        fixture.now += 2 * OPEN_INTERVAL;
+        fixture.receive(201, 0, b"a");
+        fixture.receive(201, 1, b"a");
+        fixture.has_closed(&[0]);
+        fixture.receive(202, 0, b"no room");
+        fixture.has_closed(&[202]);
+        assert_eq!(fixture.pool.keys().count(), PAGES);
     }
 }

@@ -4,11 +4,12 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::cluster::key;
 use super::steps::*;
-use super::world::key;
 use crate::block::View;
 use crate::consensus::{
-    Block, Consensus, Headline, Input, Justification, Message, Output, Proposal, Request, Vote,
+    Block, CompactProposal, Consensus, Input, Justification, Message, Output, Proposal, Request,
+    Vote,
 };
 use crate::identity::Signature;
 use crate::link::{Fault, LinkId};
@@ -17,9 +18,9 @@ use crate::wire::Hash;
 
 const OTHER: LinkId = LinkId(8);
 
-fn headline(proposal: &Proposal) -> Headline {
+fn compact_proposal(proposal: &Proposal) -> CompactProposal {
     let Proposal { block: Block { header, justification, .. }, vote } = proposal.clone();
-    Headline { header, justification, vote }
+    CompactProposal { header, justification, vote }
 }
 
 /// A consensus machine with two neighbours.
@@ -30,8 +31,8 @@ fn between_two() -> Consensus {
     node
 }
 
-fn hears(node: &mut Consensus, link: LinkId, headline: Headline) -> Vec<Output> {
-    node.handle(Time::ZERO, Input::Proposed { link, headline });
+fn hears(node: &mut Consensus, link: LinkId, compact_proposal: CompactProposal) -> Vec<Output> {
+    node.handle(Time::ZERO, Input::Proposed { link, headline: compact_proposal });
     drain(node)
 }
 
@@ -45,17 +46,17 @@ fn the_body_is_asked_of_who_relays_the_headline_and_passed_to_who_asked_meanwhil
     let mut node = between_two();
     let proposal = first_proposal();
     let (block, hash) = (proposal.block.clone(), proposal.block.hash());
-    let question = Message::Request(Request::Block { hash });
-    let asks = Output::Send { link: OTHER, message: question.clone() };
-    assert_eq!(hears(&mut node, OTHER, headline(&proposal)), vec![Output::Relay, asks]);
-    assert_eq!(from(&mut node, LINK, question), vec![]);
+    let request = Message::Request(Request::Block { hash });
+    let asks = Output::Send { link: OTHER, message: request.clone() };
+    assert_eq!(hears(&mut node, OTHER, compact_proposal(&proposal)), vec![Output::Relay, asks]);
+    assert_eq!(from(&mut node, LINK, request), vec![]);
 
     let message = Message::Block(block.clone());
     let passes_on = Output::Send { link: LINK, message: message.clone() };
     let judges = Output::Validate(Arc::new(block));
     assert_eq!(from(&mut node, OTHER, message), vec![passes_on, judges]);
     // From here on it is handled like any other proposal.
-    assert_eq!(hears(&mut node, LINK, headline(&proposal)), vec![Output::Relay]);
+    assert_eq!(hears(&mut node, LINK, compact_proposal(&proposal)), vec![Output::Relay]);
     assert_eq!(from(&mut node, LINK, Message::Proposal(proposal)), vec![Output::Relay]);
 }
 
@@ -63,7 +64,7 @@ fn the_body_is_asked_of_who_relays_the_headline_and_passed_to_who_asked_meanwhil
 fn who_has_asked_and_is_gone_is_not_answered() {
     let mut node = between_two();
     let proposal = first_proposal();
-    hears(&mut node, OTHER, headline(&proposal));
+    hears(&mut node, OTHER, compact_proposal(&proposal));
     let hash = proposal.block.hash();
     from(&mut node, LINK, Message::Request(Request::Block { hash }));
     node.handle(Time::ZERO, Input::LinkDown { link: LINK });
@@ -76,7 +77,7 @@ fn a_proposal_that_comes_whole_after_its_headline_answers_the_question() {
     let mut node = between_two();
     let proposal = first_proposal();
     let hash = proposal.block.hash();
-    hears(&mut node, OTHER, headline(&proposal));
+    hears(&mut node, OTHER, compact_proposal(&proposal));
     from(&mut node, OTHER, Message::Request(Request::Block { hash }));
     let message = Message::Block(proposal.block.clone());
     let passes_on = Output::Send { link: OTHER, message };
@@ -90,7 +91,7 @@ fn a_headline_that_is_replayed_while_its_body_lacks_is_not_held_against_its_lead
     let mut node = between_two();
     let proposal = first_proposal();
     for _ in 0..10 {
-        let outputs = hears(&mut node, OTHER, headline(&proposal));
+        let outputs = hears(&mut node, OTHER, compact_proposal(&proposal));
         let suspects = |output: &Output| matches!(output, Output::Suspect { .. });
         assert!(!outputs.iter().any(suspects), "{outputs:?}");
     }
@@ -101,16 +102,16 @@ fn a_headline_that_is_replayed_while_its_body_lacks_is_not_held_against_its_lead
 #[test]
 fn a_headline_is_judged_by_everything_that_can_be_seen_without_the_body() {
     let Proposal { block, vote } = first_proposal();
-    let good = headline(&first_proposal());
+    let good = compact_proposal(&first_proposal());
     let invented = notarization(&block, follower(1));
     let invented = Justification { parent: Some(invented), skipped: None };
-    let of = |vote| Headline { vote, ..good.clone() };
+    let of = |vote| CompactProposal { vote, ..good.clone() };
     let cases = [
         (of(nullify(leader(1), 1, 0)), Fault::Malformed),
         (of(notarize(leader(1), 1, Hash([7; 32]))), Fault::BadBlock),
         (of(notarize(leader(1), 2, block.hash())), Fault::BadBlock),
         (of(notarize(follower(1), 1, block.hash())), Fault::BadBlock),
-        (Headline { justification: invented, ..good.clone() }, Fault::BadBlock),
+        (CompactProposal { justification: invented, ..good.clone() }, Fault::BadBlock),
         (of(Vote { signature: Signature([9; 64]), ..vote }), Fault::BadSignature),
     ];
     for (bad, fault) in cases {

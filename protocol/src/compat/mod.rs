@@ -2,12 +2,16 @@
 
 #![allow(deprecated, reason = "this module defines them")]
 
+pub(crate) mod names;
+
 use bytes::Bytes;
 
+use crate::block::Height;
+use crate::chain::{Operation, Reconfiguration, State, rules};
 use crate::consensus::Consensus;
 use crate::event::{Action, CloseReason, Endpoint, LinkId, Notice};
-use crate::light::Proven;
-use crate::node::{LightNode, LightOutput, NoProof, QuestionId, Relay};
+use crate::light::{Follower, Proven, Query, Response, Verified, VerifyError};
+use crate::node::{LightNode, LightOutput, QueryError, Relay, RequestId};
 
 /// The predecessor of [`LightOutput`], which duplicates variants of [`Action`].
 #[deprecated(since = "0.2.0", note = "use `LightOutput`, from `poll_output`")]
@@ -37,9 +41,9 @@ pub enum LightAction {
     /// As [`LightOutput::Answer`].
     Answer {
         /// The ID.
-        question: QuestionId,
+        question: RequestId,
         /// The verified answer, or the reason why there is none.
-        answer: Result<Proven, NoProof>,
+        answer: Result<Proven, QueryError>,
     },
     /// As [`LightOutput::Keep`].
     Keep(Bytes),
@@ -119,11 +123,11 @@ pub(crate) mod keyring {
 }
 
 pub(crate) mod light {
-    use crate::light::LightAnswer;
+    use crate::light::Response;
 
-    /// The former name of [`LightAnswer`].
-    #[deprecated(note = "use `LightAnswer`")]
-    pub type Answer = LightAnswer;
+    /// The former name of [`Response`].
+    #[deprecated(note = "use `Response`")]
+    pub type Answer = Response;
 }
 
 pub(crate) mod mesh {
@@ -133,7 +137,7 @@ pub(crate) mod mesh {
     #[cfg_attr(not(feature = "simulation"), doc(hidden))]
     #[deprecated(note = "use `mesh::direct`")]
     pub mod post {
-        pub use super::direct::{MessageId, Parcel, TEXT_BYTES as LETTER_BYTES};
+        pub use super::direct::{DirectMessage as Parcel, MessageId, TEXT_BYTES as LETTER_BYTES};
     }
 }
 
@@ -150,5 +154,37 @@ impl Consensus {
     #[deprecated(note = "use `with_checkpoints_every`")]
     pub const fn with_bases_every(self, blocks: u64) -> Self {
         self.with_checkpoints_every(blocks)
+    }
+}
+
+impl Follower {
+    /// The former name of [`Follower::verify`].
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `verify`")]
+    pub fn judge(
+        &mut self,
+        query: &Query,
+        least: Height,
+        response: Response,
+    ) -> Result<Verified, VerifyError> {
+        self.verify(query, least, response)
+    }
+}
+
+impl State {
+    /// The former name of [`State::reconfiguration`].
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `reconfiguration`")]
+    pub fn council(&self) -> Option<&Reconfiguration> {
+        self.reconfiguration()
+    }
+}
+
+impl Operation {
+    /// Whether it requires rules 2 or later.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `min_rules`")]
+    pub const fn needs_council(&self) -> bool {
+        self.min_rules() >= rules::RECONFIGURATION
     }
 }

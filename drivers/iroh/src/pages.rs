@@ -63,8 +63,8 @@ pub(crate) async fn serve(
     key: SecretKey,
     limits: Limits,
 ) {
-    let door = PageEndpoint::Door { key: relay_key(key.public()), gateway: gateway.clone() };
-    links.reachable(door.to_endpoint());
+    let page_key = PageEndpoint::Door { key: relay_key(key.public()), gateway: gateway.clone() };
+    links.reachable(page_key.to_endpoint());
     let (mut delay, mut orphans) = (MIN_RETRY_DELAY, Vec::new());
     let mut pause = Duration::ZERO;
     let on_throttled = || links.gateways().degrades(&gateway, throttled(&gateway));

@@ -31,7 +31,7 @@ impl Drop for Permit {
 }
 
 /// Runs `work` on a thread of its own and returns its result.
-pub(super) async fn elsewhere<T: Send + 'static>(
+pub(super) async fn spawn_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
     let busy = || Failure::new(Code::Busy, "too many concurrent requests; try again");

@@ -60,7 +60,7 @@ pub(crate) enum Wired {
 /// One end of a link: a node and its link id.
 pub(crate) type End = (usize, LinkId);
 
-pub(crate) struct World {
+pub(crate) struct MeshCluster {
     pub(crate) now: Time,
     pub(crate) rng: Rng,
     pub(crate) meshes: Vec<Mesh>,
@@ -79,7 +79,7 @@ pub(crate) struct World {
     next_link: u64,
 }
 
-impl World {
+impl MeshCluster {
     #[cfg(test)]
     pub(crate) fn new(nodes: usize) -> Self {
         Self::of((0..nodes).map(|node| mesh_on(NETWORK, node, 0, Config::default())).collect())
@@ -112,13 +112,13 @@ impl World {
     /// A full mesh of nodes that have announced their neighbours.
     #[cfg(test)]
     pub(crate) fn full(nodes: usize) -> Self {
-        let mut world = Self::new(nodes);
+        let mut cluster = Self::new(nodes);
         for dialler in 0..nodes {
-            world.join_all(dialler, 0..dialler);
+            cluster.join_all(dialler, 0..dialler);
         }
-        world.pass(Duration::from_millis(300));
-        world.forget();
-        world
+        cluster.pass(Duration::from_millis(300));
+        cluster.forget();
+        cluster
     }
 
     pub(crate) fn connect(

@@ -6,14 +6,14 @@ use super::rotation::{Endorsed, Rotation};
 use crate::identity::{Context, PeerId};
 
 #[derive(Debug)]
-pub(super) struct Council {
+pub(super) struct Approvers {
     pub(super) context: Context,
     pub(super) validators: Vec<PeerId>,
     /// The number of endorsements that a rotation needs.
     pub(super) needed: usize,
 }
 
-impl Council {
+impl Approvers {
     /// Whether enough of these validators have signed a rotation.
     pub(super) fn has_endorsed(&self, endorsed: &Endorsed) -> bool {
         endorsed.count() >= self.needed

@@ -13,7 +13,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use super::amnesia::{Inquiry, Testimony, pause};
+use super::amnesia::{ViewRequest, ViewResponse, pause};
 use super::{Consensus, Message, Output};
 use crate::block::ValidatorIndex;
 use crate::link::LinkId;
@@ -30,14 +30,14 @@ const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Minimum interval between relayed inquiries of one validator. Neighbours charge this node's link
 /// for each one, and a faulty validator can sign any number of them.
-const INQUIRY_INTERVAL: Duration = Duration::from_millis(200);
+const VIEW_REQUEST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Each validator's latest inquiry, and the rate limits on responses.
 #[derive(Debug)]
-pub(super) struct Testimonies {
+pub(super) struct ViewResponses {
     asked: BTreeMap<ValidatorIndex, Asked>,
     /// When each validator's next inquiry may be relayed.
-    next_inquiry: BTreeMap<ValidatorIndex, Time>,
+    next_view_request: BTreeMap<ValidatorIndex, Time>,
     /// When the next response may be broadcast.
     broadcast_at: Time,
     /// When the last response would have been relayed at an even rate.
@@ -68,11 +68,11 @@ fn is_new_request(now: Time, answered: Time, reply_timeout: Duration) -> bool {
     now.since(answered) >= pause(reply_timeout * 4, u32::MAX)
 }
 
-impl Testimonies {
+impl ViewResponses {
     pub(super) const fn new(attempt: u8) -> Self {
         Self {
             asked: BTreeMap::new(),
-            next_inquiry: BTreeMap::new(),
+            next_view_request: BTreeMap::new(),
             broadcast_at: Time::ZERO,
             relays_at: Time::ZERO,
             attempt,
@@ -80,11 +80,11 @@ impl Testimonies {
     }
 
     /// Whether a validator's inquiry may be relayed now. If so, starts a new interval.
-    pub(super) fn may_relay_inquiry(&mut self, now: Time, requester: ValidatorIndex) -> bool {
-        let next = self.next_inquiry.entry(requester).or_insert(now);
+    pub(super) fn may_relay_view_request(&mut self, now: Time, requester: ValidatorIndex) -> bool {
+        let next = self.next_view_request.entry(requester).or_insert(now);
         let is_due = *next <= now;
         if is_due {
-            *next = now + INQUIRY_INTERVAL;
+            *next = now + VIEW_REQUEST_INTERVAL;
         }
         is_due
     }
@@ -146,15 +146,15 @@ impl Testimonies {
     fn may_relay(
         &mut self,
         now: Time,
-        testimony: &Testimony,
+        view_response: &ViewResponse,
         validators: u32,
         passed: impl Fn(&mut Asked) -> &mut BTreeSet<ValidatorIndex>,
     ) -> Option<&Asked> {
-        let asked = self.asked.get_mut(&testimony.requester)?;
+        let asked = self.asked.get_mut(&view_response.requester)?;
         let begins = self.relays_at.max(now);
         let is_calm = begins.since(now) <= RELAY_INTERVAL * validators;
-        let goes = asked.nonce == testimony.nonce && is_calm;
-        if !goes || !passed(asked).insert(testimony.voter) {
+        let goes = asked.nonce == view_response.nonce && is_calm;
+        if !goes || !passed(asked).insert(view_response.voter) {
             return None;
         }
         self.relays_at = begins + RELAY_INTERVAL;
@@ -164,26 +164,27 @@ impl Testimonies {
 
 impl Consensus {
     /// Responds to an inquiry received on `link`, unless this validator is itself recovering.
-    pub(super) fn answer_inquiry(&mut self, link: LinkId, inquiry: &Inquiry) {
-        let Inquiry { requester, nonce, .. } = *inquiry;
-        self.testimonies.note(requester, nonce, link);
+    pub(super) fn answer_view_request(&mut self, link: LinkId, view_request: &ViewRequest) {
+        let ViewRequest { requester, nonce, .. } = *view_request;
+        self.view_responses.note(requester, nonce, link);
         let is_able = self.index().is_some_and(|index| index != requester) && self.has_recovered();
         if !is_able {
             return;
         }
         let (now, reply_timeout) = (self.now, self.pacemaker.reply_timeout());
-        let Some(times) = self.testimonies.answer(now, requester, reply_timeout) else { return };
-        let Some(testimony) = self.testify(requester, nonce) else { return };
+        let Some(times) = self.view_responses.answer(now, requester, reply_timeout) else { return };
+        let Some(view_response) = self.send_view_response(requester, nonce) else { return };
         let neighbour = self.link_to_validator(requester);
-        let (link, message) = (neighbour.unwrap_or(link), Message::Answer(testimony));
+        let (link, message) = (neighbour.unwrap_or(link), Message::Answer(view_response));
         self.outputs.push_back(Output::Send { link, message });
         if times == 0 || neighbour.is_some() {
             return;
         }
         let pause = BROADCAST_INTERVAL * self.count_of_validators();
-        if let Some(attempt) = self.testimonies.may_broadcast(now, requester, reply_timeout, pause)
+        if let Some(attempt) =
+            self.view_responses.may_broadcast(now, requester, reply_timeout, pause)
         {
-            let message = Message::Testimony(testimony);
+            let message = Message::Testimony(view_response);
             self.outputs.push_back(Output::Broadcast { message, attempt });
         }
     }
@@ -198,20 +199,22 @@ impl Consensus {
 
     /// Forwards another validator's response to the requester, directly or back along the path of
     /// the inquiry.
-    pub(super) fn forward_answer(&mut self, testimony: Testimony) {
-        let there = self.link_to_validator(testimony.requester);
+    pub(super) fn forward_answer(&mut self, view_response: ViewResponse) {
+        let there = self.link_to_validator(view_response.requester);
         let (now, validators) = (self.now, self.count_of_validators());
-        let asked = self.testimonies.may_relay(now, &testimony, validators, |it| &mut it.forwarded);
+        let asked =
+            self.view_responses.may_relay(now, &view_response, validators, |it| &mut it.forwarded);
         if let Some(way) = asked.map(|it| it.link) {
-            let (link, message) = (there.unwrap_or(way), Message::Answer(testimony));
+            let (link, message) = (there.unwrap_or(way), Message::Answer(view_response));
             self.outputs.push_back(Output::Send { link, message });
         }
     }
 
     /// Relays a broadcast response to a known inquiry.
-    pub(super) fn relay_answer(&mut self, testimony: &Testimony) {
+    pub(super) fn relay_answer(&mut self, view_response: &ViewResponse) {
         let (now, validators) = (self.now, self.count_of_validators());
-        let passes = self.testimonies.may_relay(now, testimony, validators, |it| &mut it.relayed);
+        let passes =
+            self.view_responses.may_relay(now, view_response, validators, |it| &mut it.relayed);
         if passes.is_some() {
             self.outputs.push_back(Output::Relay);
         }

@@ -16,7 +16,7 @@ use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Address;
-use bitcraps_protocol::node::NotTaken;
+use bitcraps_protocol::node::SubmitError;
 use bitcraps_protocol::receipt::{Asked, Proven, Receipt, Trust};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -33,7 +33,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// A request of the page.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
-pub enum Question {
+pub enum PageRequest {
     /// `GET /v1/tables`
     Tables,
     /// `GET /v1/tables/{id}`
@@ -151,11 +151,11 @@ impl From<Failure> for RequestError {
     }
 }
 
-impl From<NotTaken> for RequestError {
-    fn from(why: NotTaken) -> Self {
+impl From<SubmitError> for RequestError {
+    fn from(why: SubmitError) -> Self {
         let cause = match &why {
-            NotTaken::Refused(refusal) => Some(refusal.into()),
-            NotTaken::Unproven(_) | NotTaken::Unnamed | NotTaken::Silence => None,
+            SubmitError::Refused(refusal) => Some(refusal.into()),
+            SubmitError::Unproven(_) | SubmitError::Unnamed | SubmitError::Silence => None,
         };
         Self { failure: why.into(), cause }
     }
@@ -170,7 +170,7 @@ pub(crate) struct RequestContext {
     pub(crate) genesis: Rc<OnceCell<Genesis>>,
 }
 
-impl Question {
+impl PageRequest {
     /// Validates a request without network access.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         match self {
@@ -207,36 +207,38 @@ fn chat_command(table: u32, text: String) -> Result<Command, Failure> {
 }
 
 impl RequestContext {
-    pub(crate) async fn answer(self, question: Question) -> Result<Value, RequestError> {
+    pub(crate) async fn answer(self, request: PageRequest) -> Result<Value, RequestError> {
         let (bridge, own) = (&self.bridge, self.address.get().peer);
-        let prove = |subject| bridge.prove(subject);
+        let prove = |query| bridge.prove(query);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
-        match question {
-            Question::Tables => json(&proved::hosted_tables(prove, dealt).await?),
-            Question::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
-            Question::Seat { id } => {
+        match request {
+            PageRequest::Tables => json(&proved::hosted_tables(prove, dealt).await?),
+            PageRequest::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
+            PageRequest::Seat { id } => {
                 let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;
                 json(&sight.with_clock(self.bridge.unix_ms()).view(last))
             }
-            Question::Scene { id } => json(&Scene::fetch(bridge, TableId(id), own, dealt).await?),
-            Question::Roll { table, round } => {
+            PageRequest::Scene { id } => {
+                json(&Scene::fetch(bridge, TableId(id), own, dealt).await?)
+            }
+            PageRequest::Roll { table, round } => {
                 let (receipt, proven) = self.receipt(TableId(table), Round(round)).await?;
                 json(&Roll::of(&receipt, &proven, own))
             }
-            Question::Standings { id, with_accounts } => {
+            PageRequest::Standings { id, with_accounts } => {
                 let game = proved::standings(prove, TableId(id), with_accounts).await?;
                 // `Value` has no integers beyond 64 bits, which net winnings may reach.
                 serde_json::to_value(game).map_err(|_| {
                     Failure::new(Code::Failed, "the winnings are too large to show").into()
                 })
             }
-            Question::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
-            Question::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
-            Question::Validators => {
+            PageRequest::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
+            PageRequest::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
+            PageRequest::Validators => {
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
                 json(&scene::validators(bridge, genesis).await?)
             }
-            Question::Odds { id, bet: only } => {
+            PageRequest::Odds { id, bet: only } => {
                 let (_, entry) = proved::table_entry(prove, TableId(id)).await?;
                 let mut odds: Vec<OddsView> = Vec::new();
                 for bet in Bet::all().filter(|bet| only.is_none_or(|only| only == *bet)) {
@@ -246,30 +248,32 @@ impl RequestContext {
                 }
                 json(&odds)
             }
-            Question::Account { id } => json(&proved::account(prove, &id).await?),
-            Question::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
-            Question::Receipt { table, round } => {
+            PageRequest::Account { id } => json(&proved::account(prove, &id).await?),
+            PageRequest::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
+            PageRequest::Receipt { table, round } => {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.0.encode();
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
                 let verdict = check(&bytes, Trust::Genesis(genesis), &Asked::default());
                 let verdict = TrustedVerdict::new(verdict, Some(genesis));
                 json(&CheckedReceipt { verdict, receipt: bitcraps_api::hex(&bytes) })
             }
-            Question::Submit { operation } => self.submit(operation).await,
-            Question::Say { table, text } => {
+            PageRequest::Submit { operation } => self.submit(operation).await,
+            PageRequest::Say { table, text } => {
                 proved::may_speak(&proved::table_entry(prove, TableId(table)).await?.1, own)?;
                 let id = bridge.submit(chat_command(table, text)?, None).await?;
                 json(&id.to_string())
             }
-            Question::Membership { id } => {
+            PageRequest::Membership { id } => {
                 json(&group::membership(bridge, TableId(id), own).await?)
             }
-            Question::IsLinkOpen { ticket } => json(&group::is_link_open(bridge, &ticket).await?),
-            Question::Offer => match &self.group {
+            PageRequest::IsLinkOpen { ticket } => {
+                json(&group::is_link_open(bridge, &ticket).await?)
+            }
+            PageRequest::Offer => match &self.group {
                 Some(group) => json(&group.offer(bridge).await?),
                 None => Ok(Value::Null),
             },
-            Question::Claim => {
+            PageRequest::Claim => {
                 if let Some(group) = &self.group {
                     return json(&group.advance(bridge).await?);
                 }
@@ -305,7 +309,7 @@ impl RequestContext {
 
     async fn submit(&self, operation: OperationRequest) -> Result<Value, RequestError> {
         let (bridge, own) = (&self.bridge, self.address.get().peer);
-        let prove = |subject| bridge.prove(subject);
+        let prove = |query| bridge.prove(query);
         let operation = match operation.unnamed_odds() {
             Some(id) => {
                 let (_, entry) = proved::table_entry(prove, id).await?;

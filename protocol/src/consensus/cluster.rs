@@ -20,9 +20,9 @@ use bytes::Bytes;
 use super::Entry;
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent, ValidatorIndex, View};
 use crate::consensus::{
-    Block, Certificate, Config, Consensus, Decided, Demand, Finalization, Gathered, Holdings,
-    Input, Justification, Message, Notarization, Nullification, Output, Past, Proposal, Quorum,
-    Request, Statement, Status, ValidatorSet, Vote, Voters,
+    Aggregate, Block, Certificate, Config, Consensus, Decided, Demand, Finalization, Input,
+    JournalState, Justification, Message, Notarization, Nullification, Output, Proposal, Quorum,
+    Request, Statement, Status, ValidatorSet, Vote, VoteSummary, Voters,
 };
 use crate::hooks::Hooks;
 #[cfg(feature = "simulation")]
@@ -166,7 +166,7 @@ enum Delivery {
 /// Decides the fate of a message: `None` drops it, a duration delays it.
 pub(crate) type Network<'a> = dyn FnMut(usize, usize, &Message, Time) -> Option<Duration> + 'a;
 
-pub(crate) struct World<'a> {
+pub(crate) struct ConsensusCluster<'a> {
     n: usize,
     pub(crate) plan: Epochs,
     /// The epoch of each node, according to its outputs.
@@ -180,7 +180,7 @@ pub(crate) struct World<'a> {
     lives: Vec<u32>,
     journals: Vec<Vec<Entry>>,
     durable: Vec<usize>,
-    pub(crate) pasts: Vec<Past>,
+    pub(crate) pasts: Vec<JournalState>,
     pub(crate) decided: Vec<BTreeMap<Height, BlockHash>>,
     pub(crate) accused: BTreeSet<PeerId>,
     /// Byzantine validators, whose links may be blamed.
@@ -211,7 +211,7 @@ pub(crate) struct World<'a> {
     pub(crate) hooks: Hooks,
 }
 
-impl<'a> World<'a> {
+impl<'a> ConsensusCluster<'a> {
     /// `n` validators in a full mesh, and a second copy of each validator in `twins`.
     #[cfg(test)]
     pub(crate) fn new(n: usize, twins: &[usize], seed: u64) -> Self {
@@ -231,10 +231,10 @@ impl<'a> World<'a> {
     #[cfg(feature = "simulation")]
     pub(crate) fn signed(n: usize, twins: &[usize], seed: u64, signatures: Signatures) -> Self {
         let plan = Epochs { sets: vec![(0..n).collect()], blocks: u64::MAX };
-        let mut world = Self::asleep(n, twins, seed, plan, Config::default());
-        world.signatures = Some(signatures);
-        (0..world.nodes.len()).for_each(|slot| world.start(slot));
-        world
+        let mut cluster = Self::asleep(n, twins, seed, plan, Config::default());
+        cluster.signatures = Some(signatures);
+        (0..cluster.nodes.len()).for_each(|slot| cluster.start(slot));
+        cluster
     }
 
     /// Like `new`, with changing validator sets.
@@ -245,9 +245,9 @@ impl<'a> World<'a> {
 
     #[cfg(test)]
     fn configured(n: usize, twins: &[usize], seed: u64, plan: Epochs, config: Config) -> Self {
-        let mut world = Self::asleep(n, twins, seed, plan, config);
-        (0..world.nodes.len()).for_each(|slot| world.start(slot));
-        world
+        let mut cluster = Self::asleep(n, twins, seed, plan, config);
+        (0..cluster.nodes.len()).for_each(|slot| cluster.start(slot));
+        cluster
     }
 
     fn asleep(n: usize, twins: &[usize], seed: u64, plan: Epochs, config: Config) -> Self {
@@ -266,7 +266,7 @@ impl<'a> World<'a> {
             lives: vec![0; slots],
             journals: vec![Vec::new(); slots],
             durable: vec![0; slots],
-            pasts: vec![Past::Known; slots],
+            pasts: vec![JournalState::Known; slots],
             decided: vec![BTreeMap::new(); slots],
             accused: BTreeSet::new(),
             hostile: twins.iter().copied().collect(),
@@ -331,7 +331,7 @@ impl<'a> World<'a> {
         self.crash(slot, pause);
         self.journals[slot].clear();
         self.durable[slot] = 0;
-        self.pasts[slot] = Past::Lost;
+        self.pasts[slot] = JournalState::Lost;
         self.wiped = Some(slot);
         self.decided[slot].clear();
     }
@@ -356,12 +356,12 @@ impl<'a> World<'a> {
         let Some(mut node) = self.nodes[slot].take() else { return };
         node.handle(self.now, input);
         while let Some(output) = node.poll() {
-            self.carry_out(slot, &mut node, output);
+            self.execute(slot, &mut node, output);
         }
         self.nodes[slot] = Some(node);
     }
 
-    fn carry_out(&mut self, slot: usize, node: &mut Consensus, output: Output) {
+    fn execute(&mut self, slot: usize, node: &mut Consensus, output: Output) {
         match output {
             Output::Persist(position, entry) => {
                 assert_eq!(position, Position(self.journals[slot].len() as u64));
@@ -469,7 +469,7 @@ impl<'a> World<'a> {
         let durable = self.journals[slot][..self.durable[slot]].iter().rev();
         let mut durable = durable.filter(|entry| matches!(entry, Entry::Vote(_)));
         let promises = self.promises.entry((epoch, owner)).or_default();
-        let is_heard = self.pasts[slot] == Past::Lost && promises.contains(&vote.statement);
+        let is_heard = self.pasts[slot] == JournalState::Lost && promises.contains(&vote.statement);
         let is_durable = durable.any(|entry| *entry == Entry::Vote(*vote));
         assert!(is_durable || is_heard, "{slot} sent {vote:?} before it was durable");
         for earlier in promises.iter().rev().take(PROMISES) {
@@ -716,11 +716,11 @@ pub(crate) fn messages() -> Vec<(&'static str, Message)> {
     let highest = Some(notarization.clone());
     let voters = [vec![0, 2, 300], vec![], vec![7]];
     let voters = voters.map(|it| Voters::of(it.into_iter().map(ValidatorIndex)));
-    let held = Holdings { view: View(7), voters };
+    let held = VoteSummary { view: View(7), voters };
     let decided =
         Decided { block: block.clone(), notarization: notarization.clone(), finalization };
     let quorum = Quorum::Notarization(notarization.clone());
-    let gathered = Gathered { by: ValidatorIndex(2), quorum };
+    let aggregate = Aggregate { by: ValidatorIndex(2), quorum };
     vec![
         ("proposal", Message::Proposal(Proposal { block: block.clone(), vote: notarize(0) })),
         ("notarize", Message::Vote(notarize(1))),
@@ -736,6 +736,6 @@ pub(crate) fn messages() -> Vec<(&'static str, Message)> {
         ("block", Message::Block(block)),
         ("decided", Message::Decided(List::new(vec![decided]).unwrap())),
         ("holdings", Message::Holdings(List::new(vec![held]).unwrap())),
-        ("gathered", Message::Gathered(gathered)),
+        ("gathered", Message::Gathered(aggregate)),
     ]
 }
