@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn gathering_adds_two_hops_to_finality() {
+    fn vote_aggregation_adds_two_hops_to_finality() {
         let measured = measure(7, 20, true);
         assert_eq!((measured.block_time, measured.finality), (2.0, 5.0));
     }

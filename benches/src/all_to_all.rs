@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_message_arrives_and_two_runs_are_one() {
+    fn all_messages_arrive_and_runs_are_deterministic() {
         let run = || {
             let mut hosts = AllToAll::new(10);
             hosts.run_until(1_000);

@@ -96,7 +96,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_decided_is_chosen(ends in proptest::collection::vec((any::<u64>(), 2u64..), 0..9)) {
+        fn decisions_round_trip_through_choices(ends in proptest::collection::vec((any::<u64>(), 2u64..), 0..9)) {
             let mut decisions = Decisions::default();
             for (value, end) in &ends {
                 decisions.put(value % end, *end);

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn below_stays_below() {
+    fn below_respects_its_upper_bound() {
         let mut rng = Rng::new([1; 32]);
         assert!((0..1000).all(|_| rng.below(6) < 6));
         assert_eq!(rng.below(0), 0);

@@ -432,7 +432,7 @@ fn the_genesis_request_is_unchanged() {
 }
 
 #[test]
-fn transaction_reactions_are_unchanged() {
+fn submit_status_encoding_is_unchanged() {
     let statuses = [
         ("Taken", vec![0]),
         ("Final { height: Height(300)", [&[1, 0xac, 2, 1, 2, 1][..], &[6; 32]].concat()),

@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_that_is_nowhere_or_in_two_places_is_noticed() {
+    fn unaccounted_or_double_counted_frame_is_caught() {
         let (delivered, lost, overflowed, cut, dead) = (1, 2, 3, 4, 5);
         let traffic = Traffic {
             sent: 18,

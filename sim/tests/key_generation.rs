@@ -59,7 +59,7 @@ fn a_key_is_made_although_dealers_and_attesters_are_missing() {
 }
 
 #[test]
-fn no_way_of_dealing_badly_keeps_a_key_from_being_made() {
+fn key_generation_survives_every_bad_dealer_strategy() {
     let strategies = [
         "bad-shares",
         "wrong-degree",

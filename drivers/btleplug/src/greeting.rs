@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_fits_the_least_frame_and_is_understood() {
+    fn packets_round_trip_and_fit_the_minimum_frame() {
         let packets = [
             Packet::Hello { nonce: Nonce(0x0102_0304), most_bytes: 510 },
             Packet::Welcome { nonce: Nonce(7), channel: Some(Channel(127)), most_bytes: 20 },
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_beacon_is_read_back_and_others_are_ignored() {
+    fn beacon_round_trips_and_invalid_ones_are_ignored() {
         let beacon = Beacon { card: Card { network: *b"netw", node: *b"node" }, tables: 3 };
         assert_eq!(beacon.encode().len(), 10, "with flags and a long UUID 31 of 31 bytes");
         assert_eq!(Beacon::decode(&beacon.encode()), Some(beacon));
@@ -208,7 +208,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_is_understood_is_said_the_same_way(
+        fn decoded_packets_reencode_to_the_same_bytes(
             bytes in proptest::collection::vec(any::<u8>(), 0..40),
         ) {
             let bytes = Bytes::from(bytes);

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn an_adapter_looks_around_in_turns_and_not_while_it_connects() {
+    fn scanning_follows_duty_cycle_and_pauses_while_connecting() {
         let cycle = Cycle::of_seconds(5, 10);
         let mut duty = Duty::new(at(0));
         let mut turn = |seconds, connecting| duty.turn(at(seconds), cycle, connecting);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phone_spends_less_than_a_laptop() {
+    fn mobile_profile_scans_less_than_desktop() {
         let (phone, laptop) = (Profile::Mobile.policy(), Profile::Desktop.policy());
         let share = |cycle: Cycle| cycle.on.as_secs() * 100 / (cycle.on + cycle.off).as_secs();
         assert_eq!((share(laptop.seeking), share(laptop.settled)), (90, 33));

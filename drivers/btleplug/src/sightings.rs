@@ -135,7 +135,7 @@ mod tests {
     const BEACON: Beacon = Beacon { card: Card { network: [1; 4], node: [2; 4] }, tables: 0 };
 
     #[test]
-    fn a_device_is_tried_the_strongest_way_first_and_after_failures_less_and_less() {
+    fn strongest_adapter_is_tried_first_and_failures_back_off() {
         let mut sightings = Sightings::default();
         sightings.note(at(0), port("hci0", 1), BEACON, Some(-80));
         sightings.note(at(0), port("hci1", 1), BEACON, Some(-50));
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_node_is_told_now_and_then_and_not_of_what_just_failed() {
+    fn discovery_reports_are_throttled_and_delayed_after_failure() {
         let mut sightings = Sightings::default();
         sightings.note(at(0), port("hci0", 1), BEACON, None);
         let told: Vec<u64> =
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_of_devices_is_forgotten_from_its_oldest() {
+    fn oldest_sightings_are_evicted_at_the_limit() {
         let mut sightings = Sightings::default();
         (0..1000).for_each(|it| sightings.note(at(it as u64), port("hci0", it), BEACON, None));
         assert_eq!(sightings.seen.len(), MOST);

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistakes_are_told_from_ordinary_paths() {
+    fn path_mistakes_are_classified() {
         let cases: [(_, &[&str]); 6] = [
             (None, &["", "/mnt/backups", "/mnt/a:/b", "/home/$a/b@c:d"]),
             (Some(Mistake::Escaped), &["D:\u{8}ackups", "/a\tb", "\\nas\u{8}ackups"]),

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn ticket_keeps_the_gateways_and_doors_that_it_was_given() {
+    fn ticket_preserves_gateways_and_page_endpoints() {
         let server = json!({ "network": "ab".repeat(32), "name": "kitchen", "work_bits": 8 });
         let ticket = |gateways: &[&str], nodes: &[&str]| {
             run(json!({

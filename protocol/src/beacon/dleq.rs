@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_holds_for_its_own_statement_only() {
+    fn proof_verifies_only_for_its_own_statement() {
         let secret = Scalar::from(5u8);
         let (public, base, image) = (element(5), element(9), element(45));
         let statement = Statement { purpose: PURPOSE, public: &public, base: &base, image: &image };
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_false_statement_cannot_be_proved_by_going_through_the_motions() {
+    fn proof_of_a_false_statement_is_rejected() {
         let (public, base, image) = (element(5), element(9), element(46));
         let statement = Statement { purpose: PURPOSE, public: &public, base: &base, image: &image };
         assert!(!Dleq::prove(statement, &Scalar::from(5u8)).proves(statement));

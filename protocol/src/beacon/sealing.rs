@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_receiver_opens_a_seal_and_only_as_the_letter_it_is() {
+    fn seal_opens_only_with_matching_keys_and_context() {
         let (dealer, receiver) = (SealingSecret::one_time(&[7; 32]), secret(1));
         let share = -Scalar::from(12_345u32);
         let sealed = dealer.seal(receiver.public(), &context(), &share);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_possession_does_not_serve_another_peer_or_key() {
+    fn possession_proof_is_bound_to_peer_and_key() {
         let (peer, other) = (PeerId([1; 32]), PeerId([2; 32]));
         let possession = secret(1).possession(peer);
         assert_eq!(possession.verify(secret(1).public(), peer), Ok(()));

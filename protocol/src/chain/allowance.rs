@@ -301,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trimming_keeps_the_accounts_that_lack_the_most() {
+    fn trimming_keeps_the_most_depleted_accounts() {
         let (chips, since) = (Chips(100), BlockTime(5));
         let full = earned(chips, SAVED_MS);
         let mut allowances = Allowances::default();

@@ -451,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn several_neighbours_are_asked_at_once_and_a_liar_is_replaced() {
+    fn download_is_parallel_and_replaces_a_bad_source() {
         let state = wide_state(500);
         let mut download = Download::new(TIMEOUT);
         for link in 1..=3 {
@@ -466,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_answer_or_is_gone_is_replaced() {
+    fn unresponsive_or_disconnected_source_is_replaced() {
         let state = wide_state(50);
         let mut download = Download::new(TIMEOUT);
         let input = Input::Offered { link: LinkId(1), offer: offer(&state) };
@@ -587,7 +587,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_asked_changes_nothing() {
+    fn unsolicited_responses_are_ignored() {
         let state = wide_state(5);
         let mut download = Download::new(TIMEOUT);
         let link = LinkId(1);
@@ -604,7 +604,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_that_nobody_has_any_more_is_given_up_for_the_newest() {
+    fn unavailable_snapshot_is_abandoned_for_the_newest() {
         let (old, new) = (wide_state(5), wide_state(6));
         let mut download = Download::new(TIMEOUT);
         download.handle(Time::ZERO, Input::Offered { link: LinkId(1), offer: offer(&old) });

@@ -42,7 +42,7 @@ fn heard(chat: &Chat, room: Room) -> Vec<&str> {
 }
 
 #[test]
-fn a_line_is_taken_once_from_its_author_and_on_its_network_alone() {
+fn forged_duplicate_and_foreign_network_messages_are_rejected() {
     let (mut one, mut other) = (chat(), chat());
     let line = say(&mut one, Time::ZERO, "seven!").unwrap();
     assert_eq!(judge(&mut other, &line, 8), Verdict::Forged);
@@ -56,7 +56,7 @@ fn a_line_is_taken_once_from_its_author_and_on_its_network_alone() {
 }
 
 #[test]
-fn nobody_says_more_than_their_share_and_time_brings_more() {
+fn chat_is_rate_limited_per_author() {
     let (mut one, mut other) = (chat(), chat());
     let (keypair, from) = speaker(2);
     for number in 0..8 {
@@ -94,7 +94,7 @@ fn history_is_bounded_in_lines_and_in_rooms() {
 }
 
 #[test]
-fn lines_in_quick_succession_may_overtake_each_other_although_a_block_lies_between() {
+fn reordered_messages_are_accepted_across_a_block() {
     let (mut one, mut other) = (chat(), chat());
     let first = say(&mut one, Time::ZERO, "first").unwrap();
     one.catch_up(Time::ZERO + PAUSE, BlockTime(9_000));

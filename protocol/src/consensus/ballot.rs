@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_nullified_over_a_finalize() {
+    fn nullify_cannot_cover_a_finalized_view() {
         let ballot = ballot(&[Statement::Finalize { view: View(5), block: X }]);
         assert!(!ballot.may_nullify(View(6), View(4)));
         assert!(ballot.may_nullify(View(6), View(5)));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn one_notarize_a_view_and_none_after_a_nullify() {
+    fn notarize_once_per_view_and_never_after_nullify() {
         let time = BlockTime(0);
         let voted = ballot(&[Statement::Notarize { view: View(3), block: X, time }]);
         assert!(!voted.may_notarize(View(3)));

@@ -70,7 +70,7 @@ mod tests {
     const HOUR_MS: u64 = 3_600_000;
 
     #[test]
-    fn a_clock_that_is_behind_agreed_time_counts_on_from_it_until_it_has_caught_up() {
+    fn lagging_clock_runs_from_agreed_time_until_caught_up() {
         let after = |seconds| Time::ZERO + Duration::from_secs(seconds);
         let mut clock = Clock::default();
         clock.keep_up(after(0), BlockTime(HOUR_MS));

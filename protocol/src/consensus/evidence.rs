@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_no_honest_validator_does_is_a_contradiction() {
+    fn only_conflicting_statements_contradict() {
         let (view, block) = (View(3), Hash([1; 32]));
         let restated = Statement::Notarize { view, block, time: BlockTime(1) };
         for (first, second, expected) in [

@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failed_views_double_the_time_out_and_successful_ones_undo_it() {
+    fn timeout_doubles_on_failure_and_recovers_on_success() {
         let config = Config::default();
         let mut pacemaker = Pacemaker::new(config, Time::ZERO);
         let first = pacemaker.timeout();
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn hundreds_repeat_themselves_as_often_in_all_as_a_few() {
+    fn rebroadcast_interval_grows_with_validator_count() {
         let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
         let at = |millis| Time::ZERO + Duration::from_millis(millis);
         assert!(pacemaker.may_rebroadcast(at(0), 300), "it may have been restarted");
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_view_is_given_up_only_after_its_idle_interval() {
+    fn idle_view_times_out_after_its_idle_interval() {
         let config = Config::default();
         let mut pacemaker = Pacemaker::new(config, Time::ZERO);
         let timeout = pacemaker.timeout();

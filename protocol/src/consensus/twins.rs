@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn twins_harm_nobody_whichever_signatures_they_use() {
+    fn twins_preserve_agreement_with_either_signature_scheme() {
         let rounds = [[0b011, 0b110], [0b101, 0b010], [0b111, 0b111]];
         for signatures in [Signatures::remembered(), Signatures::StandIn([1; 32])] {
             assert!(twins(4, &rounds, 1, signatures) >= 3);

@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_favour_the_player_needs_allow_player_edge() {
+    fn player_edge_rules_require_allow_player_edge() {
         let edge = |bet| Some(RulesError::PlayerEdge { bet });
         assert_eq!(refused(|r| r.bar = Bar::None), edge(Bet::DontPass));
         assert_eq!(refused(|r| (r.bar, r.allow_player_edge) = (Bar::None, true)), None);

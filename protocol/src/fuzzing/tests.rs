@@ -11,7 +11,7 @@ fn every_wire_value_of_the_corpus_has_one_encoding() {
 }
 
 #[test]
-fn sessions_of_the_corpus_deliver_what_was_sealed() {
+fn session_corpus_delivers_messages_intact() {
     replay("session");
 }
 
@@ -21,7 +21,7 @@ fn fragments_of_the_corpus_arrive_whole_once_and_in_order() {
 }
 
 #[test]
-fn meshes_of_the_corpus_stand_and_find_one_another_again() {
+fn mesh_corpus_survives_and_reconnects() {
     replay("mesh");
 }
 
@@ -31,7 +31,7 @@ fn schedules_of_the_corpus_lead_to_one_chain() {
 }
 
 #[test]
-fn transactions_of_the_corpus_make_no_chip() {
+fn transactions_corpus_conserves_chips() {
     replay("transactions");
 }
 
@@ -46,22 +46,22 @@ fn key_generations_of_the_corpus_end_in_one_key() {
 }
 
 #[test]
-fn members_of_the_corpus_have_one_key() {
+fn keyring_corpus_converges_on_one_key() {
     replay("keyring");
 }
 
 #[test]
-fn letters_of_the_corpus_come_once_as_they_were_written() {
+fn direct_message_corpus_delivers_once_and_intact() {
     replay("post");
 }
 
 #[test]
-fn light_nodes_of_the_corpus_believe_nothing_untrue() {
+fn light_corpus_accepts_no_forged_response() {
     replay("light");
 }
 
 #[test]
-fn receipts_of_the_corpus_prove_nothing_else() {
+fn receipts_corpus_proves_no_false_claim() {
     replay("receipts");
 }
 

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_set_holds_what_was_put_in_and_nothing_else() {
+    fn set_contains_exactly_the_inserted_flaws() {
         for flaw in Flaw::ALL {
             let set = Flaws::from(flaw);
             assert!(Flaw::ALL.iter().all(|other| set.has(*other) == (*other == flaw)));

@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_coin_is_made_once_for_all_who_share_and_each_time_by_who_does_not() {
+    fn coin_is_computed_once_only_when_shared() {
         for (shared, expected) in [(Shared::new(), 2), (Shared::default(), 4)] {
             let made = Cell::new(0);
             for name in [1, 2, 1, 2] {

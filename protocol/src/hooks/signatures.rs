@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_rare_is_signed_for_real_even_by_a_stand_in() {
+    fn stand_in_uses_real_signatures_for_rare_domains() {
         let signatures = Signatures::StandIn([3; 32]);
         let keypair = signatures.equip(&Keypair::from_seed([1; 32]));
         for domain in [Domain::Session, Domain::Card, Domain::KeyGeneration] {

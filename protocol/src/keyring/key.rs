@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sealed_opens_for_members_at_its_place_and_nowhere_else() {
+    fn envelope_opens_only_with_matching_key_network_and_context() {
         let (member, stranger) = (sealer(1), sealer(2));
         let sealed = member.seal(b"here", b"message");
         assert_eq!(member.open(b"here", &sealed).unwrap(), b"message");
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn another_nonce_than_the_messages_own_is_refused() {
+    fn envelope_with_a_non_derived_nonce_is_refused() {
         let honest = sealer(1);
         let nonce = [7; 12];
         let payload = Payload { msg: b"message".as_slice(), aad: b"here" };

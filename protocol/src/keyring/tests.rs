@@ -107,7 +107,7 @@ fn unsigned_or_incomplete_rotation_is_a_fault() {
 }
 
 #[test]
-fn one_validator_that_makes_key_after_key_fills_nobodys_memory() {
+fn pending_rotations_are_bounded_per_validator() {
     let mut other = ring(1);
     for seed in 0..20 {
         let rotation = propose(&mut ring(0), seed, 4);
@@ -140,7 +140,7 @@ fn invalid_public_key_gets_no_copy() {
 }
 
 #[test]
-fn only_so_many_keys_are_remembered() {
+fn stored_keys_are_bounded() {
     let mut ring = ring(0);
     ring.present.needed = 1;
     for seed in 0..20 {

@@ -94,7 +94,7 @@ fn proofs_verify_from_the_genesis() {
 }
 
 #[test]
-fn a_proof_that_is_bent_in_any_way_is_found_out() {
+fn tampered_proof_is_rejected() {
     let mut net = Net::new(4, "light");
     net.roll();
     let query = account(1);
@@ -150,7 +150,7 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
 }
 
 #[test]
-fn headers_hold_only_with_a_quorum_of_the_genesis_validators() {
+fn headers_require_a_quorum_of_genesis_validators() {
     let mut net = Net::new(4, "light");
     for _ in 0..3 {
         net.advance();
@@ -293,7 +293,7 @@ fn idle_light_node_polls_with_backoff() {
 }
 
 #[test]
-fn a_liar_loses_its_link_and_another_neighbour_proves_the_truth() {
+fn forged_response_closes_link_and_query_is_retried() {
     let mut fixture = LightFixture::new(&[enriching, honestly]);
     let truth = fixture.net.ledger.state().account(&keypair(2).peer()).unwrap();
     let header = Box::new(*fixture.light.light.follower().tip().unwrap());

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_is_any_text_and_everything_else_itself() {
+    fn star_matches_any_text_and_the_rest_is_literal() {
         for (pattern, text, expected) in [
             ("", "", true),
             ("*", "", true),
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn patterns_are_texts_of_two_kinds() {
+    fn only_peer_and_address_patterns_parse() {
         for text in ["peer:1f*", "peer:*", "address:10.*", "address:[::1]"] {
             assert_eq!(pattern(text).to_string(), text);
         }

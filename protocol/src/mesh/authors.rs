@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_renews_nobodys_budget_and_opens_no_way_to_replay() {
+    fn author_flood_resets_neither_budget_nor_replay_protection() {
         let mut authors = Authors::new(Rate { burst: 8, per_second: 1 });
         authors.came(Time::ZERO, peer(0), LinkId(7), 5, 8);
         for number in 1..5000 {

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn many_have_a_budget_each_and_a_crowd_renews_nobodys() {
+    fn key_flood_does_not_reset_a_spent_budget() {
         let mut buckets = Buckets::new(Rate { burst: 5, per_second: 1 }, 8);
         assert!(buckets.take(Time::ZERO, &0, 5));
         for key in 1..1000 {

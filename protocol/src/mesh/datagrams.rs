@@ -420,7 +420,7 @@ mod tests {
         }
 
         #[test]
-        fn whatever_arrives_what_is_held_is_bounded(
+        fn buffers_are_bounded_for_arbitrary_datagrams(
             datagrams in proptest::collection::vec(
                 (0u8..3, 0u16..300, any::<[u16; 2]>(), 0usize..500), 0..300),
         ) {

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ban_goes_on_after_a_restart_and_ends_when_it_would_have() {
+    fn ban_survives_a_restart_with_its_original_expiry() {
         let mut before = Reputation::new(Access::default());
         let now = Time::ZERO + minutes(1000);
         blame(&mut before, now);
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn no_file_bans_for_longer_or_more_than_the_node_would() {
+    fn stored_bans_are_clamped_on_load() {
         let kept =
             StoredRecord { points: u32::MAX, bans: u32::MAX, remaining_ms: u64::MAX, over_ms: 0 };
         let peers = List::new(alloc::vec![(PEER, kept)]).unwrap();

@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn broadcasts_that_the_other_side_has_or_that_are_past_do_not_leave() {
+    fn withdrawn_and_obsolete_broadcasts_are_not_sent() {
         let mut lanes = Lanes::new(10_000);
         let broadcast = |number: u8, series| Waiting {
             packet: Bytes::from(vec![number]),

@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_does_not_hear_the_author_needs_a_relay() {
+    fn relay_targets_are_links_not_adjacent_to_the_author() {
         let mut all = Neighbourhoods::new();
         for link in 0..4 {
             all.add(LinkId(link), of(if link < 3 { &[1, 2, 3] } else { &[3, 4] }));
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_remembered_of_so_many_authors_only() {
+    fn relay_target_cache_is_bounded() {
         let mut all = Neighbourhoods::new();
         all.add(LinkId(0), of(&[255]));
         for number in 0..2 * AUTHORS as u64 {
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_narrow_link_is_told_of_the_lowest_keys() {
+    fn announcement_is_truncated_to_the_lowest_keys() {
         let mut announcement = Announcement::of((0..10).rev().map(peer), None);
         let named = |packet: Bytes| match Packet::decode(&packet) {
             Ok(Packet::Neighbours(named)) => named.into_vec(),

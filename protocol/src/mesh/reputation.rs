@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_what_stays_from_link_to_link() {
+    fn host_name_drops_only_the_port() {
         assert_eq!(host("10.0.0.1:80").name(), b"10.0.0.1");
         assert_eq!(host("[::1]:80").name(), b"[::1]");
         assert_eq!(host("nowhere").name(), b"nowhere");
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_changes_identities_is_banned_by_address_unless_others_share_it() {
+    fn identity_churn_bans_the_address_unless_it_is_shared() {
         let mut reputation = Reputation::new(Access::default());
         let mut blame = |number: u8, address: &str, is_shared| {
             let peer = Some(PeerId([number; 32]));
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn what_spoils_frames_on_the_way_bans_no_identity() {
+    fn decryption_faults_do_not_ban_the_identity() {
         let mut reputation = Reputation::new(Access::default());
         for _ in 0..49 {
             let response =
@@ -356,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_are_remembered_than_there_is_room_for_and_bans_go_last() {
+    fn records_are_bounded_and_bans_are_evicted_last() {
         let mut reputation = Reputation::new(Access::default());
         for _ in 0..2 {
             reputation.blame(at(0), Some(PEER), &host("a:1"), true, Fault::Malformed);
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_allowed_is_never_banned() {
+    fn allowlisted_peer_is_never_banned() {
         let allow = vec!["peer:01*".parse().unwrap(), "address:a".parse().unwrap()];
         let mut reputation = Reputation::new(Access { allow, deny: Vec::new() });
         for _ in 0..50 {

@@ -113,7 +113,7 @@ fn ring_delivers_each_broadcast_once() {
 }
 
 #[test]
-fn when_a_link_goes_its_ends_need_relays_again() {
+fn relaying_resumes_after_a_direct_link_closes() {
     let mut cluster = MeshCluster::full(3);
     let link = cluster.meshes[0].peers().find(|known| known.address.peer == peer(1)).unwrap().link;
     let far = cluster.opposite[&(0, link)];
@@ -463,7 +463,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_arrives_a_mesh_stands_and_its_other_links_too(
+    fn arbitrary_frames_do_not_affect_other_links(
         progress in 0usize..8,
         kind in prop_oneof![Just(LinkKind::Stream), Just(LinkKind::Datagram)],
         tag in 0u8..6,

@@ -33,7 +33,7 @@ fn receipt_proves_roll_bets_and_payouts() {
 }
 
 #[test]
-fn any_header_of_the_network_is_enough_to_trust() {
+fn any_header_of_the_epoch_is_a_trust_anchor() {
     let (mut net, receipt) = one();
     let trusted = receipt.header;
     net.advance();
@@ -111,7 +111,7 @@ fn written_now() -> [(&'static str, Vec<u8>); 3] {
 }
 
 #[test]
-fn kept_receipts_are_written_as_before_and_hold() {
+fn golden_receipts_are_stable_and_verify() {
     for (name, now) in written_now() {
         assert!(kept(name) == now, "{name} is written differently: another version of the format");
     }
@@ -210,7 +210,7 @@ fn the_receipt_of_a_redrawn_roll_names_the_dealer() {
 /// It reads a table and its rules by position, so it must follow every change of them; here that
 /// cannot be overlooked even where there is no Python.
 #[test]
-fn the_verifier_in_python_was_tried_with_these_very_receipts() {
+fn python_verifier_pins_the_current_golden_receipts() {
     let names =
         written_now().map(|(name, _)| name).into_iter().chain(LATER).chain(HOSTED).chain(REDRAWN);
     let kept: Vec<Hash> = names.map(|name| Hash::of("bitcraps test kept", &kept(name))).collect();
@@ -417,7 +417,7 @@ fn indirectly_finalized_roll_has_a_receipt() {
 }
 
 #[test]
-fn a_trail_does_not_continue_into_the_next_epoch() {
+fn header_chain_does_not_cross_epochs() {
     let finalization = one().1.finalization;
     let mut net = Net::new(4, "test");
     net.is_signed = false;

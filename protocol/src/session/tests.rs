@@ -92,7 +92,7 @@ fn the_handshake_fits_the_smallest_frame() {
 }
 
 #[test]
-fn another_network_is_told_apart() {
+fn handshake_rejects_another_network() {
     assert_eq!(shake(&ALICE, &identity(2, Hash([8; 32]))), (Err(Fault::WrongNetwork), None));
     // The responder shows itself first: for it to see a stranger, the stranger must not look.
     let elsewhere = identity(3, Hash([8; 32])).initiator;
@@ -102,7 +102,7 @@ fn another_network_is_told_apart() {
 }
 
 #[test]
-fn nobody_speaks_for_another_identity() {
+fn handshake_rejects_impersonation() {
     let mut mallory = identity(3, NETWORK);
     let own = mallory.responder.clone();
     // Alice's own words, but not over Mallory's static key.
@@ -197,7 +197,7 @@ fn a_stream_refuses_frames_out_of_turn() {
 }
 
 #[test]
-fn pieces_out_of_sequence_and_messages_without_end_are_refused() {
+fn out_of_sequence_pieces_and_endless_messages_are_refused() {
     let pieces = |flags: &[u8], piece: &[u8]| {
         let (mut left, mut right) = pair(MTU, LinkKind::Stream);
         let Phase::Open(records) = &mut left.phase else { panic!() };
@@ -273,7 +273,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn arbitrary_bytes_are_a_fault_or_nothing_at_every_stage(
+    fn arbitrary_bytes_are_rejected_or_ignored_at_every_stage(
         kind in prop_oneof![Just(LinkKind::Stream), Just(LinkKind::Datagram)],
         tag in 0u8..6,
         body in proptest::collection::vec(any::<u8>(), 0..600),

@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_is_incomplete_and_what_is_mistyped_is_not() {
+    fn truncation_is_distinguished_from_a_typo() {
         type Pair = (Vec<u8>, u64);
         let value: Pair = ((0..100).collect(), 7);
         let text = armor("card1", &encode(&value));

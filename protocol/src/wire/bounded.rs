@@ -97,7 +97,7 @@ mod tests {
     use crate::wire::{DecodeError, decode, encode};
 
     #[test]
-    fn what_is_too_long_does_not_decode() {
+    fn oversized_values_do_not_decode() {
         let bytes = encode(&vec![1u8, 2, 3]);
         assert_eq!(decode::<List<u8, 3>>(&bytes, 16).map(List::into_vec), Ok(vec![1, 2, 3]));
         assert_eq!(decode::<List<u8, 2>>(&bytes, 16), Err(DecodeError::Undecodable));
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_bomb_allocates_nothing_it_was_not_sent() {
+    fn huge_length_prefix_is_rejected_without_allocating() {
         let bomb = [0xff, 0xff, 0xff, 0xff, 0x0f];
         assert_eq!(decode::<List<u64, 512>>(&bomb, 16), Err(DecodeError::Undecodable));
     }

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn each_scheme_delays_what_it_is_after() {
+    fn each_scheme_delays_only_its_target_messages() {
         assert!(Scheme::KeepBehind.delays(&at(5, 0), &at(4, 0), 0, 4));
         assert!(!Scheme::KeepBehind.delays(&at(4, 0), &at(5, 0), 0, 4));
         assert!(Scheme::OneHolder.delays(&at(5, 0), &at(5, 2), 0, 4));

@@ -518,7 +518,7 @@ mod tests {
     use crate::run::{Watch, run};
 
     #[test]
-    fn no_strategy_of_one_harms_four_and_each_is_followed() {
+    fn each_strategy_runs_without_violations_among_four_nodes() {
         for strategy in bitcraps_protocol::testing::sampling::sample(playable(), 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
@@ -541,7 +541,7 @@ mod tests {
     }
 
     #[test]
-    fn all_forty_two_are_listed_in_order() {
+    fn all_strategies_are_listed_in_order() {
         let mut numbers: Vec<u8> = STRATEGIES.iter().map(|strategy| strategy.number).collect();
         assert!(numbers.is_sorted());
         numbers.dedup();

@@ -64,7 +64,7 @@ fn a_missing_guard_lets_a_forgery_through() {
 }
 
 #[test]
-fn a_light_node_believes_the_real_answer_and_no_forged_one() {
+fn light_node_accepts_real_and_rejects_forged_responses() {
     let mut world = World::new(Config::default(), None);
     world.run_until(Time::from_micros(500_000)).unwrap();
     let node = world.node(0).unwrap();
@@ -99,7 +99,7 @@ fn a_light_node_believes_the_real_answer_and_no_forged_one() {
 }
 
 #[test]
-fn drawn_runs_have_generic_adversaries_often_and_the_others_now_and_then() {
+fn drawn_runs_include_adversaries_at_expected_rates() {
     let drawn: Vec<Config> = (1..=200).map(Config::drawn).collect();
     let runs = |wanted: &dyn Fn(&Strategy) -> bool| {
         let follows = |it: &&Config| it.strategies.iter().filter_map(|it| named(it)).any(wanted);

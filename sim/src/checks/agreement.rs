@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_forgot_a_block_in_a_crash_may_not_finalize_another() {
+    fn conflicting_finalization_after_a_crash_is_caught() {
         let mut agreement = agreement();
         assert_eq!(check(agreement.finalized(0, Height(1), View(1), A)), None);
         agreement.restarted(0, Height(0));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_node_that_starts_may_say_its_newest_block_again() {
+    fn newest_block_may_be_repeated_only_on_restart() {
         let mut agreement = agreement();
         assert_eq!(check(agreement.finalized(0, Height(1), View(1), A)), None);
         agreement.restarted(0, Height(1));
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn heights_rise_and_none_is_skipped_but_by_who_fetches_a_state() {
+    fn heights_are_consecutive_except_after_state_sync() {
         let mut agreement = agreement();
         assert_eq!(check(agreement.finalized(0, Height(2), View(2), A)), None);
         assert_eq!(check(agreement.came_to_rest(1)), None);
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_stands_on_the_one_before_and_in_a_later_view() {
+    fn block_must_extend_its_parent_in_a_later_view() {
         let header = |view: u64, parent: Parent| Header {
             network: Hash([9; 32]),
             epoch: Epoch(0),

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_is_shown_the_same_dice() {
+    fn differing_dice_for_one_roll_are_caught() {
         let mut dice = dice_table();
         let [three, four] = [3, 4].map(|face| Dice::new(face, 1).unwrap());
         assert_eq!(dice.shown(TableId(1), Round(1), three), Ok(Some(View(0))));
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn dice_are_what_the_coin_of_their_view_makes_and_nothing_else() {
+    fn dice_must_match_the_coin_of_their_view() {
         let keypairs: Vec<_> = (1..=4).map(|seed| Keypair::from_seed([seed; 32])).collect();
         let sealing = |pair: &Keypair| (pair.peer(), SealingSecret::of(pair).public());
         let members: Vec<_> = keypairs.iter().map(sealing).collect();

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn who_hears_a_contradiction_must_have_evidence() {
+    fn observed_equivocation_requires_evidence() {
         let mut scene = Scene::new();
         assert_eq!(scene.hear(3, 1), Ok(()));
         assert_eq!(scene.hear(3, 1), Ok(()), "the same again");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_old_too_new_forged_or_forgotten_obliges_nobody() {
+    fn out_of_window_forged_or_forgotten_votes_need_no_evidence() {
         let mut scene = Scene::new();
         for view in [1, 67] {
             assert_eq!((scene.hear(view, 1), scene.hear(view, 2)), (Ok(()), Ok(())), "{view}");

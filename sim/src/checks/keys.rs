@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_heard_who_complains_about_an_honest_dealer() {
+    fn accepted_complaint_about_an_honest_dealer_is_caught() {
         for by in [0, 3] {
             let verdict = keys().record(&complaint(by, 1, &deal(1)));
             assert_eq!(check(verdict), Some(Check::Accountability), "{by}");

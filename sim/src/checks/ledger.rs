@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chip_too_many_or_too_few_is_noticed() {
+    fn supply_off_by_one_chip_is_caught() {
         assert_eq!(check(ledger().money(Height(1), 100)), None);
         assert_eq!(check(ledger().money(Height(1), 99)), Some(Check::Conservation));
         assert_eq!(check(ledger().money(Height(1), 101)), Some(Check::Conservation));

@@ -474,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_sound_is_neither_accused_nor_blamed() {
+    fn accusing_or_blaming_an_honest_node_is_caught() {
         let checks = &mut world().checks;
         checks.accused(Time::ZERO, 2, ValidatorIndex(0), "lied");
         checks.blamed(Time::ZERO, 2, 0, Fault::Malformed);

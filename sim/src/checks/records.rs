@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_of_a_quorum_of_good_votes() {
+    fn certificate_needs_a_quorum_of_valid_votes() {
         let mut world = world();
         let votes = |votes: &[(u16, usize)]| -> Vec<Vote> {
             votes.iter().map(|(voter, signer)| vote(&world, *voter, *signer, 7)).collect()
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sound_vote_is_durable_before_it_is_anywhere_and_contradicts_none() {
+    fn honest_votes_must_be_durable_and_consistent() {
         let mut world = world();
         let [first, second] = [7, 8].map(|block| vote(&world, 1, 1, block));
         let [by_hostile, other] = [7, 8].map(|block| vote(&world, 0, 0, block));

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_leaves_with_the_finalize_vote_for_its_block_or_after_finality() {
+    fn share_is_released_only_with_finalize_vote_or_finality() {
         let mut shares = shares(3);
         assert!(shares.given(0, View(5), None).is_err());
         shares.promised(0, &finalize(0));
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_threshold_that_one_sound_share_reaches_is_too_low() {
+    fn threshold_reached_by_one_honest_share_is_caught() {
         let mut low = shares(2);
         low.promised(0, &finalize(0));
         assert!(low.given(0, View(5), Some(BLOCK)).is_err());
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_coin_may_be_known_whose_block_is_final_by_a_descendant() {
+    fn coin_may_be_known_after_indirect_finalization() {
         let mut shares = shares(2);
         shares.promised(0, &finalize(0));
         assert!(shares.given(0, View(5), Some(BLOCK)).is_err(), "one stands behind it");

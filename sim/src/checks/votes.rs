@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_that_was_never_durable_should_not_be_anywhere() {
+    fn vote_sent_before_it_is_durable_is_caught() {
         let mut votes = Votes::default();
         let (voter, signature) = (ValidatorIndex(0), Signature([0; 64]));
         let vote = Vote { voter, statement: nullify(1, 0), signature };

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn draws_stay_below_the_most_and_half_of_them_below_the_median() {
+    fn draws_respect_the_maximum_and_the_median() {
         for latency in [
             Latency::Constant { micros: 7 },
             Latency::Uniform { least: 10, most: 30 },

@@ -223,7 +223,7 @@ mod tests {
     use crate::config::{Profile, root};
 
     #[test]
-    fn every_fault_that_is_asked_for_is_planned() {
+    fn every_requested_fault_is_planned() {
         let mut config = Config::of(Profile::Worst);
         (config.nodes, config.faults.liars, config.faults.wipes) = (10, 1, 1);
         config.faults.rotten = 1;

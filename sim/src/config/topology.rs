@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ring_without_shortcuts_is_as_wide_as_it_is_long() {
+    fn ring_diameter_is_half_its_length() {
         let members = (0..10).collect();
         assert_eq!(diameter(&ring(10, 1), &members), 5);
         assert_eq!(diameter(&full(&(0..10).collect::<Vec<_>>()), &members), 1);

@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn fewer_than_two_percent_of_the_runs_may_lack_a_roll() {
+    fn under_two_percent_of_runs_may_have_no_roll() {
         let mut reports = reports((1..).filter(|it| aim_of(*it).is_none()).take(200));
         reports[..3].iter_mut().for_each(|report| report.tally.rolls[5] = 0);
         assert_eq!(missed_by(&reports), [""; 0]);

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn the_summary_names_what_is_missing() {
+    fn summary_lists_untriggered_variants() {
         let variants = counted_variants();
         let triggered = variants.iter().filter(|name| **name != "Fault::BadShare");
         let counters = triggered.map(|name| ((*name).to_owned(), 1)).collect();

@@ -196,7 +196,7 @@ mod tests {
     use crate::run::{Watch, run};
 
     #[test]
-    fn a_large_swarm_that_never_came_near_something_is_vacuous() {
+    fn large_swarm_missing_a_coverage_goal_is_vacuous() {
         let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
         let mut report = run(&config, None, Watch::default()).report;
         report.counters = states().map(|name| (name.to_owned(), 1)).collect();

@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_of_one_kind_are_one() {
+    fn normalization_masks_numbers_and_ids() {
         assert_eq!(normal("node 12 is at 3 of 45"), normal("node 7 is at 333 of 5"));
         for id in ["12ab34c5", "abcdefab", "00000000"] {
             assert_eq!(

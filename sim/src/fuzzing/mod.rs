@@ -105,17 +105,17 @@ mod tests {
     }
 
     #[test]
-    fn nodes_of_the_corpus_keep_what_the_boundary_promises() {
+    fn node_corpus_upholds_the_driver_contract() {
         replay("node");
     }
 
     #[test]
-    fn journals_of_the_corpus_are_gone_on_from_or_refused() {
+    fn recovery_corpus_is_resumed_or_refused() {
         replay("recovery");
     }
 
     #[test]
-    fn worlds_of_the_corpus_violate_nothing() {
+    fn world_corpus_has_no_violations() {
         replay("world");
     }
 }

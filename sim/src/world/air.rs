@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn all_who_hear_one_another_share_the_channels() {
+    fn radios_in_range_share_the_channels() {
         let links: Links = (0..6).flat_map(|one| (0..one).map(move |other| (other, one))).collect();
         let pairs = [(0, 1), (2, 3), (4, 5)];
         assert_eq!(said(&mut Air::new(6, &links, 1), &pairs), [1_100, 1_200, 1_300]);

@@ -58,7 +58,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_timer_fires_at_the_first_moment_that_is_not_too_early(
+        fn timer_fires_at_the_earliest_time_past_its_deadline(
             offset_micros in 0u64..1_000_000_000,
             drift_ppm in prop_oneof![Just(0), -200_000i64..200_000],
             deadline in 0u64..10_000_000_000,

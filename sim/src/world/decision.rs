@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_smaller_network_keeps_the_decisions_that_are_about_it() {
+    fn shrinking_keeps_only_decisions_about_remaining_nodes() {
         let (left, right) = (vec![0, 5], vec![1, 4]);
         let cut = TimedFault::Cut { id: 0, left, right, one_way: false, breaks: false };
         let mut cut = Decision::Timed { at: 1, fault: cut };
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_drawn_is_made_again_from_the_list() {
+    fn drawn_decisions_replay_from_their_list() {
         let crash = TimedFault::Crash { place: 1, kept_permille: 0, lied: 0 };
         let mut drawn = Decisions::drawn(&[(7, crash)]);
         let mut rng = Rng::new([1; 32]);

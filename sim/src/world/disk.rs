@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_keeps_what_is_durable_and_a_prefix_of_the_rest() {
+    fn crash_keeps_durable_records_and_an_unsynced_prefix() {
         let mut disk = disk(10, 4);
         assert_eq!(disk.crash(Crash { kept_permille: 500, lied: 0 }), (3, 0));
         assert_eq!((disk.records().len(), disk.durable()), (7, 7));
@@ -223,14 +223,14 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_lied_loses_what_was_durable() {
+    fn false_fsync_loses_durable_records_on_crash() {
         let mut disk = disk(10, 4);
         assert_eq!(disk.crash(Crash { kept_permille: 1_000, lied: 2 }), (6, 2));
         assert_eq!(disk.records().len(), 2);
     }
 
     #[test]
-    fn a_journal_with_a_damaged_record_is_refused_until_it_is_thrown_away() {
+    fn damaged_journal_is_refused_until_wiped() {
         let mut disk = disk(10, 8);
         let height = bitcraps_protocol::block::Height(1);
         disk.index.insert(RecordKey::Block(height), 4);
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_cannot_be_read_gives_nothing_back() {
+    fn unreadable_disk_fails_loads() {
         let mut disk = disk(3, 3);
         let key = RecordKey::Block(bitcraps_protocol::block::Height(1));
         disk.index.insert(key, 1);
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_takes_no_record_and_an_old_sync_is_no_news() {
+    fn full_disk_rejects_appends_and_stale_syncs_are_ignored() {
         let mut disk = disk(3, 2);
         disk.full = true;
         let record = Record { label: Label::Plain, bytes: Bytes::new() };

@@ -135,7 +135,7 @@ mod tests {
     use crate::config::root;
 
     #[test]
-    fn a_relay_is_the_only_path_and_light_nodes_have_a_sound_neighbour() {
+    fn relay_is_the_only_path_and_honest_nodes_are_connected() {
         for seed in 0..50 {
             let (players, light, relays) = (5, 3, 1);
             let config = Config { seed, players, light, relays, ..Config::default() };

@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_swallows_datagrams_and_holds_streams_up_one_way_only() {
+    fn one_way_cut_drops_datagrams_and_delays_streams() {
         for datagram in [false, true] {
             let (mut network, mut decisions) = network(|config| config.link.datagram = datagram);
             let (left, right) = (vec![0], vec![1]);

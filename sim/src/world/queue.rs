@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_pushed_into_the_past_comes_next() {
+    fn item_pushed_into_the_past_pops_next() {
         let mut calendar = Calendar::default();
         calendar.push(Time::from_micros(1_000), 'a');
         calendar.push(Time::from_micros(1_040), 'b');

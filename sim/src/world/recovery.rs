@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lasso_is_told_from_slow_progress() {
+    fn livelock_is_distinguished_from_slow_progress() {
         let turning: Vec<u64> = (0..400).map(|look| look % 3).collect();
         assert_eq!(lasso(&turning), "livelock with period 150 ms");
         let growing: Vec<u64> = (0..400).collect();

@@ -37,7 +37,7 @@ fn unreadable() -> Record {
 }
 
 #[test]
-fn one_event_leads_to_so_many_actions_and_no_more() {
+fn actions_per_event_are_bounded() {
     let mut world = world();
     let now = world.places[0].clock.local(world.now);
     // A node with as many links as it has room for closes every other one.
@@ -57,7 +57,7 @@ fn one_event_leads_to_so_many_actions_and_no_more() {
 }
 
 #[test]
-fn a_deadline_that_is_over_is_noticed() {
+fn expired_deadline_is_caught() {
     let mut world = world();
     world.rearm(0);
     assert_eq!(caught(&mut world), None);
@@ -67,7 +67,7 @@ fn a_deadline_that_is_over_is_noticed() {
 }
 
 #[test]
-fn a_journal_that_its_node_does_not_understand_is_noticed() {
+fn unreadable_journal_is_caught_on_restart() {
     let mut world = world();
     world.stop(0);
     world.start(0);
@@ -92,7 +92,7 @@ fn a_record_that_cannot_be_read_back_is_noticed_when_it_is_written() {
 }
 
 #[test]
-fn a_sound_node_that_gives_up_is_noticed() {
+fn halted_honest_node_is_caught() {
     let mut world = world();
     let hostile = *world.roles.byzantine.first().expect("somebody is hostile");
     for (node, expected) in [(hostile, None), (0, Some((Check::Halted, Some(0))))] {

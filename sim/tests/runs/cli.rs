@@ -13,7 +13,7 @@ use crate::shell::{Ran, Shell, wait_until};
 const SHORT: &str = "--until 200ms --blocks 1";
 
 #[test]
-fn a_swarm_with_a_budget_starts_at_once_whatever_its_range() {
+fn budgeted_swarm_starts_immediately_for_any_seed_range() {
     let shell = Shell::new();
     let seeds = format!("--seeds 1..{} --shard 1/1000000000000", u64::MAX);
     let mut swarm = shell.spawn(&format!("swarm --profile lan {SHORT} {seeds} --budget 200ms"));

@@ -55,7 +55,7 @@ fn moments(config: &Config) -> BTreeSet<u64> {
 }
 
 #[test]
-fn one_or_all_may_crash_while_the_validators_change() {
+fn validator_change_survives_one_or_all_nodes_crashing() {
     let config =
         Config { players: 3, changes: 1, snapshot_blocks: 0, faulty_ms: 1_200, ..config() };
     let watch = Watch::default();
@@ -87,7 +87,7 @@ fn one_or_all_may_crash_while_the_validators_change() {
 }
 
 #[test]
-fn a_crash_after_any_action_contradicts_nothing_and_loses_nothing() {
+fn crash_after_any_action_causes_no_violation() {
     let config = config();
     let moments = moments(&config);
     assert!(moments.len() > 100, "{} moments", moments.len());

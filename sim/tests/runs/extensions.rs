@@ -80,7 +80,7 @@ impl CustomStrategy for HalfDeaf {
 }
 
 #[test]
-fn a_check_judges_the_end_without_changing_the_run() {
+fn end_of_run_check_does_not_change_the_run() {
     let plain = run(&short(1), None, Watch::default()).report;
     let checked = simulate(&short(1), &counting()).report;
     let violation = checked.violation.unwrap();

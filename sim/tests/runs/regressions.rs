@@ -18,7 +18,7 @@ fn corpus() -> Vec<PathBuf> {
 }
 
 #[test]
-fn no_run_that_once_failed_fails_any_more() {
+fn regression_corpus_has_no_violations() {
     let replay = |path: PathBuf| {
         let failure = Failure::read(&path).expect("it is a failed run");
         assert!(!failure.config.is_flawed(), "{} is a canary", path.display());
@@ -34,7 +34,7 @@ fn no_run_that_once_failed_fails_any_more() {
 }
 
 #[test]
-fn replay_ends_well_on_each() {
+fn replay_command_succeeds_on_the_regression_corpus() {
     for path in sampling::sample(corpus().into_iter(), 8) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
         let output = command.arg("replay").arg(&path).output().expect("it runs");

@@ -88,7 +88,7 @@ fn a_swarm_that_passes_counts_its_incomplete_runs() {
 }
 
 #[test]
-fn scenarios_with_the_same_seeds_are_judged_separately() {
+fn scenarios_with_the_same_seeds_get_separate_verdicts() {
     let shell = Shell::new();
     shell.expect(0, &format!("swarm {IDLE} --seeds 1..2 --json calm"));
     shell.expect(10, &format!("swarm {IDLE} --seeds 1..2 --flaw quorum-2f --json flawed"));

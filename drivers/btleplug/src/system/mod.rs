@@ -389,7 +389,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn errors_of_the_bus_become_sentences_that_say_what_to_do() {
+    fn dbus_errors_map_to_advice() {
         let denied = advice("org.freedesktop.DBus.Error.AccessDenied: Rejected send message");
         assert!(denied.contains("group `bluetooth`"), "{denied}");
         let absent = advice("The name org.bluez was not provided by any .service files");
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_task_that_dies_ends_the_radio_and_one_that_ends_does_not() {
+    async fn only_a_panicked_task_fails_the_radio() {
         let mut tasks = JoinSet::new();
         tasks.spawn(async { panic!("scripted") });
         let reason = check(tasks.join_next().await.unwrap()).unwrap_err();
@@ -413,7 +413,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_a_bus_the_radio_is_lost_with_a_sentence() {
+    async fn missing_bus_or_adapter_fails_with_advice() {
         // Whatever this machine has: no adapter of this name.
         let mut system = System { adapters: vec!["no such adapter".to_owned()] };
         let (_commander, commands) = mpsc::channel(1);

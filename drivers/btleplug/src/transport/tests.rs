@@ -165,7 +165,7 @@ fn a_table_that_opens_is_advertised_at_once() {
 }
 
 #[test]
-fn only_friends_that_are_heard_well_are_told_of() {
+fn discovery_reports_only_strong_same_network_peers() {
     let mut rig = Rig::new();
     let near = port("hci0", "AA");
     assert_eq!(rig.see(&near, FRIEND, -91), [], "too weak");
@@ -176,7 +176,7 @@ fn only_friends_that_are_heard_well_are_told_of() {
 }
 
 #[test]
-fn a_dial_connects_greets_and_becomes_a_link_with_the_size_that_the_other_side_says() {
+fn dial_establishes_a_link_with_the_peers_mtu() {
     let mut rig = Rig::new();
     let there = port("hci0", "AA");
     let nonce = rig.greet(&there);
@@ -216,7 +216,7 @@ fn a_dial_connects_greets_and_becomes_a_link_with_the_size_that_the_other_side_s
 }
 
 #[test]
-fn a_dial_fails_where_nobody_was_heard_and_when_nobody_answers() {
+fn dial_fails_for_unknown_or_unresponsive_device() {
     let mut rig = Rig::new();
     let failed = Output::DialFailed { endpoint: place("AA") };
     rig.give(Input::Dial { endpoint: place("AA") });
@@ -240,7 +240,7 @@ fn a_dial_fails_where_nobody_was_heard_and_when_nobody_answers() {
 }
 
 #[test]
-fn of_a_pair_the_node_with_the_higher_key_leaves_the_other_time_to_be_first() {
+fn node_with_the_higher_key_delays_its_dial() {
     let mut rig = Rig::new();
     let there = port("hci0", "AA");
     rig.see(&there, Card { node: *b"aaaa", ..FRIEND }, -50);
@@ -250,7 +250,7 @@ fn of_a_pair_the_node_with_the_higher_key_leaves_the_other_time_to_be_first() {
 }
 
 #[test]
-fn a_node_that_is_linked_is_not_dialled_at_its_other_adapters_for_minutes() {
+fn linked_peer_is_not_redialled_on_other_adapters() {
     let mut rig = Rig::new();
     rig.switch_on("hci1");
     let other = port("hci1", "BB");
@@ -264,7 +264,7 @@ fn a_node_that_is_linked_is_not_dialled_at_its_other_adapters_for_minutes() {
 }
 
 #[test]
-fn a_crowd_of_dials_is_made_one_at_a_time_and_what_waits_too_long_fails() {
+fn dials_are_serialized_and_queued_ones_time_out() {
     let mut rig = Rig::new();
     for device in 0..10 {
         rig.see(&port("hci0", &format!("D{device}")), FRIEND, -50);
@@ -282,7 +282,7 @@ fn a_crowd_of_dials_is_made_one_at_a_time_and_what_waits_too_long_fails() {
 }
 
 #[test]
-fn who_comes_is_welcomed_with_what_its_connection_carries() {
+fn inbound_link_gets_its_connections_mtu() {
     let mut rig = Rig::new();
     for (index, (measured, mtu)) in [(20, 18), (182, 180), (514, 508), (0, 16)].iter().enumerate() {
         let there = port("hci0", &format!("D{index}"));
@@ -292,7 +292,7 @@ fn who_comes_is_welcomed_with_what_its_connection_carries() {
 }
 
 #[test]
-fn a_hello_that_is_repeated_gets_the_same_welcome_and_a_new_one_a_new_link() {
+fn repeated_hello_is_idempotent_and_new_nonce_relinks() {
     let mut rig = Rig::new();
     let there = port("hci0", "AA");
     let (first, channel, _) = rig.visit(&there, 5, 514).unwrap();
@@ -314,7 +314,7 @@ fn a_hello_that_is_repeated_gets_the_same_welcome_and_a_new_one_a_new_link() {
 }
 
 #[test]
-fn there_are_so_many_links_of_each_kind_and_no_more() {
+fn inbound_and_outbound_links_are_limited() {
     let mut rig = Rig::with(Policy { inbound: 2, outbound: 1, ..Profile::Desktop.policy() });
     assert!(rig.visit(&port("hci0", "A"), 1, 514).is_some());
     assert!(rig.visit(&port("hci0", "B"), 2, 514).is_some());
@@ -336,7 +336,7 @@ fn there_are_so_many_links_of_each_kind_and_no_more() {
 }
 
 #[test]
-fn of_two_greetings_that_cross_over_one_connection_one_counts_for_both_sides() {
+fn simultaneous_hellos_yield_one_link() {
     let mut rig = Rig::new();
     let there = port("hci0", "AA");
     let own = rig.greet(&there);
@@ -351,7 +351,7 @@ fn of_two_greetings_that_cross_over_one_connection_one_counts_for_both_sides() {
 }
 
 #[test]
-fn a_connection_stays_for_the_link_that_still_uses_it() {
+fn connection_in_use_is_not_disconnected() {
     let mut rig = Rig::new();
     let there = port("hci0", "AA");
     rig.visit(&there, 1, 514).unwrap();
@@ -367,7 +367,7 @@ fn a_connection_stays_for_the_link_that_still_uses_it() {
 }
 
 #[test]
-fn what_a_connection_or_an_adapter_carried_ends_with_it() {
+fn links_close_with_their_connection_or_adapter() {
     let mut rig = Rig::new();
     rig.switch_on("hci1");
     let there = port("hci0", "AA");
@@ -382,7 +382,7 @@ fn what_a_connection_or_an_adapter_carried_ends_with_it() {
 }
 
 #[test]
-fn where_nobody_hears_notifications_those_who_came_are_gone_and_those_dialled_are_not() {
+fn losing_all_subscribers_closes_only_inbound_links() {
     let mut rig = Rig::new();
     rig.switch_on("hci1");
     rig.link(&port("hci0", "AA"));

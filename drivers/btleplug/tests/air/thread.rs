@@ -125,7 +125,7 @@ impl Node {
 }
 
 #[test]
-fn a_radio_that_panics_or_fails_costs_its_links_and_comes_back() {
+fn failed_radio_drops_its_links_and_restarts() {
     let inbox = Inbox::new();
     let ends = vec![(2, End::Lives), (1, End::Fails), (1, End::Panics)];
     let policy = Policy { retry_after: Duration::from_millis(300), ..Profile::Desktop.policy() };

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_ranked_whatever_order_the_system_lists_them_in() {
+    fn address_ranking_is_independent_of_interface_order() {
         // Each machine's interfaces are in the expected order.
         for machine in [
             // Laptops with a VPN.

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_bytes_are_written_at_most_once_a_minute_and_read_back() {
+    fn state_file_writes_are_throttled_and_round_trip() {
         let directory = tempfile::tempdir().unwrap();
         let mut file = StateFile::of_headers(directory.path());
         let at = |seconds| Time::ZERO + Duration::from_secs(seconds);

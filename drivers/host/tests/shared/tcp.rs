@@ -185,7 +185,7 @@ fn lengths_that_no_frame_has_end_the_link() {
 }
 
 #[test]
-fn one_source_gets_so_many_connections_and_a_new_one_when_one_ends() {
+fn per_source_connection_limit_frees_slots_on_close() {
     let mut node = Node::listening(Limits { inbound_per_source: 2, ..limits() });
     let first = node.connect();
     let _second = node.connect();
@@ -246,7 +246,7 @@ fn a_peer_that_does_not_read_loses_its_link() {
 }
 
 #[test]
-fn what_the_node_dials_comes_up_or_fails() {
+fn dial_reports_link_up_or_failure() {
     let mut node = Node::listening(limits());
     let there = endpoint_of(&node.address().to_string());
     (node.dial)(there.clone());

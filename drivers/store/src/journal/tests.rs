@@ -934,7 +934,7 @@ fn journal_behind_a_link_is_replaced_on_its_own_disk() {
 }
 
 #[test]
-fn interrupted_move_never_leaves_a_journal_that_lacks_its_newest_records() {
+fn interrupted_move_never_leaves_a_truncated_journal() {
     let batches: Vec<_> = (0..9u8).map(|n| vec![plain(&[n; 90])]).collect();
     let (whole, _) = journal_with(&batches);
     let order = in_place::contents(whole.path()).unwrap();

@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_public_origin_is_accepted_whatever_the_proxy_makes_of_host_and_path() {
+    fn public_origin_is_accepted_despite_proxy_rewrites() {
         let accepts = |url, origin| {
             AllowedHosts::of(url).is_own_page(&headers(&[(ORIGIN, origin)]), "127.0.0.1:7713")
         };

@@ -295,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_links_are_told_from_other_paths() {
+    fn short_links_are_distinguished_from_other_paths() {
         for path in ["/k7hm-3xpd", "/k7hm%203xpd/", "/k7hm-3xpd."] {
             assert_eq!(short_code(path).as_deref(), Some("k7hm-3xpd"), "{path}");
         }

@@ -122,7 +122,7 @@ async fn a_player_sits_bets_rolls_and_stands_through_the_api() {
 }
 
 #[tokio::test]
-async fn what_the_chain_would_not_accept_is_refused_in_words() {
+async fn invalid_operations_are_refused_with_a_reason() {
     let node = Node::start().await;
     let table = node.open_table().await;
     let round = node.client.table(table).await.unwrap().round;
@@ -152,7 +152,7 @@ async fn what_the_chain_would_not_accept_is_refused_in_words() {
 }
 
 #[tokio::test]
-async fn bad_requests_get_typed_answers_and_the_node_lives() {
+async fn bad_requests_get_typed_errors_and_node_survives() {
     let node = Node::start().await;
     crate::requests::bad_ones_get_typed_answers(&node.socket()).await;
     node.is_well().await;
@@ -160,7 +160,7 @@ async fn bad_requests_get_typed_answers_and_the_node_lives() {
 }
 
 #[tokio::test]
-async fn over_tcp_only_the_token_s_holder_is_answered() {
+async fn tcp_api_requires_token_and_valid_host_and_origin() {
     let node = Node::start().await;
     let (address, token) = (node.tcp(), node.token());
     let token = format!("Authorization: Bearer {token}\r\n");

@@ -183,7 +183,7 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
 }
 
 #[test]
-fn a_backup_that_was_half_uploaded_is_in_no_list_and_a_prune_removes_what_is_left() {
+fn partial_upload_is_unlisted_and_pruned() {
     let Some(s3) = S3Fixture::start() else { return };
     s3.pay();
     s3.backup("create");
@@ -231,7 +231,7 @@ fn a_backup_that_was_half_uploaded_is_in_no_list_and_a_prune_removes_what_is_lef
 }
 
 #[test]
-fn a_store_that_is_not_there_or_refuses_the_key_is_told_in_words() {
+fn unreachable_store_and_bad_credentials_are_reported() {
     let Some(s3) = S3Fixture::start() else { return };
     let data_dir = s3.data_dir();
     let list = ["backup", "list", "--target", TARGET];

@@ -39,7 +39,7 @@ async fn line_of_three() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_ends_of_a_line_talk_and_the_one_between_never_holds_the_text() {
+async fn relay_never_sees_direct_message_text() {
     let cluster = line_of_three().await;
     let [one, between, other] = &cluster.members[..] else { panic!("three") };
     let (first, last) = (one.address().await, other.address().await);
@@ -79,7 +79,7 @@ async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_follows_a_room_reads_what_was_said_and_every_line_as_it_comes() {
+async fn chat_follow_prints_history_and_new_messages() {
     let cluster = line_of_three().await;
     let [one, _, other] = &cluster.members[..] else { panic!("three") };
     let (first, last) = (one.address().await, other.address().await);
@@ -108,7 +108,7 @@ async fn who_follows_a_room_reads_what_was_said_and_every_line_as_it_comes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_table_is_heard_along_the_line_and_whoever_is_gone_is_reported() {
+async fn table_chat_is_relayed_and_failed_delivery_is_reported() {
     let mut cluster = line_of_three().await;
     let table = cluster.members[0].open_table(10_000).await;
     cluster.spread().await;

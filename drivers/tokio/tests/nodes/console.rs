@@ -65,7 +65,7 @@ async fn console_responds_without_a_quorum_and_names_the_missing_validator() {
 }
 
 #[tokio::test]
-async fn bots_wait_for_a_person_and_everybody_has_a_name() {
+async fn bots_wait_for_a_human_and_players_are_named() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     let listen = free_place();

@@ -56,7 +56,7 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
 }
 
 #[test]
-fn a_rotten_journal_is_refused_checked_and_repaired() {
+fn corrupt_journal_is_refused_checked_and_repaired() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
     let node = start(&data_dir, None, None);
@@ -97,7 +97,7 @@ fn a_rotten_journal_is_refused_checked_and_repaired() {
 }
 
 #[test]
-fn a_sealed_identity_needs_its_passphrase_and_a_phrase_brings_it_back() {
+fn sealed_identity_needs_passphrase_and_restores_from_phrase() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
     let with = |data_dir: &Path, passphrase: &str, arguments: &[&str]| {
@@ -180,7 +180,7 @@ fn a_backup_made_under_load_restores_and_a_changed_one_is_refused() {
 }
 
 #[test]
-fn a_snapshot_is_made_on_demand_and_what_the_api_refuses_is_written_down() {
+fn snapshot_is_made_on_demand_and_refusals_are_audited() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
     let node = start(&data_dir, None, None);

@@ -206,7 +206,7 @@ const CASES: [Case; 15] = [
 ];
 
 #[test]
-fn the_doctor_names_the_cause_in_each_broken_set_up_and_nothing_in_a_sound_one() {
+fn doctor_diagnoses_broken_setups_and_passes_healthy_ones() {
     let directory = tempfile::tempdir().unwrap();
     let sound = validator(directory.path());
     let (view, code) = examine(&sound, &[]);
@@ -263,7 +263,7 @@ fn health_prints_one_document_and_names_failing_parts() {
 }
 
 #[test]
-fn a_report_holds_what_it_lists_and_no_secret() {
+fn bug_report_has_the_listed_files_and_no_secrets() {
     let directory = tempfile::tempdir().unwrap();
     let home = validator(directory.path());
     let mut run = command(&home, &["node", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"]);

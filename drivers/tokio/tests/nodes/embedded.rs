@@ -42,7 +42,7 @@ async fn start(config: &Config) -> Running {
 }
 
 #[tokio::test]
-async fn the_types_of_requests_and_answers_come_with_the_client() {
+async fn client_exports_request_and_response_types() {
     let directory = tempfile::tempdir().unwrap();
     let node = start(&single_validator(directory.path())).await;
     let open = OperationRequest::OpenTable { name: "den".into(), rules: None, bank: 5_000 };
@@ -68,7 +68,7 @@ async fn dropping_a_node_stops_it_and_frees_its_data_directory() {
 }
 
 #[test]
-fn a_start_that_nobody_waits_for_frees_the_data_directory_too() {
+fn cancelled_start_releases_the_data_directory() {
     let directory = tempfile::tempdir().unwrap();
     let config = single_validator(directory.path());
     let runtime = Builder::new_current_thread().enable_all().max_blocking_threads(1).build();

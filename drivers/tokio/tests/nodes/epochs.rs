@@ -143,7 +143,7 @@ async fn game_in_epoch_1() -> (Cluster, Bot) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_validators_are_replaced_while_somebody_plays_and_nodes_die() {
+async fn all_validators_are_replaced_during_play_and_crashes() {
     let (mut cluster, bot) = game_in_epoch_1().await;
     cluster.says(7, &["name", "anna"]).await;
     cluster.changes_to(&[0, 1, 2, 3], &[], &[4, 5, 6]).await;

@@ -67,7 +67,7 @@ async fn roll(client: &Client, table: u32) -> u64 {
 }
 
 #[tokio::test]
-async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
+async fn resumed_stream_has_no_gaps_or_duplicates() {
     let node = Node::start().await;
     let rules = Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() };
     let table = node.open_table_with(Some(Box::new(rules))).await;
@@ -117,7 +117,7 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
 }
 
 #[tokio::test]
-async fn blocks_and_results_are_told_once_although_the_node_is_killed() {
+async fn events_are_delivered_once_across_node_kills() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_table(10_000).await;
     cluster.members[0].execute(OperationRequest::Sit { table }).await;

@@ -353,7 +353,7 @@ async fn is_well(cluster: &Cluster, member: &Member, before: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_does_not_speak_the_protocol_loses_the_connection() {
+async fn malformed_input_closes_the_connection() {
     if !has_loopback_aliases() {
         return;
     }
@@ -403,7 +403,7 @@ async fn whoever_does_not_speak_the_protocol_loses_the_connection() {
 type MakeCredentials<'a> = &'a dyn Fn(&[u8]) -> Vec<u8>;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_false_handshake_is_a_fault_by_name() {
+async fn invalid_handshake_reports_a_specific_fault() {
     if !has_loopback_aliases() {
         return;
     }
@@ -450,7 +450,7 @@ async fn a_false_handshake_is_a_fault_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_stalls_or_dribbles_loses_the_connection_in_time() {
+async fn stalled_or_slow_connection_times_out() {
     if !has_loopback_aliases() {
         return;
     }
@@ -613,7 +613,7 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_is_denied_or_banned_is_kept_out_and_status_says_so() {
+async fn denied_and_banned_peers_are_refused_and_listed() {
     if !has_loopback_aliases() {
         return;
     }
@@ -660,7 +660,7 @@ fn same_bytes<T: Serialize + for<'a> Deserialize<'a>>(parts: &impl Serialize) ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flood_of_messages_costs_the_link_or_is_borne() {
+async fn node_stays_healthy_under_a_message_flood() {
     if !has_loopback_aliases() {
         return;
     }
@@ -843,7 +843,7 @@ async fn a_replayed_transaction_moves_its_chips_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_validator_that_contradicts_itself_is_marked_and_left_out_without_a_vote() {
+async fn equivocating_validator_is_marked_and_removed_without_a_vote() {
     if !has_loopback_aliases() {
         return;
     }

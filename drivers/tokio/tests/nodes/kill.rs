@@ -132,7 +132,7 @@ impl Game {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_validator_may_be_killed_at_any_moment_and_comes_back_to_the_same_state() {
+async fn randomly_killed_validator_recovers_the_same_state() {
     let mut game = Game::start().await;
     for time in crate::sampling::sample(1..=20, 4) {
         game.random_moment(Duration::from_millis(300)).await;

@@ -111,7 +111,7 @@ async fn status(client: &Client) -> Option<StatusView> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
+async fn light_node_serves_only_verified_data() {
     let cluster = Cluster::start(4).await;
     let first = &cluster.members[0];
     let directory = tempfile::tempdir().unwrap();

@@ -47,7 +47,7 @@ async fn plays(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn five_in_a_line_play_although_nobody_tells_them_of_others() {
+async fn line_of_five_plays_without_peer_exchange() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
     let cluster = Cluster::wired(5, before, &["--exchange", "off"]).await;
     assert_eq!(most_links(&cluster).await, 2);
@@ -74,7 +74,7 @@ async fn relayed(member: &cluster::Member) -> (u64, f64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[expect(clippy::print_stderr, reason = "figures, for whoever asks with --nocapture")]
-async fn nodes_in_a_line_say_how_long_a_hop_takes() {
+async fn relays_report_hop_latency() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
     let cluster = Cluster::wired(4, before, &["--exchange", "off"]).await;
     let payee = cluster.members[0].address().await;
@@ -91,7 +91,7 @@ async fn nodes_in_a_line_say_how_long_a_hop_takes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_ring_of_six_goes_on_when_one_of_them_is_gone() {
+async fn ring_of_six_survives_losing_one_node() {
     let before = |index: usize| vec![(index + 5) % 6];
     let mut cluster = Cluster::wired(6, before, &["--exchange", "off"]).await;
     plays(&cluster).await;
@@ -106,7 +106,7 @@ async fn a_ring_of_six_goes_on_when_one_of_them_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_line_whose_middle_is_removed_is_healed_around() {
+async fn line_reconnects_after_losing_its_middle_nodes() {
     let before = |index: usize| index.checked_sub(1).into_iter().collect();
     let mut cluster = Cluster::wired(7, before, &["--links", "4"]).await;
     plays(&cluster).await;
@@ -126,7 +126,7 @@ async fn a_line_whose_middle_is_removed_is_healed_around() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_validator_that_was_only_ever_dialled_finds_the_other_from_a_new_port() {
+async fn inbound_only_validator_redials_after_changing_port() {
     let mut cluster = Cluster::wired(2, |index| (0..index).collect(), &[]).await;
     let stored = cluster.members[0].data_dir.join("known-validators");
     until("the address is stored", async || stored.exists().then_some(())).await;

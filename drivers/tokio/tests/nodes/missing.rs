@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, TIMEOUT, free_place, until};
 
 /// Whoever stops waiting learns that the payment may still count, and can take it back.
 #[tokio::test]
-async fn what_waits_for_somebody_says_for_whom_and_can_be_taken_back() {
+async fn pending_payment_names_missing_validator_and_can_be_cancelled() {
     let mut cluster = Cluster::start(2).await;
     until("`cancel` finds the payment pending", async || pay_and_cancel(&mut cluster).await).await;
 }
@@ -61,7 +61,7 @@ async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
 
 /// A peer that is not there is named with the reason, and the next start still looks for it.
 #[tokio::test]
-async fn peers_that_cannot_be_reached_are_named_and_remembered() {
+async fn unreachable_peers_are_reported_and_remembered() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("node");
     let card = answer(&home, &["key", "card"]).await;
@@ -94,7 +94,7 @@ async fn peers_that_cannot_be_reached_are_named_and_remembered() {
 
 /// A peer that comes back and connects by itself is no longer called unreachable.
 #[tokio::test]
-async fn who_comes_back_by_itself_is_reachable_again() {
+async fn inbound_reconnect_clears_the_unreachable_status() {
     let programs = vec![BITCRAPS.into(); 2];
     let mut cluster = Cluster::begun(&programs, |index| vec![1 - index], &[], &[]).await;
     let unreachable = async |cluster: &Cluster| {

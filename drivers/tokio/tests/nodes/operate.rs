@@ -36,7 +36,7 @@ fn request(home: &Path, text: &str) -> UnixStream {
 }
 
 #[test]
-fn a_node_stops_in_time_whoever_still_talks_to_it() {
+fn node_stops_in_time_despite_open_connections() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     let node = Process::spawn_quiet(&mut command(&home, &["node", "--listen", "127.0.0.1:0"]));
@@ -110,7 +110,7 @@ fn a_part_that_fails_is_named_in_the_status_until_it_works() {
 }
 
 #[test]
-fn limits_and_levels_of_security_are_kept() {
+fn limits_and_security_levels_are_enforced() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());
     let refused = |security: &str| {
@@ -212,7 +212,7 @@ fn the_settings_say_where_they_come_from() {
 }
 
 #[test]
-fn four_nodes_found_a_network_and_take_back_one_that_lost_everything() {
+fn four_nodes_found_a_network_and_wiped_node_rejoins() {
     let directory = tempfile::tempdir().unwrap();
     let monitors: Vec<String> = (0..4).map(|_| free_place()).collect();
     let places: Vec<String> = (0..4).map(|_| free_place()).collect();

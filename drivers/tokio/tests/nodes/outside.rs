@@ -34,7 +34,7 @@ fn ask(at: &str, method: &str, path: &str) -> (u16, String) {
 }
 
 #[test]
-fn supervisors_see_whether_a_node_is_well() {
+fn health_probes_report_node_state() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());
     let health = |probe: &str| run(&data_dir, &["health", probe]).status.code();

@@ -149,7 +149,7 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
 }
 
 #[tokio::test]
-async fn a_plugin_does_what_it_has_the_right_to_and_loses_no_more_than_its_budget() {
+async fn plugin_is_limited_by_its_rights_and_budget() {
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_patient_table(10_000).await;
     let plugins = "[[plugin]]\nname = 'reader'\nrun = 'cat'\n\
@@ -212,7 +212,7 @@ async fn a_plugin_does_what_it_has_the_right_to_and_loses_no_more_than_its_budge
 }
 
 #[tokio::test]
-async fn the_ledger_is_whole_and_a_name_in_it_stays_a_name() {
+async fn ledger_plugin_is_complete_and_escapes_formulas() {
     let mut cluster = Cluster::start(1).await;
     let plugins = format!("[[plugin]]\nname = 'ledger'\nrun = ['python3', '{OURS}/ledger.py']\n");
     let node = with_plugins(&mut cluster, 0, &plugins).await;
@@ -279,7 +279,7 @@ async fn chat() -> (String, mpsc::UnboundedReceiver<String>) {
 }
 
 #[tokio::test]
-async fn the_webhook_tells_a_chat_who_sits_down_and_what_the_dice_show() {
+async fn webhook_posts_new_players_and_rolls() {
     let (url, mut told) = chat().await;
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_patient_table(10_000).await;
@@ -344,7 +344,7 @@ async fn the_player_plays_by_a_file_until_its_bankroll_is_lost() {
 }
 
 #[tokio::test]
-async fn a_node_that_stops_ends_its_plugins_whether_they_want_or_not() {
+async fn stopping_a_node_terminates_even_unresponsive_plugins() {
     let mut cluster = Cluster::start(1).await;
     let plugins = "[[plugin]]\nname = 'polite'\nrun = ['sh', '-c', 'trap \"\" TERM; echo > up; cat > /dev/null; echo bye > said']\n\
                    [[plugin]]\nname = 'stubborn'\nrun = ['sh', '-c', 'trap \"\" TERM; echo $$ > id; while :; do sleep 1; done']\n";
@@ -386,7 +386,7 @@ async fn a_killed_node_takes_its_plugins_and_their_children_with_it() {
 }
 
 #[tokio::test]
-async fn settings_and_status_tell_of_plugins() {
+async fn status_and_config_check_report_plugins() {
     let mut cluster = Cluster::start(1).await;
     let plugins = "chat = false\n[[plugin]]\nname = 'a'\nrun = 'cat'\n\
                    [[plugin]]\nname = 'b'\nrun = './missing x'\nenabled = false\n";

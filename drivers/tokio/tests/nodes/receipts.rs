@@ -61,7 +61,7 @@ pub(crate) fn verify_in_python(
 const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/receipt/golden");
 
 #[test]
-fn kept_receipts_of_each_version_convince_both_verifiers() {
+fn golden_receipts_pass_both_verifiers() {
     let python = python();
     let names = ["1.receipt", "1-anybody.receipt", "2.receipt", "2-anybody.receipt"];
     for (name, roll) in names
@@ -101,7 +101,7 @@ fn play(directory: &Path) -> (PathBuf, PathBuf) {
 }
 
 #[test]
-fn receipts_of_four_processes_convince_both_verifiers_and_nothing_else_does() {
+fn both_verifiers_accept_live_receipts_and_reject_tampering() {
     let directory = tempfile::tempdir().unwrap();
     let (receipts, state) = play(directory.path());
     let genesis = state.join("genesis").to_str().unwrap().to_owned();

@@ -106,7 +106,7 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
 
 /// Backups up to 0.4.0 hold neither a private game's key nor its link's secret.
 #[test]
-fn released_games_restore_and_say_what_their_backups_lack() {
+fn released_backups_restore_and_report_unknown_privacy() {
     for Release { version, backup_balances, .. } in &RELEASES[2..] {
         let directory = unpack(version);
         let restored = directory.path().join("restored");

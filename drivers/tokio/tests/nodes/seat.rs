@@ -57,7 +57,7 @@ async fn every_bet_right_after_a_roll_is_taken_over_http() {
 }
 
 #[tokio::test]
-async fn a_roll_says_what_was_won_and_the_seat_shows_the_same() {
+async fn roll_output_and_seat_show_the_same_winnings() {
     let node = Node::start().await;
     let table = node.open_table().await;
     answer(&node.data_dir, &["sit", "1"]).await;
@@ -91,7 +91,7 @@ async fn a_roll_says_what_was_won_and_the_seat_shows_the_same() {
 }
 
 #[tokio::test]
-async fn whoever_watches_reads_rolls_and_chat_line_by_line() {
+async fn table_watch_streams_rolls_and_chat() {
     use tokio::io::{AsyncBufReadExt as _, BufReader};
     let node = Node::start().await;
     node.open_table().await;

@@ -131,7 +131,7 @@ async fn nodes_of_both_programs_play_a_hundred_rolls_with_equal_roots() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_light_node_of_the_light_program_plays_too() {
+async fn light_node_plays_on_smol() {
     crate::light::plays(&light().await).await;
 }
 
@@ -163,7 +163,7 @@ async fn terminate(cluster: &mut Cluster) -> ExitStatus {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bad_requests_get_typed_answers_from_the_light_node() {
+async fn bad_requests_get_typed_errors_on_smol() {
     let mut cluster = single_validator(light().await).await;
     crate::requests::bad_ones_get_typed_answers(&socket(&cluster.members[0])).await;
     cluster.level().await;
@@ -171,7 +171,7 @@ async fn bad_requests_get_typed_answers_from_the_light_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_for_long() {
+async fn stalled_api_clients_time_out_without_blocking_others() {
     for program in [usual(), light().await] {
         let mut cluster = single_validator(program.clone()).await;
         let member = &cluster.members[0];
@@ -200,7 +200,7 @@ async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_light_node_s_end_ends_streams_and_stalled_requests() {
+async fn smol_shutdown_ends_streams_and_stalled_requests() {
     let mut cluster = single_validator(light().await).await;
     let member = &cluster.members[0];
     let mut events = member.client.events().await.unwrap();
@@ -214,7 +214,7 @@ async fn the_light_node_s_end_ends_streams_and_stalled_requests() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_part_of_the_light_program_is_tokio() {
+async fn smol_binary_does_not_depend_on_tokio() {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args([
         "tree",

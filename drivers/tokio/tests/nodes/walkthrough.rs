@@ -129,7 +129,7 @@ fn two_processes_never_share_an_identity() {
 }
 
 #[test]
-fn a_wrong_configuration_is_told_at_once_and_before_anything_is_made() {
+fn invalid_configuration_fails_before_creating_files() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = directory.path().join("none");
     let mut command = command(&data_dir, &["node", "--api", "192.0.2.1:80"]);

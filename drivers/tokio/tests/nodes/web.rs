@@ -68,7 +68,7 @@ impl Site {
 }
 
 #[tokio::test]
-async fn the_page_is_served_whole_guarded_and_only_under_names_of_its_own() {
+async fn page_is_served_with_csp_only_to_allowed_hosts() {
     let site = Site::start(|config| {
         config.web_url.value = Some("https://craps.example/".into());
     })
@@ -133,7 +133,7 @@ async fn socket_of(
 }
 
 #[tokio::test]
-async fn a_websocket_is_for_the_page_itself_and_carries_frames_only() {
+async fn websocket_rejects_foreign_origins_and_invalid_messages() {
     let site = Site::start(|_| {}).await;
     for origin in ["http://evil.example", "null"] {
         let refused = socket(site.at, origin).await.unwrap_err();
@@ -167,7 +167,7 @@ async fn a_websocket_limits_pings() {
 }
 
 #[tokio::test]
-async fn a_hall_full_of_friends_behind_one_router_has_a_page_each() {
+async fn one_address_gets_up_to_64_page_connections() {
     const FRIENDS: usize = 64;
     let site = Site::start(|_| {}).await;
     let own = format!("http://{}", site.at);

@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_is_put_together_from_parts_of_any_size() {
+    fn state_is_assembled_from_parts_of_any_size() {
         let state = wide_state(300);
         for bytes in [1, 200, 4_000, 1 << 20] {
             let again = assembled(&state, bytes).unwrap();
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_lacks_adds_or_changes_anything_is_refused() {
+    fn tampered_or_duplicate_part_is_refused() {
         let state = wide_state(300);
         let parts = state.parts(1_000);
         assert!(parts.len() > 4);

@@ -159,7 +159,7 @@ fn header_must_match_its_body() {
 }
 
 #[test]
-fn a_signature_is_looked_at_even_when_the_id_is_known() {
+fn signature_is_verified_even_for_a_known_id() {
     let mut net = TestChain::new(1, 2);
     let good = net.transfer(0, 1, 1, 5);
     net.chain.submit(good.clone()).unwrap();
@@ -179,7 +179,7 @@ fn a_signature_is_looked_at_even_when_the_id_is_known() {
 }
 
 #[test]
-fn of_two_children_one_becomes_final_and_the_other_is_forgotten() {
+fn finalizing_a_block_prunes_its_sibling_branch() {
     let mut net = TestChain::new(1, 3);
     let (left, right) = (net.transfer(0, 1, 1, CHIPS), net.transfer(0, 1, 2, CHIPS));
     let mut block = |transaction, view| {

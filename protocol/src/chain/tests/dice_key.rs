@@ -154,7 +154,7 @@ fn precomputation_does_not_change_key_validation() {
 }
 
 #[test]
-fn everything_but_the_dice_goes_on_while_the_key_is_made() {
+fn only_rolls_wait_for_key_generation() {
     let mut making = Making::new(4);
     making.seat();
     making.advance();
@@ -240,7 +240,7 @@ fn pending_roll_keeps_its_retired_key() {
 }
 
 #[test]
-fn a_block_with_a_record_out_of_place_is_not_valid() {
+fn invalid_key_generation_record_invalidates_the_block() {
     let mut making = Making::new(4);
     making.work(0..4);
     let run = making.generation().run(making.net.genesis.network());

@@ -10,7 +10,7 @@ use crate::wire::encode;
 #[test]
 #[ignore = "prints figures"]
 #[expect(clippy::print_stdout, clippy::disallowed_types, reason = "measures, for reading")]
-fn a_state_beside_its_blocks() {
+fn measure_state_sync_against_block_replay() {
     use std::time::{Duration, Instant};
 
     let state = wide_state(10_000);

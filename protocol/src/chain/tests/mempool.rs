@@ -130,7 +130,7 @@ fn invalidated_transactions_are_dropped() {
 }
 
 #[test]
-fn there_is_content_only_while_something_could_be_ordered() {
+fn has_content_only_with_executable_transactions() {
     let mut net = TestChain::new(1, 2);
     assert!(!net.has_content());
     assert!(!net.chain.is_brisk(&net.tip.hash));
@@ -150,7 +150,7 @@ fn there_is_content_only_while_something_could_be_ordered() {
 }
 
 #[test]
-fn offers_go_round_everything_that_waits() {
+fn offers_cycle_through_all_pending_transactions() {
     let mut net = TestChain::new(1, 2);
     assert!(net.chain.offer(3).is_empty());
     for nonce in 1..=5 {
@@ -196,7 +196,7 @@ fn outline_is_filled_from_the_mempool() {
 }
 
 #[test]
-fn a_transaction_under_another_signature_has_another_name() {
+fn leaf_hash_covers_the_transaction_signature() {
     let mut net = TestChain::new(1, 2);
     net.chain.submit(net.transfer(0, 1, 1, 1)).unwrap();
     let outline = Body::decode(&net.propose(net.tip, net.tip.next(1000)).1).unwrap().outline();

@@ -13,7 +13,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_transaction_is_written_as_before() {
+fn transaction_encoding_is_stable() {
     let net = TestChain::new(1, 2);
     let to = Address { proof: ProofOfWork(5), ..address(&net.players[1]) };
     let sender = Address { proof: ProofOfWork(300), ..address(&net.players[0]) };
@@ -42,7 +42,7 @@ fn operation_encoding_is_stable() {
 }
 
 #[test]
-fn table_actions_are_written_as_before() {
+fn table_action_encoding_is_stable() {
     let (player, key) = (PeerId([7; 32]), "07".repeat(32));
     for (action, bytes) in [
         (TableAction::Remove { player }, ["00", &key].concat()),
@@ -57,7 +57,7 @@ fn table_actions_are_written_as_before() {
 }
 
 #[test]
-fn withdrawn_approvals_and_empty_accounts_are_written_as_before() {
+fn withdrawal_and_empty_account_encodings_are_stable() {
     let (peer, key) = (PeerId([7; 32]), "07".repeat(32));
     let withdrawal = Operation::WithdrawApproval { proposer: peer, change: Hash([7; 32]) };
     assert_eq!(hex(&encode(&withdrawal)), alloc::format!("13{key}{key}"));
@@ -70,14 +70,14 @@ fn withdrawn_approvals_and_empty_accounts_are_written_as_before() {
 }
 
 #[test]
-fn a_genesis_has_the_same_hash_and_state_as_before() {
+fn genesis_hash_and_state_root_are_stable() {
     let net = TestChain::new(4, 2);
     assert_eq!(alloc::format!("{}", net.genesis.network()), GENESIS);
     assert_eq!(alloc::format!("{}", net.genesis.state_root()), GENESIS_STATE);
 }
 
 #[test]
-fn a_header_has_the_same_hash_as_before() {
+fn header_hash_is_stable() {
     let header = Header {
         network: Hash([1; 32]),
         epoch: Epoch(2),

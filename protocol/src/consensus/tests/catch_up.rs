@@ -125,7 +125,7 @@ fn a_forged_end_with_a_past_view_is_blamed() {
 }
 
 #[test]
-fn an_answer_without_progress_gives_the_next_neighbour_its_turn() {
+fn response_without_progress_moves_to_the_next_neighbour() {
     let (last, end) = last_and_end();
     for blocks in [vec![], vec![end], vec![decided(last, 1)]] {
         assert_eq!(requests(&answer(&mut lagging(), HOSTILE, blocks)), [(HONEST, 1)]);

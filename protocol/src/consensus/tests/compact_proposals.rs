@@ -42,7 +42,7 @@ fn from(node: &mut Consensus, link: LinkId, message: Message) -> Vec<Output> {
 }
 
 #[test]
-fn the_body_is_asked_of_who_relays_the_headline_and_passed_to_who_asked_meanwhile() {
+fn body_is_fetched_from_relay_and_forwarded_to_requesters() {
     let mut node = between_two();
     let proposal = first_proposal();
     let (block, hash) = (proposal.block.clone(), proposal.block.hash());
@@ -61,7 +61,7 @@ fn the_body_is_asked_of_who_relays_the_headline_and_passed_to_who_asked_meanwhil
 }
 
 #[test]
-fn who_has_asked_and_is_gone_is_not_answered() {
+fn disconnected_requester_gets_no_response() {
     let mut node = between_two();
     let proposal = first_proposal();
     hears(&mut node, OTHER, compact_proposal(&proposal));
@@ -73,7 +73,7 @@ fn who_has_asked_and_is_gone_is_not_answered() {
 }
 
 #[test]
-fn a_proposal_that_comes_whole_after_its_headline_answers_the_question() {
+fn full_proposal_satisfies_pending_block_requests() {
     let mut node = between_two();
     let proposal = first_proposal();
     let hash = proposal.block.hash();
@@ -87,7 +87,7 @@ fn a_proposal_that_comes_whole_after_its_headline_answers_the_question() {
 }
 
 #[test]
-fn a_headline_that_is_replayed_while_its_body_lacks_is_not_held_against_its_leader() {
+fn replayed_compact_proposal_does_not_penalise_the_leader() {
     let mut node = between_two();
     let proposal = first_proposal();
     for _ in 0..10 {
@@ -100,7 +100,7 @@ fn a_headline_that_is_replayed_while_its_body_lacks_is_not_held_against_its_lead
 }
 
 #[test]
-fn a_headline_is_judged_by_everything_that_can_be_seen_without_the_body() {
+fn compact_proposal_is_validated_without_its_body() {
     let Proposal { block, vote } = first_proposal();
     let good = compact_proposal(&first_proposal());
     let invented = notarization(&block, follower(1));
@@ -121,7 +121,7 @@ fn a_headline_is_judged_by_everything_that_can_be_seen_without_the_body() {
 }
 
 #[test]
-fn a_leader_that_shows_no_bodies_does_not_keep_others_from_being_asked_for() {
+fn withheld_bodies_do_not_block_other_block_requests() {
     let mut node = between_two();
     let ask =
         |hash| Output::Send { link: LINK, message: Message::Request(Request::Block { hash }) };

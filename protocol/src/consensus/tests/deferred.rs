@@ -88,7 +88,7 @@ fn a_late_vote_is_verified_only_when_another_contradicts_it() {
 }
 
 #[test]
-fn a_forged_late_vote_neither_frames_its_author_nor_displaces_the_true_one() {
+fn forged_late_vote_neither_accuses_author_nor_displaces_vote() {
     let (mut node, late) = notarized();
     let other_block = forged(notarize(late, 1, Hash([2; 32])));
     let relay = followers()[0];

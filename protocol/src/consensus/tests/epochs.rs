@@ -71,7 +71,7 @@ fn sets_follow_one_another_on_one_chain() {
 }
 
 #[test]
-fn everybody_may_crash_at_any_moment_of_the_change() {
+fn epoch_change_survives_all_nodes_crashing_at_any_point() {
     for moment in sample(0..24, 3) {
         let mut cluster = cluster(2);
         come_to(&mut cluster, BLOCKS - 1);
@@ -85,7 +85,7 @@ fn everybody_may_crash_at_any_moment_of_the_change() {
 }
 
 #[test]
-fn who_was_away_for_five_epochs_catches_up() {
+fn node_offline_for_five_epochs_catches_up() {
     for away in [2, 8] {
         let mut cluster = ConsensusCluster::with_epochs(
             9,
@@ -115,7 +115,7 @@ fn who_was_away_for_five_epochs_catches_up() {
 }
 
 #[test]
-fn an_end_that_took_several_closing_blocks_is_understood_by_who_saw_none() {
+fn lagging_node_accepts_end_with_several_closing_blocks() {
     let mut cluster = cluster(4);
     come_to(&mut cluster, BLOCKS - 2);
     // Nobody hears a finalize vote for a while, and node 2 hears nothing at all.
@@ -135,7 +135,7 @@ fn an_end_that_took_several_closing_blocks_is_understood_by_who_saw_none() {
 }
 
 #[test]
-fn a_validator_that_loses_its_journal_at_any_moment_of_the_change_contradicts_nothing() {
+fn journal_loss_during_epoch_change_causes_no_equivocation() {
     for moment in sample(0..16, 3) {
         let sets = vec![vec![0, 1, 2, 3], vec![1, 2, 3, 4, 5, 6, 7], vec![0, 2, 4, 5]];
         let mut cluster = ConsensusCluster::with_epochs(9, &[], 5, Epochs { sets, blocks: BLOCKS });
@@ -178,14 +178,14 @@ fn forget_the_next_epoch(flaws: Flaws) {
 
 #[cfg(feature = "simulation")]
 #[test]
-fn closing_blocks_do_not_show_that_nothing_was_forgotten() {
+fn closing_blocks_do_not_prove_journal_completeness() {
     forget_the_next_epoch(Flaws::NONE);
 }
 
 #[cfg(feature = "simulation")]
 #[test]
 #[should_panic(expected = "Finalize")]
-fn who_takes_closing_blocks_for_proof_contradicts_itself() {
+fn trusting_closing_blocks_causes_equivocation() {
     forget_the_next_epoch(Flaw::ClosingForgives.into());
 }
 
@@ -193,7 +193,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 4, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_storm_leaves_one_chain(seed in any::<u64>()) {
+    fn random_faults_preserve_agreement_across_epochs(seed in any::<u64>()) {
         let mut cluster = cluster(seed);
         let mut rng = cluster.rng.fork("storm");
         for round in 0..12 {

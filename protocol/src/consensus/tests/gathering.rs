@@ -23,7 +23,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const HOP: Duration = Duration::from_millis(10);
 
 #[test]
-fn gathered_votes_take_a_fraction_of_the_messages_for_as_many_blocks() {
+fn aggregation_cuts_messages_at_the_same_block_rate() {
     let run = |mut cluster: ConsensusCluster<'_>| {
         let messages = &*Box::leak(Box::new(Cell::new(0)));
         cluster.network = Box::new(|_, _, _, _| {
@@ -42,7 +42,7 @@ fn gathered_votes_take_a_fraction_of_the_messages_for_as_many_blocks() {
 }
 
 #[test]
-fn many_validators_are_told_the_status_in_turn_and_other_neighbours_every_time() {
+fn status_rotates_among_validators_and_always_reaches_players() {
     let mut node = machine(100, 0, Time::ZERO);
     let player = LinkId(100);
     for index in 1..=100 {
@@ -107,7 +107,7 @@ fn fail_first_view(deaf: Range<u64>, selective: Option<u64>) -> (usize, Time) {
 }
 
 #[test]
-fn nullify_votes_are_gathered_and_broadcast_only_if_three_gatherers_fail() {
+fn nullify_votes_are_broadcast_only_if_three_aggregators_fail() {
     let (votes, ended) = fail_first_view(2..4, None);
     assert!(votes < 6 * 64, "{votes}");
     let (votes, ended_late) = fail_first_view(2..5, None);
@@ -116,13 +116,13 @@ fn nullify_votes_are_gathered_and_broadcast_only_if_three_gatherers_fail() {
 }
 
 #[test]
-fn a_gatherer_forwards_the_nullification_of_another() {
+fn aggregator_forwards_another_aggregators_nullification() {
     let (votes, _) = fail_first_view(3..5, Some(2));
     assert!(votes < 6 * 64, "{votes}");
 }
 
 #[test]
-fn who_is_last_in_every_quorum_still_leads() {
+fn slow_validators_keep_their_turn_to_lead() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 2);
     let nullified = &*Box::leak(Box::new(Cell::new(0)));
     cluster.network = Box::new(|from, _, message, _| {
@@ -141,7 +141,7 @@ fn who_is_last_in_every_quorum_still_leads() {
 }
 
 #[test]
-fn the_votes_for_an_absent_leader_go_to_the_next_one() {
+fn next_leader_aggregates_for_an_absent_one() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 3);
     cluster.network = Box::new(|from, to, _, _| (from != 3 && to != 3).then_some(HOP));
     cluster.run(10 * SECOND);
@@ -153,7 +153,7 @@ fn the_votes_for_an_absent_leader_go_to_the_next_one() {
 }
 
 #[test]
-fn a_gatherer_that_keeps_quiet_costs_a_time_out() {
+fn silent_aggregator_costs_only_a_timeout() {
     let mut cluster = ConsensusCluster::gathering(7, &[], 4);
     cluster.network = Box::new(|from, _, message, _| {
         (from != 3 || !matches!(message, Message::Gathered(_))).then_some(HOP)
@@ -164,7 +164,7 @@ fn a_gatherer_that_keeps_quiet_costs_a_time_out() {
 }
 
 #[test]
-fn what_a_quorum_did_not_vote_for_is_blamed_on_who_tells_it() {
+fn invalid_aggregate_is_blamed_on_its_sender() {
     let (_, good) = messages().into_iter().find(|(name, _)| *name == "gathered").unwrap();
     let Message::Gathered(aggregate) = &good else { unreachable!() };
     let Quorum::Notarization(mut other) = aggregate.quorum.clone() else { unreachable!() };
@@ -186,7 +186,7 @@ fn what_a_quorum_did_not_vote_for_is_blamed_on_who_tells_it() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
-    fn twins_among_gatherers_make_nobody_disagree(seed in any::<u64>(), loss in 0u64..30) {
+    fn twin_aggregators_do_not_break_agreement(seed in any::<u64>(), loss in 0u64..30) {
         let mut cluster = ConsensusCluster::gathering(7, &[1, 4], seed);
         let rng = &*Box::leak(Box::new(RefCell::new(Rng::new([7; 32]))));
         cluster.network = Box::new(move |_, _, _, now| {

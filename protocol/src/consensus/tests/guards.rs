@@ -188,7 +188,7 @@ fn the_certificates_of_a_discarded_proposal_are_not_verified_for_free() {
 }
 
 #[test]
-fn inquiries_of_one_validator_are_relayed_at_a_limited_rate() {
+fn relayed_view_requests_are_rate_limited_per_validator() {
     let mut asker = machine(4, 0, Time::ZERO);
     asker.resume(Time::ZERO, 0, JournalState::Lost);
     let view_request = drain(&mut asker).into_iter().find_map(|output| match output {

@@ -62,7 +62,7 @@ fn builds(outputs: &[Output]) -> bool {
 }
 
 #[test]
-fn what_was_nullified_is_not_finalized_when_its_notarization_comes_after_all() {
+fn nullified_view_is_not_finalized_after_late_notarization() {
     let me = follower(1);
     let mut node = ready(me);
     node.handle(Time::ZERO, Input::Demand(Demand { content: true, brisk: true }));
@@ -85,7 +85,7 @@ fn a_block_that_skips_a_view_without_its_nullification_is_nullified() {
 }
 
 #[test]
-fn a_barred_validator_votes_above_the_bar_and_is_done_with_a_notarization_from_there() {
+fn barred_validator_recovers_on_notarization_above_the_bar() {
     let me = leader(4);
     let mut node = machine(4, me, Time::ZERO);
     node.restore(Entry::Barred { maximum: View(1) }).unwrap();
@@ -145,7 +145,7 @@ fn vouches_aloud(outputs: &[Output]) -> bool {
 }
 
 #[test]
-fn a_leader_with_nothing_to_order_waits_as_long_as_somebody_waits_for_blocks() {
+fn idle_leader_delay_depends_on_demand() {
     let config = Config::default();
     let tick = Duration::from_micros(1);
     for (brisk, wait) in [(false, config.idle_quiet), (true, config.idle_brisk)] {
@@ -161,7 +161,7 @@ fn a_leader_with_nothing_to_order_waits_as_long_as_somebody_waits_for_blocks() {
 }
 
 #[test]
-fn a_restarted_leader_says_its_vote_again_gives_the_block_and_makes_no_other() {
+fn restarted_leader_resends_its_proposal_and_builds_no_other() {
     let me = leader(1);
     let content = Input::Demand(Demand { content: true, brisk: false });
     let mut node = ready(me);
@@ -204,7 +204,7 @@ fn a_restarted_leader_says_its_vote_again_gives_the_block_and_makes_no_other() {
 }
 
 #[test]
-fn a_validator_alone_goes_on_from_the_votes_in_its_journal() {
+fn single_validator_resumes_from_journalled_votes() {
     let mine = first_proposal().block;
     let (notarize, nullify) = (notarize(0, 1, mine.hash()), nullify(0, 1, 0));
     for votes in [vec![notarize], vec![nullify], vec![notarize, nullify]] {
@@ -218,7 +218,7 @@ fn a_validator_alone_goes_on_from_the_votes_in_its_journal() {
 }
 
 #[test]
-fn who_votes_in_a_view_long_over_is_told_so_but_not_each_time() {
+fn stale_vote_gets_a_rate_limited_status_reply() {
     let me = follower(1);
     let mut node = ready(me);
     receive(&mut node, nullified(1, me));
@@ -238,7 +238,7 @@ fn who_votes_in_a_view_long_over_is_told_so_but_not_each_time() {
 }
 
 #[test]
-fn of_those_who_say_they_are_further_one_after_the_other_is_asked_why() {
+fn peers_claiming_later_views_are_queried_in_turn() {
     const OTHER: LinkId = LinkId(8);
     let me = follower(1);
     let mut node = ready(me);
@@ -271,7 +271,7 @@ fn of_those_who_say_they_are_further_one_after_the_other_is_asked_why() {
 }
 
 #[test]
-fn who_lags_is_told_so_and_shown_why_when_it_asks() {
+fn lagging_peer_gets_rate_limited_status_and_certificate() {
     let me = follower(1);
     let mut node = ready(me);
     let why = nullified(1, me);
@@ -295,7 +295,7 @@ fn told(outputs: &[Output], over: LinkId) -> usize {
 }
 
 #[test]
-fn a_validator_vouches_to_a_neighbour_and_else_on_the_way_back_and_aloud_to_who_asks_again() {
+fn view_response_is_unicast_and_broadcast_only_on_retry() {
     let requester = leader(1);
     let request = view_request(requester);
     let mut node = ready(follower(1));
@@ -329,7 +329,7 @@ fn a_validator_vouches_to_a_neighbour_and_else_on_the_way_back_and_aloud_to_who_
 }
 
 #[test]
-fn an_answer_goes_back_on_the_way_of_the_question_once_each_time() {
+fn view_response_follows_reverse_path_once_per_request() {
     let (requester, voter) = (leader(1), follower(1));
     let request = view_request(requester);
     let answer = |outputs: Vec<Output>| {
@@ -371,7 +371,7 @@ fn an_answer_goes_back_on_the_way_of_the_question_once_each_time() {
 }
 
 #[test]
-fn a_block_that_the_leader_voted_for_is_asked_for_and_judged_like_a_proposal() {
+fn block_voted_by_leader_is_fetched_and_validated() {
     let me = follower(2);
     let first = first_proposal().block;
     let good = notarization(&first, me);

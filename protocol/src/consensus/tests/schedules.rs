@@ -42,7 +42,7 @@ fn f_silent_validators_do_not_stop_the_others() {
 }
 
 #[test]
-fn nothing_is_decided_without_a_quorum_and_everything_goes_on_after_the_partition() {
+fn partition_without_quorum_halts_finality_until_healed() {
     let mut cluster = ConsensusCluster::new(4, &[], 3);
     cluster.run(SECOND);
     cluster.network = Box::new(|from, to, _, _| (from / 2 == to / 2).then_some(HOP));
@@ -76,7 +76,7 @@ fn a_thousand_failed_views_leave_two_certificates_and_bounded_memory() {
 }
 
 #[test]
-fn a_block_whose_proposal_is_lost_is_asked_for_and_notarized() {
+fn lost_proposal_is_fetched_and_notarized() {
     let mut cluster = ConsensusCluster::new(4, &[], 4);
     cluster.network =
         Box::new(|_, _, message, _| (!matches!(message, Message::Proposal(_))).then_some(HOP));
@@ -143,7 +143,7 @@ fn two_of_seven_may_lose_their_journals_at_once_and_once_more() {
 }
 
 #[test]
-fn with_more_than_f_journals_lost_nobody_votes_without_a_human() {
+fn losing_more_than_f_journals_requires_an_override() {
     let mut cluster = ConsensusCluster::new(4, &[], 9);
     cluster.run(SECOND);
     (0..2).for_each(|slot| cluster.crash_and_wipe(slot, HOP));
@@ -200,14 +200,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 8, ..ProptestConfig::default() })]
 
     #[test]
-    fn honest_nodes_agree_and_accuse_nobody_after_any_storm(n in 2usize..=7, seed in any::<u64>()) {
+    fn random_faults_cause_no_disagreement_or_accusation(n in 2usize..=7, seed in any::<u64>()) {
         let cluster = storm(n, &[], seed);
         cluster.assert_agreement(&[]);
         prop_assert!(cluster.accused.is_empty());
     }
 
     #[test]
-    fn twins_of_f_validators_break_nothing_and_accuse_only_themselves(
+    fn f_twins_preserve_agreement_and_only_they_are_accused(
         f in 1usize..=2, seed in any::<u64>()
     ) {
         let twins: alloc::vec::Vec<usize> = (0..f).collect();

@@ -171,7 +171,7 @@ fn an_invalid_proposal_is_nullified_at_once() {
 }
 
 #[test]
-fn a_view_is_nullified_when_its_time_is_over_and_never_notarized_after() {
+fn timed_out_view_is_nullified_and_never_notarized() {
     let me = follower(1);
     let mut node = ready(me);
     node.handle(Time::ZERO, Input::Demand(Demand { content: true, brisk: true }));
@@ -188,7 +188,7 @@ fn a_view_is_nullified_when_its_time_is_over_and_never_notarized_after() {
 }
 
 #[test]
-fn a_nullify_counts_only_once_the_notarization_it_rests_on_is_here() {
+fn nullify_counts_only_after_its_parent_notarization_arrives() {
     let others: Vec<usize> = (0..4).filter(|index| *index != follower(2)).collect();
     let mut node = ready(follower(2));
     let proposal = first_proposal();
@@ -244,7 +244,7 @@ fn faults_are_blamed_on_the_link_that_caused_them() {
 }
 
 #[test]
-fn a_leader_that_proposes_twice_is_accused_and_its_view_not_finalized() {
+fn double_proposal_is_accused_and_not_finalized() {
     let me = follower(1);
     let mut node = ready(me);
     let first = first_proposal();
@@ -279,7 +279,7 @@ fn proposals_of_one_view() -> impl Iterator<Item = Proposal> {
 }
 
 #[test]
-fn of_a_leader_that_does_not_stop_proposing_three_proposals_are_looked_at() {
+fn at_most_three_proposals_per_view_are_processed() {
     let mut node = ready(follower(1));
     accept_proposal(&mut node, &first_proposal());
     let mut proposals = proposals_of_one_view().map(Message::Proposal);
@@ -293,7 +293,7 @@ fn of_a_leader_that_does_not_stop_proposing_three_proposals_are_looked_at() {
 }
 
 #[test]
-fn of_one_author_ten_messages_a_view_are_looked_at_and_nobody_else_spends_them() {
+fn per_author_message_limit_is_not_spent_by_forgeries() {
     let mut node = ready(follower(1));
     let voter = (0..4).rfind(|index| ![leader(1), follower(1)].contains(index)).unwrap();
     let votes = |number: u8| notarize(voter, 1, Hash([number; 32]));
@@ -321,7 +321,7 @@ fn of_one_author_ten_messages_a_view_are_looked_at_and_nobody_else_spends_them()
 }
 
 #[test]
-fn a_known_block_under_another_vote_is_passed_on_only_after_a_look_at_that_vote() {
+fn known_block_with_new_vote_is_verified_before_relay() {
     let mut node = ready(follower(1));
     let first = first_proposal();
     accept_proposal(&mut node, &first);
@@ -343,7 +343,7 @@ fn a_known_block_under_another_vote_is_passed_on_only_after_a_look_at_that_vote(
 }
 
 #[test]
-fn votes_of_a_far_future_are_not_kept_but_make_one_ask() {
+fn far_future_vote_is_dropped_and_triggers_a_request() {
     let mut node = ready(follower(1));
     let vote = nullify(leader(1), 1 << 40, 0);
     let outputs = receive(&mut node, Message::Vote(vote));
@@ -367,7 +367,7 @@ fn asks_for(outputs: &[Output], block: &Block) -> bool {
 }
 
 #[test]
-fn whoever_misses_a_parents_body_asks_for_it_without_leading_and_then_votes() {
+fn follower_fetches_missing_parent_body_before_voting() {
     let me = follower(2);
     let mut node = ready(me);
     let first = first_proposal().block;
@@ -394,7 +394,7 @@ fn whoever_misses_a_parents_body_asks_for_it_without_leading_and_then_votes() {
 }
 
 #[test]
-fn a_notarized_body_that_does_not_come_is_asked_for_by_an_observer_too() {
+fn observer_requests_an_overdue_notarized_body() {
     let rng = Rng::new([0; 32]);
     let config = Config::default();
     let mut node =
@@ -411,7 +411,7 @@ fn a_notarized_body_that_does_not_come_is_asked_for_by_an_observer_too() {
 }
 
 #[test]
-fn what_a_nullify_rests_on_is_asked_for_again_when_the_vote_is_said_again() {
+fn repeated_nullify_requests_its_notarization_again() {
     let mut node = ready(follower(2));
     let message = Message::Vote(nullify(leader(2), 2, 1));
     let request = Message::Request(Request::Notarization { at_least: View(1) });
@@ -423,7 +423,7 @@ fn what_a_nullify_rests_on_is_asked_for_again_when_the_vote_is_said_again() {
 }
 
 #[test]
-fn votes_are_said_again_under_ever_new_numbers_also_across_views() {
+fn rebroadcast_attempt_numbers_are_unique_across_views() {
     let me = follower(1);
     let mut node = ready(me);
     let proposal = first_proposal();
@@ -478,7 +478,7 @@ fn a_leaders_vote_for_another_block_counts_as_its_second_proposal() {
 }
 
 #[test]
-fn a_vote_of_ones_own_that_is_not_in_the_journal_ends_voting_however_it_comes() {
+fn own_vote_missing_from_journal_stops_voting() {
     let me = follower(1);
     let first = first_proposal().block;
     let voted = notarize(me, 1, first.hash());
@@ -506,7 +506,7 @@ fn a_vote_of_ones_own_that_is_not_in_the_journal_ends_voting_however_it_comes() 
 }
 
 #[test]
-fn a_validator_that_found_votes_missing_still_abstains_after_a_restart() {
+fn abstention_after_missing_votes_survives_a_restart() {
     let me = follower(1);
     let voted = Message::Vote(notarize(me, 1, first_proposal().block.hash()));
     let mut node = ready(me);
@@ -541,7 +541,7 @@ fn first_proposal_of(index: usize) -> Proposal {
 }
 
 #[test]
-fn who_gathered_a_branch_that_came_to_nothing_begins_again_with_others() {
+fn abandoned_fork_restarts_catch_up_with_another_peer() {
     const OTHER: LinkId = LinkId(8);
     let me = follower(1);
     let mut node = ready(me);
@@ -605,7 +605,7 @@ fn told(node: &mut Consensus, seconds: core::ops::Range<u64>) -> Vec<u64> {
 }
 
 #[test]
-fn a_neighbour_who_stands_where_one_stands_is_told_so_seldom() {
+fn status_is_sent_less_often_to_synced_neighbours() {
     let status = |view| Message::Status(Status { view: View(view), finalized: Height(0) });
     let mut node = ready(follower(1));
     assert_eq!(told(&mut node, 1..10), [2, 4, 6, 8], "it has not said where it stands");
@@ -624,7 +624,7 @@ fn a_neighbour_who_stands_where_one_stands_is_told_so_seldom() {
 }
 
 #[test]
-fn an_answer_to_a_question_that_was_given_up_is_nobodys_fault() {
+fn stale_response_is_not_penalised() {
     let me = follower(1);
     let mut node = ready(me);
     let first = first_proposal().block;

@@ -26,7 +26,7 @@ fn vote_summary(votes: &[Vote]) -> Message {
 }
 
 #[test]
-fn a_neighbour_is_sent_the_votes_it_lacks_and_not_at_every_turn() {
+fn missing_votes_are_sent_at_a_limited_rate() {
     let hash = first_proposal().block.hash();
     let votes = [0, 1].map(|index| notarize(index, 1, hash));
     let mut node = ready(follower(1));
@@ -44,7 +44,7 @@ fn a_neighbour_is_sent_the_votes_it_lacks_and_not_at_every_turn() {
 }
 
 #[test]
-fn one_neighbour_after_the_other_hears_which_votes_are_here() {
+fn vote_summaries_go_to_neighbours_round_robin() {
     let mut node = ready(follower(1));
     node.handle(Time::ZERO, Input::LinkUp { link: LinkId(9), peer: key(0).peer() });
     drain(&mut node);
@@ -60,7 +60,7 @@ fn one_neighbour_after_the_other_hears_which_votes_are_here() {
 }
 
 #[test]
-fn whatever_views_and_voters_a_neighbour_names_it_is_sent_what_there_is() {
+fn vote_summary_with_unknown_views_gets_available_votes() {
     let mut node = ready(follower(1));
     let vote = notarize(0, 1, first_proposal().block.hash());
     receive(&mut node, Message::Vote(vote));
@@ -77,7 +77,7 @@ fn whatever_views_and_voters_a_neighbour_names_it_is_sent_what_there_is() {
 }
 
 #[test]
-fn in_a_line_in_which_nobody_passes_votes_on_all_agree_all_the_same() {
+fn line_topology_agrees_without_vote_relaying() {
     let mut cluster = ConsensusCluster::new(7, &[], 11);
     cluster.network = Box::new(|from, to, message, _| {
         let near = usize::abs_diff(from, to) <= 1;

@@ -9,7 +9,7 @@ use crate::consensus::Message;
 use crate::wire::{Hash, decode, encode, limits};
 
 #[test]
-fn every_message_has_the_same_bytes_as_before() {
+fn message_encoding_matches_the_golden_file() {
     let lines: Vec<String> = messages()
         .iter()
         .map(|(name, message)| {

@@ -8,7 +8,7 @@ fn named(text: &str) -> String {
 }
 
 #[test]
-fn every_name_is_read_as_itself_in_any_dress() {
+fn bet_names_parse_in_any_case_and_punctuation() {
     for own in Bet::all() {
         let name = own.to_string();
         let dresses = [name.clone(), name.to_uppercase(), name.replace([':', '_'], " ")];
@@ -74,7 +74,7 @@ fn players_words_are_read() {
 }
 
 #[test]
-fn two_meanings_are_both_named_and_mistakes_get_a_hint() {
+fn ambiguous_and_mistyped_bets_get_hints() {
     let told = [
         ("2", "! this could be two (on the next roll) or place:2: specify which"),
         ("dont", "! this could be dont_pass or dont_come: specify which"),
@@ -189,7 +189,7 @@ fn ratios_and_multiples_are_read_as_houses_write_them() {
 }
 
 #[test]
-fn mere_odds_go_behind_the_only_bet_that_can_carry_them() {
+fn bare_odds_resolve_to_the_only_eligible_bet() {
     let (house, player) = (Player([0; 32]), Player([1; 32]));
     let mut table = Table::open(Rules::default(), house, Chips(10_000), Moment::default()).unwrap();
     table.sit(player).unwrap();

@@ -47,7 +47,7 @@ fn odds_are_offered_up_to_what_the_flat_bet_still_carries() {
 }
 
 #[test]
-fn the_bank_and_the_purse_limit_what_is_offered() {
+fn offers_are_limited_by_bank_and_balance() {
     let mut game = Game::with(|rules| rules.vig.when = VigWhen::Upfront);
     let buy = game.choices(100)["buy:4"].clone().unwrap();
     let price = |amount| game.table.price(ANNA, bet("buy:4"), amount).unwrap();
@@ -65,7 +65,7 @@ fn the_bank_and_the_purse_limit_what_is_offered() {
 }
 
 #[test]
-fn whatever_is_offered_is_accepted_and_nothing_beyond_it() {
+fn offered_limits_match_accepted_bets() {
     let mut game = Game::new();
     game.bet("pass", 10).settle(4, 2);
     game.bet("place:8", 12).bet("odds:pass", 5);

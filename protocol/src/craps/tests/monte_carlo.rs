@@ -179,12 +179,12 @@ fn every_bet_of(rules: &Rules) {
 
 #[test]
 #[ignore = "takes minutes; see above"]
-fn every_bet_is_worth_on_a_table_what_its_odds_say() {
+fn simulated_bets_match_their_expected_value() {
     every_bet_of(&Rules::default());
 }
 
 #[test]
 #[ignore = "takes minutes; see above"]
-fn every_bet_of_a_crapless_table_is_worth_what_its_odds_say() {
+fn simulated_crapless_bets_match_their_expected_value() {
     every_bet_of(&Rules::preset("crapless").unwrap());
 }

@@ -5,7 +5,7 @@ use crate::craps::odds::Offer;
 use crate::craps::{Limit, Limits, Number, Phase, Ratio, Round, RulesError, VigWhen};
 
 #[test]
-fn the_line_is_decided_as_the_book_says() {
+fn line_bets_settle_by_the_standard_rules() {
     for total in 2..=12u8 {
         let (first, second) = (total / 2, total - total / 2);
         let decided = Game::new().bet("pass", 10).bet("dont_pass", 10).throw(first, second);
@@ -27,7 +27,7 @@ fn the_line_is_decided_as_the_book_says() {
 }
 
 #[test]
-fn odds_pay_what_the_dice_are_worth() {
+fn odds_bets_pay_true_odds() {
     for (roll, light, light_pays, dark, dark_pays) in [
         ((2, 2), 30, 90, 60, 90),
         ((2, 3), 40, 100, 60, 100),
@@ -145,7 +145,7 @@ fn limits_hold_for_the_whole_stake() {
 }
 
 #[test]
-fn a_hostile_pay_table_makes_large_units_and_nothing_worse() {
+fn extreme_pay_table_only_yields_large_units() {
     let mut game = Game::with(|rules| {
         rules.field.two = Ratio::to(1, 9999);
         rules.field.twelve = Ratio::to(1, 10_000);
@@ -195,7 +195,7 @@ fn losing_one_roll_bets_do_not_pay_for_winners_as_they_could_be_taken_down() {
 }
 
 #[test]
-fn winners_that_the_bank_cannot_cover_again_all_come_down_and_nobody_else() {
+fn only_winners_the_bank_cannot_cover_come_down() {
     let mut table = Table::open(Rules::default(), OWNER, Chips(64), moment(0, 0)).unwrap();
     table.sit(ANNA).unwrap();
     table.sit(BERT).unwrap();
@@ -230,7 +230,7 @@ fn bets_name_the_round_they_are_for() {
 }
 
 #[test]
-fn while_the_dice_are_in_the_air_everything_is_frozen() {
+fn table_is_frozen_during_a_roll() {
     let mut game = Game::new();
     game.bet("pass", 10).bet("field", 10);
     game.hours = 1;
@@ -260,7 +260,7 @@ fn a_bet_that_is_not_up_cannot_come_down() {
 }
 
 #[test]
-fn a_part_comes_down_if_what_stays_is_a_bet_that_could_be_made() {
+fn partial_take_down_must_leave_a_valid_bet() {
     let mut game = Game::with(|rules| {
         rules.vig.when = VigWhen::Upfront;
         rules.limits.place.min = Chips(10);
@@ -346,7 +346,7 @@ fn refusals_say_what_to_do() {
 }
 
 #[test]
-fn bets_are_called_on_and_off_until_their_player_says_otherwise() {
+fn working_calls_persist_until_changed() {
     let mut game = Game::new();
     let call =
         |game: &mut Game, key, on| game.table.set_working(ANNA, game.table.round(), bet(key), on);
@@ -410,7 +410,7 @@ fn long_shots_of_all_players_are_capped_together_bet_by_bet() {
 }
 
 #[test]
-fn what_a_table_does_not_offer_is_refused_by_name() {
+fn unoffered_bets_are_refused_by_name() {
     let not_offered = |key| Err(TableError::NotOffered { bet: bet(key) });
     let mut game = Game::new();
     assert_eq!(game.try_bet("place:2", 2), not_offered("place:2"));

@@ -79,7 +79,7 @@ proptest! {
     }
 
     #[test]
-    fn who_is_who_does_not_matter(
+    fn results_are_independent_of_player_ids(
         rules in any_rules(),
         bank in 1..=5000u64,
         asks in prop::collection::vec(any_ask(), 1..120),
@@ -225,7 +225,7 @@ fn winners_come_down(rules: &Rules) -> Rules {
 }
 
 #[test]
-fn the_reserve_is_exact_for_layouts_that_a_dealer_knows() {
+fn reserve_is_exact_for_common_layouts() {
     let rules = winners_come_down(&Rules::default());
     let point = Some(Number::Six);
     for (point, bets, worst) in [

@@ -28,7 +28,7 @@ fn a_seven_out_takes_the_line_the_odds_and_the_place_bets() {
 }
 
 #[test]
-fn a_win_is_told_without_the_stake_whether_it_stays_up_or_not() {
+fn reported_win_excludes_the_stake() {
     let mut game = Game::new();
     game.bet("pass", 10).settle(4, 4);
     game.bet("odds:pass", 10).bet("place:6", 12).bet("field", 5);

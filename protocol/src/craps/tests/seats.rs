@@ -42,7 +42,7 @@ fn the_window_is_blocks_and_time_from_the_first_bet() {
 }
 
 #[test]
-fn everybody_with_bets_being_ready_ends_the_window_early() {
+fn window_ends_early_when_all_bettors_are_ready() {
     let mut table = three();
     let at = moment(200, 50_000);
     put(&mut table, ANNA, "pass", at);
@@ -159,7 +159,7 @@ fn dice_that_are_passed_round_and_round_do_not_hold_up_a_round_for_ever() {
 }
 
 #[test]
-fn a_spectator_sees_everything_and_touches_nothing() {
+fn spectator_can_view_but_not_act() {
     let mut table = three();
     let at = moment(200, 50_000);
     put(&mut table, ANNA, "pass", at);
@@ -178,7 +178,7 @@ fn a_spectator_sees_everything_and_touches_nothing() {
 }
 
 #[test]
-fn an_idle_table_owes_nobody_a_roll() {
+fn idle_table_has_no_house_roll() {
     let table = three();
     let late = moment(10_000, 1_000_000_000);
     assert_eq!((table.deadline(), table.system_roll_due(late)), (None, false));
@@ -205,7 +205,7 @@ fn the_house_throws_only_while_a_bet_is_not_called_off() {
 }
 
 #[test]
-fn who_leaves_takes_removable_bets_and_waits_for_the_others() {
+fn leaving_returns_removable_bets_and_plays_out_contracts() {
     let mut table = three();
     let at = moment(200, 50_000);
     for key in ["pass", "dont_pass", "field"] {
@@ -230,7 +230,7 @@ fn who_leaves_takes_removable_bets_and_waits_for_the_others() {
 }
 
 #[test]
-fn who_leaves_without_contract_bets_is_gone_at_once_and_may_come_back() {
+fn leaving_without_contract_bets_frees_the_seat_immediately() {
     let mut table = three();
     let at = moment(200, 50_000);
     put(&mut table, BERT, "pass", at);
@@ -243,7 +243,7 @@ fn who_leaves_without_contract_bets_is_gone_at_once_and_may_come_back() {
 }
 
 #[test]
-fn who_sits_down_again_before_the_decision_has_the_old_seat() {
+fn player_returning_before_the_decision_keeps_the_seat() {
     let mut table = three();
     let at = moment(200, 50_000);
     put(&mut table, ANNA, "pass", at);
@@ -277,7 +277,7 @@ fn an_empty_table_with_contract_bets_rolls_by_itself_until_they_are_decided() {
 }
 
 #[test]
-fn shooters_who_leave_one_after_the_other_cannot_hold_up_a_round_for_ever() {
+fn departing_shooters_cannot_stall_a_round_indefinitely() {
     let mut table = three();
     put(&mut table, CARA, "pass", moment(200, 100_000));
     table.stand(ANNA, moment(210, 150_000)).unwrap();
@@ -288,7 +288,7 @@ fn shooters_who_leave_one_after_the_other_cannot_hold_up_a_round_for_ever() {
 }
 
 #[test]
-fn a_full_table_counts_those_who_wait_for_a_decision() {
+fn leaving_players_count_toward_the_seat_limit() {
     let rules = Rules { max_seats: 1, ..Rules::default() };
     let mut table = Table::open(rules, OWNER, Chips(1000), moment(0, 0)).unwrap();
     let at = moment(1, 1);
@@ -303,6 +303,6 @@ fn a_full_table_counts_those_who_wait_for_a_decision() {
 
 #[test]
 #[should_panic(expected = "no roll is in progress")]
-fn settling_without_a_roll_is_our_own_bug() {
+fn settling_without_a_roll_panics() {
     three().settle(dice(1, 1), moment(1, 1));
 }

@@ -276,7 +276,7 @@ fn fire_counts_points_made_once_each_and_outlasts_a_come_out_seven() {
 }
 
 #[test]
-fn what_was_rolled_before_a_bet_was_made_does_not_count_for_it() {
+fn earlier_rolls_do_not_count_for_a_new_bet() {
     let mut game = Game::new();
     game.table.sit(BERT).unwrap();
     game.bet("small", 1);
@@ -415,7 +415,7 @@ fn every_bet_sees_the_puck_as_it_was_before_the_roll() {
 }
 
 #[test]
-fn settlements_come_in_canonical_order_whoever_bet_first() {
+fn settlement_order_is_independent_of_bet_order() {
     let play = |order: [(Player, &str); 4]| {
         let mut game = Game::new();
         game.table.sit(BERT).unwrap();

@@ -53,7 +53,7 @@ fn a_new_peer_is_not_preferred_to_one_that_once_timed_out() {
 }
 
 #[test]
-fn a_peer_that_lacks_an_answer_is_not_asked_first_again() {
+fn peer_responding_unavailable_is_deprioritised() {
     let lacking: Bend = |answer| Response { found: Found::Nothing(Unavailable::Behind), ..answer };
     let mut fixture = LightFixture::new(&[lacking, honestly]);
     assert!(matches!(fixture.ask(account(2))[..], [Ok(_)]));

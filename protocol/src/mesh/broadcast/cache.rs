@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_go_when_it_is_full_and_one_always_stays() {
+    fn full_cache_evicts_oldest_but_keeps_one_entry() {
         let mut cache = Cache::new(1000);
         (0..20).for_each(|number| cache.insert(id(number), cached(number, 122)));
         assert_eq!(held(&cache), [id(19), id(18), id(17), id(16)]);
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_past_goes() {
+    fn obsolete_messages_are_evicted() {
         let mut cache = Cache::new(10_000);
         (0..8).for_each(|number| cache.insert(id(number), cached(number, 10)));
         cache.pass(1, 6);

@@ -116,7 +116,7 @@ mod tests {
     use crate::wire::encode;
 
     #[test]
-    fn an_id_is_as_long_as_it_is_said_to_be_and_names_body_and_attempt() {
+    fn id_has_fixed_length_and_covers_body_and_attempt() {
         let id = MessageId::of(Attempt(1), b"body");
         assert_eq!(encode(&id).len(), ID_BYTES);
         assert_ne!(id, MessageId::of(Attempt(2), b"body"));

@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn every_holder_is_asked_in_turn_and_then_the_message_is_given_up() {
+    fn announcers_are_tried_in_turn_before_giving_up() {
         let mut missing = Missing::new();
         missing.announced(at(0), LinkId(1), id(0));
         missing.announced(at(10), LinkId(2), id(0));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn one_link_cannot_fill_it_and_what_others_announce_counts_all_the_same() {
+    fn announcements_are_limited_per_link() {
         let mut missing = Missing::new();
         (0..10_000).for_each(|number| missing.announced(at(0), LinkId(1), id(number)));
         assert_eq!(missing.messages.len(), usize::from(FIRST_ANNOUNCED));

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_generation_is_always_remembered_and_two_are_the_most() {
+    fn recent_ids_are_kept_in_at_most_two_generations() {
         let mut seen = Seen::new(4, Duration::ZERO);
         let mut note = |id| seen.note(Time::ZERO, id, Hops(0));
         for number in 0..100u8 {

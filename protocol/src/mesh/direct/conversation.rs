@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn each_side_opens_what_the_other_sealed_once_and_in_any_order() {
+    fn messages_decrypt_once_in_any_order() {
         let (mut one, mut other) = pair();
         assert_eq!(one.id, other.id);
         let (first, second) = (one.seal(b"first"), one.seal(b"second"));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_bit_another_nonce_or_another_pair_opens_nothing() {
+    fn tampering_wrong_nonce_or_wrong_peer_fails_decryption() {
         let (mut one, mut other) = pair();
         let (number, sealed) = one.seal(b"text");
         for bit in 0..sealed.len() * 8 {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_hides_nothing_makes_no_conversation() {
+    fn low_order_public_key_is_refused() {
         let secret = Secret::new(&mut Rng::new([7; 32]));
         assert!(secret.agree(Side::Caller, A, B, PublicKey([0; 32])).is_none());
         let mut one = [0; 32];

@@ -39,7 +39,7 @@ fn known_route_avoids_a_flood() {
 }
 
 #[test]
-fn a_relay_that_loses_everything_is_got_around() {
+fn black_hole_relay_is_routed_around() {
     let mut cluster = DirectCluster::ring(6);
     cluster.say(0, 3, "before");
     cluster.run(Duration::from_secs(1));

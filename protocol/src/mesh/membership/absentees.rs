@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_silent_while_others_talk_is_missed_and_rests_longer_each_time_it_is_found() {
+    fn silent_validator_is_sought_with_backoff() {
         let mut absentees = four();
         let mut searches = Vec::new();
         for second in 1..400 {
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn one_after_the_other_is_looked_for() {
+    fn absentees_are_sought_one_at_a_time() {
         let mut absentees = four();
         for second in 1..=15 {
             absentees.heard(at(second), peer(1));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_of_all_is_a_pause_and_a_long_one_means_that_something_is_wrong_here() {
+    fn total_silence_marks_all_absent_only_after_a_delay() {
         let absentees = four();
         assert!((0..30).all(|second| !absentees.is_missed(at(second), peer(2))));
         assert!((1..4).all(|number| absentees.is_missed(at(30), peer(number))));

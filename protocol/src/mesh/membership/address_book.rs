@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_wait_longer_and_longer_and_a_link_that_lived_starts_the_count_again() {
+    fn dial_backoff_grows_and_resets_after_a_stable_link() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         let mut now = Time::ZERO;
         book.found(now, endpoint(0), &mut rng);
@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_for_closing_decides_when_to_come_back() {
+    fn redial_delay_depends_on_the_close_reason() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         let now = Time::ZERO;
         book.found(now, endpoint(0), &mut rng);
@@ -497,7 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn where_there_is_no_room_again_and_again_only_those_return_soon_who_need_a_link() {
+    fn repeated_refusals_back_off_optional_dials_only() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         let mut now = Time::ZERO;
         book.found(now, endpoint(0), &mut rng);
@@ -518,7 +518,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_say_displaces_nothing_that_this_node_found_or_met() {
+    fn gossiped_addresses_do_not_evict_known_ones() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         let now = Time::ZERO;
         (0..100).for_each(|number| book.found(now, endpoint(number), &mut rng));
@@ -537,7 +537,7 @@ mod tests {
     }
 
     #[test]
-    fn one_peer_has_a_few_places_only() {
+    fn endpoints_are_limited_per_peer() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         (0..50).for_each(|it| book.heard(Time::ZERO, endpoint(it), PeerId([1; 32]), &mut rng));
         assert_eq!(book.entries.len(), PLACES_OF_ONE);

@@ -155,7 +155,7 @@ fn a_batch_contains_only_messages() {
 }
 
 #[test]
-fn a_validators_transactions_are_relayed_only_to_those_without_a_link_to_it() {
+fn validator_transactions_are_relayed_only_to_its_non_neighbours() {
     for (validators, receivers) in [(vec![peer(0)], vec![3]), (vec![], vec![2, 3])] {
         let mut cluster = MeshCluster::in_the_clear(4);
         cluster.join_all(1, [0, 2, 3]);

@@ -171,7 +171,7 @@ fn replayed_records_end_the_link_each_time() {
 }
 
 #[test]
-fn replayed_messages_are_delivered_once_and_their_attempts_ever_more_rarely() {
+fn replayed_gossip_attempts_are_rate_limited() {
     let mut delivered = 0;
     let siege = Siege::new(LinkKind::Stream);
     let siege = siege.withstands("replayed messages", |siege, round| {
@@ -208,7 +208,7 @@ fn oversized_message_is_not_cached() {
 }
 
 #[test]
-fn fragments_that_never_become_whole_fill_no_more_than_a_frame() {
+fn incomplete_fragments_buffer_at_most_one_frame() {
     for step in [1u16, 2, 0] {
         let mut number = 0u16;
         let what = format!("fragments, each {step} after the last");
@@ -225,7 +225,7 @@ fn fragments_that_never_become_whole_fill_no_more_than_a_frame() {
 }
 
 #[test]
-fn invented_digests_are_forgotten_and_cost_the_link() {
+fn fake_digest_flood_is_bounded_and_banned() {
     let mut next = 0;
     let siege = Siege::new(LinkKind::Stream).withstands("digests", |siege, _| {
         for _ in 0..40 {
@@ -237,7 +237,7 @@ fn invented_digests_are_forgotten_and_cost_the_link() {
 }
 
 #[test]
-fn digests_just_below_the_budget_are_borne_for_ever() {
+fn digests_within_the_budget_cause_no_ban() {
     let mut next = 0;
     let siege = Siege::new(LinkKind::Stream).withstands("digests within the budget", |siege, _| {
         for _ in 0..7 {
@@ -281,7 +281,7 @@ fn graft_responses_are_bounded() {
 }
 
 #[test]
-fn links_that_are_only_opened_are_few_at_a_time() {
+fn half_open_links_are_bounded() {
     // From everywhere, and from one address.
     for one_address in [false, true] {
         let what = if one_address { "dials from one address" } else { "dials" };
@@ -303,7 +303,7 @@ fn links_that_are_only_opened_are_few_at_a_time() {
 }
 
 #[test]
-fn invented_contacts_fill_no_more_than_the_book() {
+fn fake_contacts_are_bounded_by_the_address_book() {
     let mut next = 0u32;
     Siege::new(LinkKind::Stream).withstands("contacts", |siege, _| {
         for _ in 0..20 {
@@ -323,7 +323,7 @@ fn invented_contacts_fill_no_more_than_the_book() {
 }
 
 #[test]
-fn invented_neighbours_cost_the_link() {
+fn fake_neighbour_flood_causes_a_ban() {
     let mut next = 0u64;
     let siege = Siege::new(LinkKind::Stream).withstands("neighbours", |siege, _| {
         for _ in 0..20 {
@@ -367,7 +367,7 @@ fn cost(what: &str, rate: u64, mut packet: impl FnMut(u32) -> Packet) -> u32 {
 
 #[test]
 #[ignore = "measures processor time; benches/README.md says how to run it"]
-fn one_link_at_its_budgets_leaves_a_core_the_stated_share() {
+fn link_at_its_budgets_stays_within_its_cpu_share() {
     let allowance = Config::default().allowance;
     let (frames, repeated) = (allowance.frames.per_second, Config::default().repeated.burst);
     let digests = allowance.digests.per_second / IDS as u64;

@@ -130,7 +130,7 @@ fn validators_reconnect_after_repeated_partitions() {
 }
 
 #[test]
-fn two_crowds_of_validators_with_full_views_find_one_another_again() {
+fn partitioned_validators_with_full_views_reconnect() {
     let mut crowd = gather(24, 24, Config { links: 5, ..Config::default() });
     let is_cut = |one: usize, other: usize| one % 2 != other % 2;
     crowd.is_cut = is_cut;
@@ -155,7 +155,7 @@ fn two_crowds_of_validators_with_full_views_find_one_another_again() {
 }
 
 #[test]
-fn invented_addresses_cost_a_few_dials_and_nothing_else() {
+fn fake_addresses_cause_a_bounded_number_of_dials() {
     let mut crowd = Crowd::new(2, 1, Config::default());
     crowd.connect(0, 1);
     crowd.pass(Duration::from_secs(1));

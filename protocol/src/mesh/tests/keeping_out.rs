@@ -129,7 +129,7 @@ fn address_shared_with_an_honest_peer_is_not_banned() {
 }
 
 #[test]
-fn whom_a_pattern_denies_is_neither_admitted_nor_dialled() {
+fn denied_address_is_neither_admitted_nor_dialled() {
     let deny = vec!["address:6.6.*".parse().unwrap()];
     let access = Access { allow: Vec::new(), deny };
     let mut listener = Listener::new(Config { access, ..Config::default() });
@@ -144,7 +144,7 @@ fn whom_a_pattern_denies_is_neither_admitted_nor_dialled() {
 }
 
 #[test]
-fn a_denied_identity_is_turned_away_once_it_is_proven() {
+fn denied_identity_is_refused_after_the_handshake() {
     let deny = vec![alloc::format!("peer:{}", peer(0)).parse().unwrap()];
     let access = Access { allow: Vec::new(), deny };
     let config = Config { access, ..Config::default() };
@@ -183,7 +183,7 @@ fn silent_links_do_not_block_peers() {
 }
 
 #[test]
-fn work_for_nothing_is_paid_for_and_votes_are_not() {
+fn wasted_work_is_charged_but_votes_are_not() {
     let mut config = Config::default();
     config.allowance.work = Rate { burst: 100, per_second: 1 };
     let mut cluster = MeshCluster::of(vec![
@@ -205,7 +205,7 @@ fn work_for_nothing_is_paid_for_and_votes_are_not() {
 }
 
 #[test]
-fn places_that_a_driver_invents_are_taken_at_a_measured_pace() {
+fn discovered_endpoints_are_rate_limited() {
     let rate = Rate { burst: 10, per_second: 50 };
     let mut listener =
         Listener::new(Config { discoveries: rate, wanted_links: 64, ..Config::default() });

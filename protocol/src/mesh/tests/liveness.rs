@@ -78,7 +78,7 @@ fn light_node_closes_a_stalled_link_that_its_driver_opened_and_is_not_waited_for
 }
 
 #[test]
-fn suspended_node_reads_its_backlog_before_it_judges() {
+fn suspended_node_reads_its_backlog_before_timing_out() {
     let (mut cluster, near, ..) = dialled();
     cluster.tell(near, Lane::Votes, Bytes::from("vote"));
     cluster.settle();

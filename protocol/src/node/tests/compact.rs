@@ -217,7 +217,7 @@ fn hidden(linked: fn(usize, usize) -> bool, millis: u64) {
 }
 
 #[test]
-fn a_node_that_lacks_a_transaction_requests_the_block() {
+fn missing_transaction_triggers_a_block_request() {
     hidden(|_, _| true, 100);
 }
 

@@ -458,11 +458,11 @@ fn a_newcomer_halts_if_the_chain_contradicts_its_milestone() {
 }
 
 /// Regenerates the golden receipts and journal records of a network whose validators change between
-/// rolls. After a format change, run `cargo test -p bitcraps-protocol write_what_later_epochs_leave
+/// rolls. After a format change, run `cargo test -p bitcraps-protocol write_golden_records_of_later_epochs
 /// -- --ignored`.
 #[test]
 #[ignore = "writes into the sources"]
-fn write_what_later_epochs_leave() {
+fn write_golden_records_of_later_epochs() {
     let mut net = Network::validators(2).players(1).rules(rules::FIRST).start();
     net.open_table();
     net.execute(1, Operation::Sit { table: TABLE });

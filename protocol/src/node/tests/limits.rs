@@ -100,7 +100,7 @@ fn table_bytes() -> usize {
 }
 
 #[test]
-fn the_largest_records_are_read_back_also_by_earlier_releases() {
+fn largest_records_round_trip_within_the_legacy_limit() {
     let ended = Box::new(Ended { end: end(), remembers: true });
     for entry in [
         Entry::Block(decided(BODY_BYTES).block),
@@ -120,7 +120,7 @@ fn the_largest_records_are_read_back_also_by_earlier_releases() {
 }
 
 #[test]
-fn the_largest_packets_are_read_back_and_fit_through_a_relay() {
+fn largest_packets_round_trip_and_fit_through_a_relay() {
     let header_chain = HeaderChain {
         headers: List::new(vec![header(); MAX_HEADERS]).unwrap(),
         finalization: finalization(),

@@ -350,7 +350,7 @@ fn building_executing_and_voting_each_wait_for_a_tick() {
 }
 
 #[test]
-fn steps_are_taken_without_ticks_in_the_end() {
+fn deferred_steps_eventually_run_without_ticks() {
     let mut net = leader_with_a_transfer();
     let (now, node) = (net.now, net.node_mut(0));
     let executed = [99, 100, 199, 200].map(|millis| {

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_at_most_all() {
+    fn rates_parse_up_to_100_percent() {
         let ppm = |text| rate(text).ok();
         let expected = [20_000, 5_000, 1_000_000, 7, 0];
         assert_eq!(["2%", "0.5 %", "100%", "7PPM", "0"].map(ppm), expected.map(Some));

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flooding_validator_starves_nobody() {
+    fn flooding_validator_does_not_starve_other_links() {
         let mut queue = queue([(VALIDATOR, 1000), (FLOODER, 1000), (PLAYER, 1)]);
         let expected = [first(VALIDATOR, 12), first(FLOODER, 3), first(PLAYER, 1)];
         assert_eq!(queue.take(16), expected.concat());

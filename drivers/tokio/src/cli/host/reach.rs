@@ -464,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn usual_causes_are_named_once_per_local_address_that_nobody_reaches() {
+    fn unreached_local_address_is_reported_once() {
         assert_eq!(watched(&[("10.0.0.2", 0, 200)]), [(60, Change::NobodyConnected)]);
         assert_eq!(watched(&[("10.0.0.2", 0, 59), ("10.0.0.2", 1, 200)]), []);
         assert_eq!(watched(&[("203.0.113.9", 0, 200)]), []);

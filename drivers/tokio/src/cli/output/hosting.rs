@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn absent_player_is_told_what_happened_and_how_to_come_back() {
+    fn absent_player_gets_notices_with_a_rejoin_hint() {
         let (here, away) = (view(json!({}), json!({})), view(json!({"away": true}), json!({})));
         assert_eq!(changes(&here, &here, "sit"), [""; 0]);
         assert_eq!(

@@ -29,7 +29,7 @@ fn deeds() -> impl Strategy<Value = Deed> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
-    fn whatever_is_proposed_approved_and_proved_validators_stay_in_order(
+    fn validator_set_invariants_hold_for_any_operations(
         deeds in prop::collection::vec(deeds(), 1..40),
         rules in rules::RECONFIGURATION..=rules::NEWEST,
     ) {
@@ -106,7 +106,7 @@ fn marked_validators_leave_without_approval() {
 }
 
 #[test]
-fn a_complaint_that_holds_marks_the_dealer() {
+fn valid_complaint_marks_the_dealer() {
     let mut epochs = Epochs::new();
     epochs.execute(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![2] });
     assert_eq!(epochs.reconfiguration().mark(&epochs.peer(2)), Some(Offence::WrongShare));

@@ -152,7 +152,7 @@ fn an_early_roll_waits_for_a_player_without_bets_also_on_an_empty_layout() {
 }
 
 #[test]
-fn a_shooter_for_whom_the_house_rolled_is_skipped_until_sitting_down_again() {
+fn timed_out_shooter_is_skipped_until_sitting_again() {
     let mut game = Game::new().with_point();
     assert_eq!(game.house_throws(3, 3), [Away { player: ANNA }]);
     assert_eq!((game.table.shooter(), game.table.waiting_for().count()), (Some(BERT), 0));
@@ -165,7 +165,7 @@ fn a_shooter_for_whom_the_house_rolled_is_skipped_until_sitting_down_again() {
 }
 
 #[test]
-fn with_everybody_away_the_house_keeps_its_pace_and_the_first_to_return_shoots() {
+fn house_rolls_while_all_are_away_and_first_back_shoots() {
     let mut game = Game::new().with_point();
     game.house_throws(3, 3);
     assert_eq!(game.house_throws(3, 3), [Away { player: BERT }]);
@@ -330,7 +330,7 @@ fn pauses_hold_a_contract_bet_for_an_hour_per_round_and_cost_no_seat() {
 }
 
 #[test]
-fn the_last_hand_ends_with_the_seven_out_or_when_nobody_is_left_to_play_it() {
+fn last_hand_ends_on_seven_out_or_deserted_table() {
     let call = |game: &mut Game| game.act(OWNER, |table, _, _| table.set_last_hand(true)).unwrap();
     let [anna, bert] = [ANNA, BERT].map(|player| unseated(player, Unseated::Closing));
     let over = |bank| [LastHandOver, anna, bert, Closed { owner: OWNER, bank: Chips(bank) }];
@@ -391,7 +391,7 @@ fn removing_a_player_does_not_free_the_cover_for_odds() {
 }
 
 #[test]
-fn a_removed_player_who_takes_the_last_bet_down_frees_the_seat() {
+fn removed_player_frees_seat_with_last_take_down() {
     let mut game = Game::new();
     game.bet(BERT, "dont_pass", 10);
     let mut game = game.with_point();
@@ -402,7 +402,7 @@ fn a_removed_player_who_takes_the_last_bet_down_frees_the_seat() {
 }
 
 #[test]
-fn a_player_who_sits_down_during_a_house_roll_is_not_away() {
+fn player_seated_during_a_house_roll_is_not_away() {
     let mut game = Game::new().with_point();
     game.remove(ANNA);
     game.act(BERT, |table, _, at| table.stand(BERT, at)).unwrap();

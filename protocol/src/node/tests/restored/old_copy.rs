@@ -39,7 +39,7 @@ fn the_host_plays_on_when_a_peer_returns_with_later_blocks() {
 }
 
 #[test]
-fn the_dice_are_new_and_light_nodes_are_told() {
+fn old_copy_rolls_new_dice_and_halts_light_nodes() {
     let mut net = game_with_light();
     net.crash(FULL);
     net.execute(HOST, Operation::Sit { table: TABLE });
@@ -72,7 +72,7 @@ fn a_peer_that_comes_before_the_first_bet_returns_the_lost_blocks() {
 }
 
 #[test]
-fn an_ordinary_restart_delays_no_transfer_and_halts_nobody() {
+fn ordinary_restart_causes_no_delay_or_halt() {
     let mut net = game_with_light();
     for _ in 0..3 {
         net.crash(HOST);

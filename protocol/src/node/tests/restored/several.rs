@@ -56,7 +56,7 @@ fn old_copies_of_all_validators_do_not_repeat_the_dice() {
 }
 
 #[test]
-fn a_player_on_the_lost_branch_is_told() {
+fn player_on_the_lost_branch_halts() {
     let mut net = playing(2);
     net.any_may_close = true;
     let copies = copies(&net, 2);
@@ -84,7 +84,7 @@ fn validators_jump_only_if_a_whole_quorum_may_have_gone_back() {
 }
 
 #[test]
-fn old_overrides_and_a_false_offer_make_nobody_jump() {
+fn old_overrides_and_false_offers_cause_no_view_jump() {
     let mut net = playing(4);
     for index in [1, 2] {
         let backup = back_up(&net);
