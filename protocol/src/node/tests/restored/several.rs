@@ -1,6 +1,8 @@
 //! Several validators go back in time together.
 
 use super::*;
+use crate::block::Header;
+use crate::identity::Context;
 
 /// Starts validators with a table at which validator 1 sits. One more node has no links.
 fn playing(validators: usize) -> Network {
@@ -100,7 +102,7 @@ fn old_overrides_and_false_offers_cause_no_view_jump() {
         }
     }
     let offer = Message::Request(crate::consensus::Request::Certificate { above: View(u64::MAX) });
-    let epoch = net.node(0).validators().1.epoch;
+    let epoch = net.node(0).status().epoch;
     send_from(&mut net, 0, &Packet::of_agreement(epoch, Agreement::Consensus(offer)));
     wait(&mut net);
     assert!((1..4).all(|index| status(&net, index).view < View(1_000)));
@@ -109,7 +111,8 @@ fn old_overrides_and_false_offers_cause_no_view_jump() {
 #[test]
 fn one_of_four_validators_cannot_lure_another_into_a_jump() {
     let mut net = playing(4);
-    let (_, context) = net.node(0).validators();
+    let Header { network, epoch, .. } = *net.node(0).header();
+    let context = Context { network, epoch };
     let statement = crate::consensus::Statement::Nullify { view: View(1 << 40), highest: View(0) };
     let vote =
         statement.sign(net.node(0).consensus.index().unwrap(), &net.hosts[0].keypair, &context);
