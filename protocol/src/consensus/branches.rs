@@ -23,7 +23,7 @@ pub const RESTORED_GAME: &str = "the game was probably restored from a backup: i
 pub(super) const MIN_JUMP: u64 = 1 << 20;
 
 /// How long a node below a jump relies on its validators alone. A former validator may never answer.
-const DISTRUST_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const DISTRUST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether there may be a jump between these views.
 pub(crate) const fn is_jump(from: View, to: View) -> bool {
@@ -144,12 +144,26 @@ impl Consensus {
     }
 
     fn is_below_jump(&self) -> bool {
-        let root = self.tree.root().view;
-        let may_have_jumped =
-            |link| self.sync.announced_view(link).is_none_or(|it| is_jump(root, it));
-        let peers = self.validators.indexes().filter_map(|index| self.validators.peer(index));
-        self.validators.faults() == 0
-            && peers.filter_map(|it| self.sync.link_to(it)).any(may_have_jumped)
+        self.may_have_jumped(&self.validators, self.tree.root().view)
+    }
+
+    /// Whether a neighbour is one of at most three `validators`, and may have jumped after `view`.
+    fn may_have_jumped(&self, validators: &ValidatorSet, view: View) -> bool {
+        let is_beyond = |link| self.sync.announced_view(link).is_none_or(|it| is_jump(view, it));
+        let peers = validators.indexes().filter_map(|index| validators.peer(index));
+        validators.faults() == 0 && peers.filter_map(|it| self.sync.link_to(it)).any(is_beyond)
+    }
+
+    /// Like [`distrusts`](Self::distrusts), for a snapshot of `view` in a later epoch with these
+    /// `validators`. The present ones may have left by then, and not know of a restore.
+    pub(crate) fn distrusts_later(
+        &self,
+        link: LinkId,
+        validators: &ValidatorSet,
+        view: View,
+    ) -> bool {
+        let is_validator = self.sync.peer(link).is_some_and(|it| validators.index(&it).is_some());
+        !is_validator && self.may_have_jumped(validators, view)
     }
 
     pub(super) fn is_validator_link(&self, link: LinkId) -> bool {

@@ -4,9 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::SnapshotConfig;
-use crate::block::{BlockHash, Closing, Height};
+use crate::block::{BlockHash, Closing, Header, Height};
 use crate::chain::download::{self, Download};
 use crate::chain::{Offer, is_closing_header};
+use crate::consensus::branches::DISTRUST_TIMEOUT;
 use crate::consensus::{Certified, Consensus, Decided, ValidatorSet};
 use crate::event::{Fault, LinkId};
 use crate::hooks::Hooks;
@@ -38,6 +39,8 @@ struct Progress {
     deferred: Vec<(LinkId, Certified)>,
     /// The verified ends of the current epoch and the following ones.
     ends: Vec<Decided>,
+    /// When the download began.
+    started: Time,
     /// When to request offers again, and how many times they have been requested.
     request_at: Time,
     attempts: u32,
@@ -58,6 +61,7 @@ impl Fetcher {
         let is_needed = gap > self.config.threshold || consensus.needs_state();
         if is_needed && self.download.is_none() {
             self.download = Some(Download::new(self.config.patience));
+            self.progress.started = now;
             self.progress.request_at = now;
         }
         let stops = !is_needed && self.download.take().is_some();
@@ -180,6 +184,21 @@ impl Fetcher {
         self.progress.ends.clear();
     }
 
+    /// Whether an offer from a later epoch may be of a branch that its validators have abandoned.
+    /// They are waited for only for a while, since they may have no snapshot.
+    pub(super) fn distrusts(
+        &self,
+        now: Time,
+        consensus: &Consensus,
+        link: LinkId,
+        header: &Header,
+    ) -> bool {
+        now < self.progress.started + DISTRUST_TIMEOUT
+            && self.closing_before(header.epoch).is_some_and(|closing| {
+                consensus.distrusts_later(link, &self.validators_after(closing).0, header.view)
+            })
+    }
+
     /// Verifies an offer from an epoch with known validators. Returns it if it is worth
     /// downloading.
     pub(super) fn verify(
@@ -189,14 +208,13 @@ impl Fetcher {
     ) -> Result<Option<Offer>, Fault> {
         let (header, ends) = (certified.header, &self.progress.ends);
         let is_known = self.progress.verified.contains(&certified);
-        let is_final =
-            || match ends.iter().filter_map(Decided::as_end).find(|it| it.epoch == header.epoch) {
-                Some(closing) => {
-                    let (validators, context) = self.validators_after(closing);
-                    certified.is_by(&validators, &context)
-                }
-                None => consensus.is_final(&certified),
-            };
+        let is_final = || match self.closing_before(header.epoch) {
+            Some(closing) => {
+                let (validators, context) = self.validators_after(closing);
+                certified.is_by(&validators, &context)
+            }
+            None => consensus.is_final(&certified),
+        };
         // A quorum signs closing blocks too, but no chain continues from one.
         let mut all_ends = ends.iter().chain(consensus.ended().map(|it| &it.end));
         let previous = all_ends.find(|end| end.block.header.epoch.0 + 1 == header.epoch.0);
@@ -224,6 +242,11 @@ impl Fetcher {
         self.download = None;
         let Progress { verified, ends, .. } = core::mem::take(&mut self.progress);
         Some((verified.into_iter().find(|it| it.header.hash() == block)?, ends))
+    }
+
+    /// The verified end that names the validators of `epoch`, if that is a later one.
+    fn closing_before(&self, epoch: Epoch) -> Option<Closing> {
+        self.progress.ends.iter().filter_map(Decided::as_end).find(|it| it.epoch == epoch)
     }
 
     fn last_closing(&self) -> Option<Closing> {

@@ -274,6 +274,9 @@ impl Node {
     }
 
     fn accept_offer(&mut self, link: LinkId, certified: Certified) {
+        if self.sync.fetcher.distrusts(self.now, &self.consensus, link, &certified.header) {
+            return;
+        }
         match self.sync.fetcher.verify(&self.consensus, certified) {
             Ok(Some(offer)) => {
                 self.unicast(link, &READS_SLICES);
