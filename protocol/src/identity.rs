@@ -127,7 +127,8 @@ impl Domain {
 pub struct Signature(pub [u8; 64]);
 
 /// The signature does not verify.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the signature is invalid")]
 pub struct SignatureError;
 
 impl PeerId {

@@ -115,9 +115,10 @@ pub struct GatewayView {
 }
 
 /// The reason why a gateway cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
+#[error("{reason}; {next}")]
 pub struct GatewayProblem {
     /// The step that failed: `name`, `connection`, `certificate`, `protocol` or `access`.
     pub kind: String,

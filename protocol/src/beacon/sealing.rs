@@ -49,7 +49,8 @@ pub struct Possession {
 }
 
 /// The error returned when a proof of possession is invalid for the key and identity.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the proof of possession is invalid")]
 pub struct PossessionError;
 
 /// The context of an encrypted share. A share cannot be decrypted in any other context.

@@ -210,11 +210,13 @@ pub struct VerifiedTransaction {
 }
 
 /// The reason why a transaction could not be verified.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AuthenticationError {
     /// The signed bytes are not a transaction.
+    #[error("the transaction is malformed: {0}")]
     Malformed(DecodeError),
     /// The sender did not sign them for this network.
+    #[error("the sender did not sign the transaction for this network")]
     BadSignature,
 }
 

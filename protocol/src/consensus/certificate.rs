@@ -66,7 +66,8 @@ struct FinalizeSignature {
 }
 
 /// The error returned for an invalid certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the certificate is invalid")]
 pub struct CertificateError;
 
 impl Notarization {

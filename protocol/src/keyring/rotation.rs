@@ -51,7 +51,8 @@ struct Copy {
 }
 
 /// The error for a member whose identity is not a valid Ed25519 key, or has small order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("member {0} does not have a valid Ed25519 key")]
 pub struct MemberKeyError(pub PeerId);
 
 impl Rotation {

@@ -68,12 +68,14 @@ pub enum Proven {
 }
 
 /// A response that no honest neighbour would send.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyError {
     /// The proof is invalid; nothing else is known to be wrong.
+    #[error("the response has an invalid proof ({0:?})")]
     Unproven(Fault),
     /// Quorums signed conflicting statements, so the network cannot be trusted. Holds a
     /// human-readable description.
+    #[error("{0}")]
     Contradiction(String),
 }
 

@@ -143,3 +143,5 @@ impl fmt::Display for Unavailable {
         })
     }
 }
+
+impl core::error::Error for Unavailable {}

@@ -45,13 +45,16 @@ pub enum SubmitStatus {
 pub struct Reason(List<u8, REASON_BYTES>);
 
 /// A rejection reason known to this version.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum RejectReason {
     /// The transaction is invalid when applied after its sender's pending transactions.
+    #[error(transparent)]
     Rejected(Rejection),
     /// Too many transactions are pending.
+    #[error("too many transactions are pending")]
     MempoolFull,
     /// Its sender exceeded the rate limit for opening tables.
+    #[error("the sender is opening tables too quickly")]
     TooManyTables,
 }
 

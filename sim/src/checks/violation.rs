@@ -154,6 +154,8 @@ impl fmt::Display for Violation {
     }
 }
 
+impl std::error::Error for Violation {}
+
 #[cfg(test)]
 mod tests {
     use super::*;

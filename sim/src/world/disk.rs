@@ -8,6 +8,7 @@
 //! A long journal is pruned at a checkpoint, so that runs of simulated hours need bounded memory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use bitcraps_protocol::event::{Label, Position, Record, RecordKey};
 use bitcraps_protocol::journal::Beginnings;
@@ -38,6 +39,14 @@ pub struct Disk {
 /// A read error or a checksum mismatch. The node must stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Damaged;
+
+impl fmt::Display for Damaged {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("the journal is unreadable or damaged")
+    }
+}
+
+impl std::error::Error for Damaged {}
 
 /// The records that a crash loses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -58,7 +58,8 @@ pub struct Assembly {
 }
 
 /// The error returned for a part that does not belong to the state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the snapshot part does not belong to the state")]
 pub struct PartError;
 
 impl PartId {

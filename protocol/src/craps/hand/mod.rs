@@ -82,7 +82,8 @@ pub enum Op {
 }
 
 /// An invalid [`Action`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid `{field}` in the action at index {index}: {reason}")]
 pub struct ActionError {
     /// Its index in the step.
     pub index: usize,
@@ -520,3 +521,5 @@ impl fmt::Display for RefusalReason {
         }
     }
 }
+
+impl core::error::Error for RefusalReason {}

@@ -13,7 +13,8 @@ use crate::time::Time;
 
 /// The peer uses a key that the newcomer lacks: the network is private, and the ticket has no key
 /// or an outdated one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the network is private, and its key is missing or outdated")]
 pub struct OutdatedKeyError;
 
 /// Encodes and decodes the genesis request and response between a newcomer and a node. Both are

@@ -10,7 +10,8 @@ pub const FRAME_BYTES: usize = 65_535;
 const LENGTH_BYTES: usize = 4;
 
 /// An invalid length: zero, or more than [`FRAME_BYTES`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid frame length {0}: it must be from 1 to {FRAME_BYTES} bytes")]
 pub struct BadLength(pub u32);
 
 /// Removes the first frame from `received`, if it is complete.
