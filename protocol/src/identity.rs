@@ -83,6 +83,7 @@ pub enum Domain {
     /// A line of a node's audit log.
     Audit,
     /// A direct message, relayed by other nodes.
+    #[doc(alias = "DirectMessage")]
     Letter,
     /// A chat message at a table.
     Chat,

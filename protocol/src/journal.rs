@@ -50,6 +50,7 @@ pub enum Entry {
     /// Completes a snapshot: all parts of this block's state precede this record.
     Snapshot(Certified),
     /// A checkpoint at the latest finalized block, where replay may start.
+    #[doc(alias = "Checkpoint")]
     Base {
         /// Its header.
         header: Header,
@@ -62,6 +63,7 @@ pub enum Entry {
     /// Ends the epoch of the preceding blocks.
     Ended(Box<Ended>),
     /// A checkpoint in epoch 1 or later.
+    #[doc(alias = "CheckpointInEpoch")]
     BaseInEpoch {
         /// As in [`Base`](Self::Base).
         header: Header,

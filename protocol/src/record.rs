@@ -29,6 +29,7 @@ pub enum Label {
     Block(Height),
     /// A checkpoint: replay may start here once the snapshot at this height is complete. Earlier
     /// blocks may still be requested.
+    #[doc(alias = "Checkpoint")]
     Base {
         /// The height of the latest finalized block at this position.
         height: Height,
@@ -37,6 +38,7 @@ pub enum Label {
         follows: bool,
     },
     /// The last record of the snapshot of the state at this height.
+    #[doc(alias = "SnapshotEnd")]
     Whole(Height),
 }
 

@@ -104,7 +104,7 @@ pub trait PacketCheck: Send {
 #[non_exhaustive]
 pub struct Received {
     /// The index of the receiver.
-    pub place: usize,
+    pub node: usize,
     /// The index of the neighbour that sent or relayed it; `None` if it came through a relay's
     /// circuit.
     pub from: Option<usize>,
@@ -203,7 +203,7 @@ pub(crate) fn received(world: &mut World, node: usize, from: Option<usize>, pack
         Ok((epoch, agreement)) => (Some(epoch), Packet::of_agreement(Epoch(0), agreement)),
         Err(other) => (None, other),
     };
-    let received = Received { place: node, from, epoch, packet };
+    let received = Received { node, from, epoch, packet };
     if let Err(message) = call_checks(world, |check, world| check.on_receive(world, &received)) {
         world.violate(Check::Custom, node, message);
     }

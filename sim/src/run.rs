@@ -35,6 +35,7 @@ pub struct Watch<'a> {
     /// If set, a timeline is recorded, with the frames that are sent in this span of microseconds.
     pub timeline: Option<(u64, u64)>,
     /// Called periodically and at the end, to show progress.
+    #[doc(alias = "progress")]
     pub told: Option<fn(&World)>,
 }
 

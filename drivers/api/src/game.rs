@@ -110,6 +110,7 @@ pub struct GameInvitationView {
     /// The chips that each new member receives.
     pub buy_in: u64,
     /// The maximum number of new members.
+    #[doc(alias = "max_members")]
     pub places: u16,
     /// The number of places that are taken.
     pub taken: u16,

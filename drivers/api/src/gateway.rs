@@ -254,6 +254,7 @@ impl FromStr for IrohEndpoint {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PageEndpoint {
     /// Datagrams through a gateway.
+    #[doc(alias = "GatewayEndpoint")]
     Door {
         /// The node's door key.
         key: RelayKey,
@@ -307,6 +308,7 @@ pub struct NodeKeys {
     /// The key that nodes dial.
     pub link: RelayKey,
     /// The key that pages dial, if the node admits pages.
+    #[doc(alias = "page_endpoint_key")]
     pub door: Option<RelayKey>,
 }
 

@@ -30,6 +30,7 @@ pub struct GroupInvitationRequest {
     #[cfg_attr(feature = "schema", schemars(with = "Option<crate::schema::Amount>"))]
     pub buy_in: Option<u64>,
     /// The maximum number of new members, from 1 to 128.
+    #[doc(alias = "max_members")]
     pub places: u16,
     /// The time for which the link admits new members, in seconds.
     pub expires_in_seconds: u64,
@@ -70,6 +71,7 @@ pub struct GroupInvitationView {
     /// The chips that each new member receives.
     pub buy_in: u64,
     /// The maximum number of new members.
+    #[doc(alias = "max_members")]
     pub places: u16,
     /// The chips set aside for all places: the most that a leaked link can cost.
     pub budget: u64,

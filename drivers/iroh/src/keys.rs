@@ -11,6 +11,7 @@ pub struct Keys {
     /// The key that nodes dial.
     pub link: SecretKey,
     /// The key that pages dial.
+    #[doc(alias = "page_endpoint_key")]
     pub door: SecretKey,
 }
 

@@ -59,8 +59,10 @@ pub enum Output {
         reason: String,
     },
     /// Deliver the response to a request.
+    #[doc(alias = "Response")]
     Answer {
         /// The request's id.
+        #[doc(alias = "request_id")]
         question: u32,
         /// The response.
         answer: Result<Value, Failure>,

@@ -32,6 +32,7 @@ pub struct Setup {
     /// The stored genesis, if any.
     pub genesis: Option<String>,
     /// The stored recent headers, if any.
+    #[doc(alias = "header_chain")]
     pub trail: Option<String>,
     /// The stored keys of a private network, if any.
     pub keys: Option<String>,

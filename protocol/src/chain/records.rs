@@ -25,6 +25,7 @@ pub enum RecordPoolError {
     Known,
     /// It is invalid regardless of the state.
     #[error(transparent)]
+    #[doc(alias = "InvalidRecord")]
     Untrue(RecordError),
     /// The finalized state does not allow it.
     #[error(transparent)]

@@ -151,6 +151,7 @@ pub enum BlockError {
         view: View,
     },
     /// A DKG record is invalid regardless of the state.
+    #[doc(alias = "InvalidRecord")]
     Untrue {
         /// Its zero-based index among the records.
         index: usize,

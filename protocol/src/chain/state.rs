@@ -55,6 +55,7 @@ pub enum StateKey {
     /// An open table.
     Table(TableId),
     /// The [`Reconfiguration`]; from rules 2 on.
+    #[doc(alias = "Reconfiguration")]
     Council,
     /// A validator's latest [`Proposal`].
     Proposal(PeerId),
@@ -90,6 +91,7 @@ pub enum StateEntry {
     /// At [`StateKey::Table`].
     Table(Box<TableEntry>),
     /// At [`StateKey::Council`].
+    #[doc(alias = "Reconfiguration")]
     Council(Box<Reconfiguration>),
     /// At [`StateKey::Proposal`].
     Proposal(Box<Proposal>),

@@ -85,8 +85,8 @@ pub(super) fn pause(first: Duration, times: u32) -> Duration {
 /// The signed payload of an inquiry or testimony, in [`Domain::Recovery`].
 #[derive(Serialize)]
 enum Signed {
-    Inquiry(ValidatorIndex, Hash),
-    Testimony(ValidatorIndex, Hash, View),
+    ViewRequest(ValidatorIndex, Hash),
+    ViewResponse(ValidatorIndex, Hash, View),
 }
 
 impl ViewRequest {
@@ -233,7 +233,7 @@ impl Consensus {
             return;
         };
         let (requester, nonce) = (signer.index, *nonce);
-        let bytes = encode(&Signed::Inquiry(requester, nonce));
+        let bytes = encode(&Signed::ViewRequest(requester, nonce));
         let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
         let sent = *attempt;
         *attempt = attempt.wrapping_add(1);
@@ -245,7 +245,7 @@ impl Consensus {
     /// Handles another validator's inquiry.
     pub(super) fn on_view_request(&mut self, link: LinkId, view_request: ViewRequest) {
         let ViewRequest { requester, nonce, signature } = view_request;
-        let bytes = encode(&Signed::Inquiry(requester, nonce));
+        let bytes = encode(&Signed::ViewRequest(requester, nonce));
         if !self.is_signed(link, requester, &bytes, &signature) {
             return;
         }
@@ -265,7 +265,7 @@ impl Consensus {
         // Own votes are journaled and views are entered in order, so the current view is never
         // below that of the highest vote.
         let (voter, view) = (signer.index, self.view);
-        let bytes = encode(&Signed::Testimony(requester, nonce, view));
+        let bytes = encode(&Signed::ViewResponse(requester, nonce, view));
         let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
         Some(ViewResponse { requester, nonce, voter, view, signature })
     }
@@ -292,7 +292,7 @@ impl Consensus {
 
     fn is_signed_view_response(&mut self, link: LinkId, view_response: &ViewResponse) -> bool {
         let ViewResponse { requester, nonce, voter, view, signature } = view_response;
-        let bytes = encode(&Signed::Testimony(*requester, *nonce, *view));
+        let bytes = encode(&Signed::ViewResponse(*requester, *nonce, *view));
         self.is_signed(link, *voter, &bytes, signature)
     }
 

@@ -105,6 +105,7 @@ pub enum Input {
         /// The link.
         link: LinkId,
         /// The proposal without its body, not verified.
+        #[doc(alias = "compact_proposal")]
         headline: CompactProposal,
     },
     /// The journal is durable up to this position.
@@ -145,6 +146,7 @@ pub enum Input {
         parts: Vec<Record>,
     },
     /// Write an extra checkpoint after the next finalized block.
+    #[doc(alias = "CheckpointWanted")]
     BaseWanted,
     /// Whether a snapshot download is in progress, which pauses the fetching of finalized blocks.
     Fetching(bool),

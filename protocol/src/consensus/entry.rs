@@ -29,6 +29,7 @@ pub enum Entry {
     /// Completes a snapshot: the block whose state the preceding parts hold.
     Snapshot(Certified),
     /// A checkpoint at the latest finalized block, where replay may start.
+    #[doc(alias = "Checkpoint")]
     Base {
         /// The block's header.
         header: Header,
@@ -39,6 +40,7 @@ pub enum Entry {
     /// The epoch has ended.
     Ended(Box<Ended>),
     /// A checkpoint in epoch 1 or later.
+    #[doc(alias = "CheckpointInEpoch")]
     BaseInEpoch {
         /// As in [`Base`](Self::Base).
         header: Header,

@@ -154,6 +154,7 @@ pub enum Flaw {
     /// Every preparation of an epoch makes the same version of its dice key.
     VersionReused,
     /// What a validator says that it has gathered is believed without a look at the votes.
+    #[doc(alias = "AggregateUnchecked")]
     GatheredUnchecked,
     /// A closing block may name any epoch as the next one, including the current one.
     ClosingRepeated,

@@ -52,6 +52,7 @@ pub struct Request {
     /// The height of the requester's latest header; 0 if it has none.
     pub above: Height,
     /// The requested data.
+    #[doc(alias = "query")]
     pub subject: Query,
 }
 
@@ -77,9 +78,11 @@ pub enum Query {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Response {
     /// The subject of the request.
+    #[doc(alias = "query")]
     pub subject: Query,
     /// The headers above the requested height, or only the latest one. `None` if the node has just
     /// started or fetched a snapshot, and is waiting for the next block.
+    #[doc(alias = "header_chain")]
     pub trail: Option<HeaderChain>,
     /// The result. State entries refer to the state after the trail's last block.
     pub found: Found,

@@ -75,6 +75,7 @@ pub struct Push {
     /// The number of earlier pushes of the subscription.
     pub sequence: u64,
     /// The headers, ending with that of the block.
+    #[doc(alias = "header_chain")]
     pub trail: HeaderChain,
     /// One proof for each subscribed key, in the subscription's order.
     pub entries: List<EntryProof, SUBSCRIBED_KEYS>,

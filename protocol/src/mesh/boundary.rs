@@ -82,6 +82,7 @@ pub enum Input {
         message: Bytes,
     },
     /// Broadcasts of a series before this number are obsolete: queued ones are dropped.
+    #[doc(alias = "Obsolete")]
     Past {
         /// The series.
         series: u8,

@@ -87,6 +87,7 @@ pub struct Receipt {
     /// The validators of its epoch, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
     /// The chain of headers after `header`, up to the block that a quorum signed.
+    #[doc(alias = "header_chain")]
     pub trail: List<Header, MAX_HEADERS>,
     /// The finalization of the trail's last block, or of the throw's block if the trail is empty.
     pub finalization: Finalization,

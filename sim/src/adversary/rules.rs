@@ -40,10 +40,12 @@ pub enum On {
     /// A certificate.
     Certificate,
     /// A certificate of the votes that it gathered.
+    #[doc(alias = "Aggregate")]
     Gathered,
     /// Its status: current view and final height.
     Status,
     /// A response to a peer's request.
+    #[doc(alias = "Response")]
     Answer,
     /// A transaction of its own, or one that it repeats.
     Transaction,
@@ -183,6 +185,7 @@ pub enum Mutation {
     /// The share of a coin is wrong.
     Share,
     /// A false status, or a modified response.
+    #[doc(alias = "FalseResponse")]
     Lie,
     /// A deal with invalid shares for some members.
     Shares,

@@ -87,6 +87,7 @@ pub struct Violation {
     /// The check.
     pub check: Check,
     /// The node, if it concerns one.
+    #[doc(alias = "node")]
     pub place: Option<u16>,
     /// A description of the violation.
     pub message: String,

@@ -35,6 +35,7 @@ pub enum Decision {
     /// A choice of a hostile node.
     Choice {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
         /// Number of its earlier choices.
         nth: u64,
@@ -62,6 +63,7 @@ pub enum TimedFault {
     /// A process crashes.
     Crash {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
         /// Share of the records not yet durable that survive, in thousandths.
         kept_permille: u32,
@@ -71,21 +73,25 @@ pub enum TimedFault {
     /// A process crashes and its disk is lost.
     Wipe {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
     },
     /// A disk is full.
     Full {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
     },
     /// A disk becomes unreadable. A process that tries to read it stops.
     Unreadable {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
     },
     /// A durable record is corrupted, which its checksum reveals when it is read.
     Rot {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
         /// The record's position, as the share of older records in thousandths.
         permille: u32,
@@ -93,6 +99,7 @@ pub enum TimedFault {
     /// A process restarts, and its disk is repaired.
     Restart {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
     },
     /// A partition: frames from `left` to `right` are stopped and, unless `one_way`, those back
@@ -117,6 +124,7 @@ pub enum TimedFault {
     /// A wall clock jumps.
     Jump {
         /// The node.
+        #[doc(alias = "node")]
         place: u16,
         /// Size of the jump, in milliseconds.
         by_ms: i64,

@@ -122,7 +122,7 @@ fn a_packet_check_sees_decrypted_packets_and_their_senders() {
         fn on_receive(&mut self, _: &World, received: &Received) -> Result<(), String> {
             if let Packet::Consensus(Message::Vote(_)) = received.packet {
                 let from = received.from.ok_or("no sender")?;
-                self.0.insert((from.min(received.place), from.max(received.place)));
+                self.0.insert((from.min(received.node), from.max(received.node)));
             }
             Ok(())
         }
@@ -143,7 +143,7 @@ fn a_packet_check_can_fail_a_run() {
     struct Silence;
     impl PacketCheck for Silence {
         fn on_receive(&mut self, _: &World, received: &Received) -> Result<(), String> {
-            if received.place == 2 { Err("a packet".into()) } else { Ok(()) }
+            if received.node == 2 { Err("a packet".into()) } else { Ok(()) }
         }
     }
     let outcome = simulate(&short(1), &Extensions::default().packet_check(Silence));

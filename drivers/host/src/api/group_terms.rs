@@ -29,6 +29,7 @@ pub struct GroupRenewal {
     pub buy_in: Option<u64>,
     /// The maximum number of new members, from 1 to 128.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[doc(alias = "max_members")]
     pub places: Option<u16>,
     /// The time for which the link admits new members, in seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -54,6 +55,7 @@ pub struct GroupTerms {
     /// The chips that each new member receives.
     pub buy_in: u64,
     /// The maximum number of new members.
+    #[doc(alias = "max_members")]
     pub places: u16,
     /// The link's lifetime from each renewal, in seconds.
     pub expires_in_seconds: u64,

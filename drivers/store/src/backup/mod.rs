@@ -81,6 +81,7 @@ pub enum BackupError {
     #[error("cannot {doing} {place}: {source}")]
     Io {
         /// The path or address.
+        #[doc(alias = "location")]
         place: String,
         /// The operation that failed.
         doing: &'static str,

@@ -17,12 +17,15 @@ pub enum TargetError {
     )]
     NotBuilt {
         /// The location.
+        #[doc(alias = "location")]
         place: String,
     },
     /// The string is not a valid S3 location.
     #[error("{place} is not s3://BUCKET or s3://BUCKET/PREFIX: {reason}")]
+    #[doc(alias = "InvalidLocation")]
     NotPlace {
         /// The string.
+        #[doc(alias = "location")]
         place: String,
         /// The reason it is invalid.
         reason: String,
@@ -55,6 +58,7 @@ pub enum TargetError {
     )]
     NoKey {
         /// The location.
+        #[doc(alias = "location")]
         place: String,
         /// The path of the credentials file.
         path: PathBuf,

@@ -27,6 +27,7 @@ pub struct InvitationTerms {
     /// The chips that each new member receives; may be zero.
     pub buy_in: Chips,
     /// The maximum number of new members, from 1 to [`MEMBERS`].
+    #[doc(alias = "max_members")]
     pub places: u16,
     /// The block time from which claims are rejected.
     pub expires: BlockTime,

@@ -17,6 +17,7 @@ pub enum GameRejection {
     NotYourTable,
     /// The number of places is not between 1 and [`MEMBERS`].
     #[error("an invitation needs between 1 and {MEMBERS} places")]
+    #[doc(alias = "InvalidMemberLimit")]
     BadPlaces,
     /// The new invitation's expiry is not in the future.
     #[error("the invitation would already have expired: choose a later time")]

@@ -28,6 +28,7 @@ pub(crate) const COMPACT_IN_EPOCH: u8 = 2;
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub struct Compact {
     /// Everything but the body.
+    #[doc(alias = "compact_proposal")]
     pub headline: CompactProposal,
     outline: Outline,
 }

@@ -114,6 +114,7 @@ pub enum Packet {
     /// The response to [`AskLight`](Self::AskLight).
     Light(light::Response),
     /// A direct message, for the receiver itself or to be forwarded.
+    #[doc(alias = "DirectMessage")]
     Letter(DirectMessage),
     /// A line of chat at a table.
     Chat(SignedLine),
@@ -134,10 +135,12 @@ pub enum Packet {
     AskRotation,
     /// The response to a [`Transaction`](Self::Transaction) that a light node submitted directly.
     /// Light nodes that never submit transactions do not know this packet.
+    #[doc(alias = "SubmitStatus")]
     Reaction {
         /// The transaction.
         id: TransactionId,
         /// Its status.
+        #[doc(alias = "submit_status")]
         reaction: light::SubmitStatus,
     },
     /// A consensus packet after epoch 0. Sent only to peers whose greeting has arrived.

@@ -21,8 +21,8 @@ use crate::plan::shuffle;
 /// The signed part of an inquiry or a response.
 #[derive(Serialize)]
 enum Payload {
-    Inquiry(ValidatorIndex, Hash),
-    Testimony(ValidatorIndex, Hash, View),
+    ViewRequest(ValidatorIndex, Hash),
+    ViewResponse(ValidatorIndex, Hash, View),
 }
 
 pub(super) fn recovery(rng: &mut Rng) -> Outcome {
@@ -183,8 +183,11 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
         |signature: Signature| -> ViewRequest { convert(&(requester, nonce, signature)) };
     let outputs = it.receive(Message::Inquiry(view_request(Signature([0; 64]))))?;
     require(outputs.sent().next().is_none() && !outputs.relays(), "it accepts a forged inquiry")?;
-    let view_request =
-        Message::Inquiry(view_request(sign(it, requester, &Payload::Inquiry(requester, nonce))));
+    let view_request = Message::Inquiry(view_request(sign(
+        it,
+        requester,
+        &Payload::ViewRequest(requester, nonce),
+    )));
     let answers = |outputs: &Outputs| -> Vec<_> {
         let sent = outputs.sent().filter(|(_, message)| matches!(message, Message::Answer(_)));
         sent.map(|(link, message)| (link, message.clone())).collect()
@@ -236,7 +239,7 @@ fn view_response(
     voter: ValidatorIndex,
     view: View,
 ) -> ViewResponse {
-    let signature = sign(it, voter, &Payload::Testimony(requester, nonce, view));
+    let signature = sign(it, voter, &Payload::ViewResponse(requester, nonce, view));
     convert(&(requester, nonce, voter, view, signature))
 }
 

@@ -91,6 +91,7 @@ pub struct Happening {
     /// Kind of event.
     pub kind: Kind,
     /// Node.
+    #[doc(alias = "node")]
     pub place: u16,
     /// A number whose meaning depends on the kind, such as a view.
     pub what: u64,
@@ -117,6 +118,7 @@ pub struct SaidVote {
     /// Simulated time, in microseconds.
     pub at: u64,
     /// Voter.
+    #[doc(alias = "node")]
     pub place: u16,
     /// Kind of vote.
     pub kind: VoteKind,

@@ -71,7 +71,7 @@ pub(super) enum Known {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Piece {
-    Trail(Height),
+    HeaderChain(Height),
     Entry(StateKey, Known),
 }
 
@@ -120,7 +120,7 @@ impl ProofCache {
 
     /// Returns [`headers_above`](Self::headers_above), encoded.
     pub(super) fn encoded_header_chain(&mut self, height: Height) -> Option<Bytes> {
-        self.cached(Piece::Trail(height), |it| Some(encode_exact(&it.headers_above(height)?)))
+        self.cached(Piece::HeaderChain(height), |it| Some(encode_exact(&it.headers_above(height)?)))
     }
 
     /// Returns the encoded [`EntryProof`] of a key in the newest state; `None` if it is too large.
