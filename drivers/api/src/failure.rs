@@ -6,14 +6,15 @@ use alloc::string::{String, ToString as _};
 use core::time::Duration;
 
 use bitcraps_protocol::chain::Rejection;
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::event::CommandError;
 use bitcraps_protocol::keyring::RotationError;
 use bitcraps_protocol::light::Unavailable;
-use bitcraps_protocol::node::{QueryError, SubmitError};
+use bitcraps_protocol::node::{HaltCause, QueryError, SubmitError};
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The message for a transaction refused because of load. Clients compare it to decide on a retry.
+/// The message for a transaction refused because of load.
 const NETWORK_BUSY: &str = "the network is busy and nothing was spent: retry in a second";
 /// The delay before a client should retry a request that was refused because of load.
 const RETRY_AFTER_MS: u64 = 1000;
@@ -63,6 +64,20 @@ pub enum Code {
     Unreachable,
 }
 
+/// A cause of a [`Failure`] that programs handle specially, and that its [`Code`] does not identify.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FailureCause {
+    /// The node, or its account, has too many pending transactions. A retry may succeed.
+    NetworkBusy,
+    /// The node has halted with [`HaltCause::GameRestored`].
+    GameRestored,
+    /// The game's invitation has expired.
+    InvitationExpired,
+    /// The game has the maximum number of members.
+    TooManyMembers,
+}
+
 impl Failure {
     /// Creates an error.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
@@ -74,9 +89,28 @@ impl Failure {
         Self::new(Code::Halted, "the node has stopped working")
     }
 
+    /// Returns the cause, if it is one of those in [`FailureCause`].
+    pub fn cause(&self) -> Option<FailureCause> {
+        // Released nodes send only a code and a message, and this type cannot gain a field. The
+        // test below therefore pins these messages.
+        let message = self.message.as_str();
+        if message == NETWORK_BUSY {
+            Some(FailureCause::NetworkBusy)
+        } else if HaltCause::of(message) == HaltCause::GameRestored {
+            Some(FailureCause::GameRestored)
+        } else if message.ends_with(&GameRejection::Expired.to_string()) {
+            Some(FailureCause::InvitationExpired)
+        } else if message.ends_with(&GameRejection::TooManyMembers.to_string()) {
+            Some(FailureCause::TooManyMembers)
+        } else {
+            None
+        }
+    }
+
     /// Returns the delay before a retry, if the error is temporary.
     pub fn retry_after(&self) -> Option<Duration> {
-        let is_temporary = self.code == Code::Busy || self.message == NETWORK_BUSY;
+        let is_temporary =
+            self.code == Code::Busy || self.cause() == Some(FailureCause::NetworkBusy);
         is_temporary.then_some(Duration::from_millis(RETRY_AFTER_MS))
     }
 }
@@ -149,6 +183,32 @@ impl From<SubmitError> for Failure {
             SubmitError::Unnamed | SubmitError::Silence => {
                 Self::new(Code::Refused, why.to_string())
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_of_released_nodes_have_their_cause() {
+        let restored = "the game was probably restored from a backup: its host no longer has \
+            blocks that this node saw, so recent bets and payments may be undone. Ask the host. To \
+            continue with the restored game, run `bitcraps store reset` and start the node again";
+        let busy = "the network is busy and nothing was spent: retry in a second";
+        let expired = "this invitation has expired: ask the host for a new link";
+        let full = "this game already has 128 members: the host must forget one first";
+        for (code, message, cause) in [
+            (Code::Refused, busy, Some(FailureCause::NetworkBusy)),
+            (Code::Halted, restored, Some(FailureCause::GameRestored)),
+            (Code::Refused, expired, Some(FailureCause::InvitationExpired)),
+            (Code::Failed, full, Some(FailureCause::TooManyMembers)),
+            (Code::Halted, "the node has stopped working", None),
+        ] {
+            let failure = Failure::new(code, message);
+            assert_eq!(failure.cause(), cause, "{message}");
+            assert_eq!(failure.retry_after().is_some(), message == busy, "{message}");
         }
     }
 }

@@ -69,7 +69,7 @@ pub use change::{
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 pub use event::{EventLine, EventView, event};
-pub use failure::{Code, Failure};
+pub use failure::{Code, Failure, FailureCause};
 pub use game::{GameInvitationView, GameSummary, GameView, RankView, StandingsView, game, games};
 pub use hosting::{HostedSummary, HostedTable, HostingView};
 pub use life::{LifeState, LifeView, ReasonView};

@@ -113,7 +113,13 @@ impl Outcomes {
 
     /// Returns the cause of a transaction's failure, if it failed.
     pub fn cause(&self, id: TransactionId) -> Option<Cause> {
-        self.transactions.entries.get(&id)?.end.as_ref()?.as_ref().err().map(Cause::from)
+        self.rejection(id).map(Cause::from)
+    }
+
+    /// Returns the chain's reason for a transaction's failure, if it failed.
+    #[doc(hidden)]
+    pub fn rejection(&self, id: TransactionId) -> Option<&Rejection> {
+        self.transactions.entries.get(&id)?.end.as_ref()?.as_ref().err()
     }
 
     /// Returns the current outcome of a transaction.

@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 
 use bitcraps_api::{StatusView, TrustView};
-use bitcraps_protocol::node::{RESTORED_GAME, Status};
+use bitcraps_protocol::node::{HaltCause, Status};
 use serde::{Serialize, Serializer};
 
 use crate::setup::Start;
@@ -82,6 +82,6 @@ fn with_derived_keys<S: Serializer>(status: &StatusView, serializer: S) -> Resul
         trust: Option<TrustView>,
         restored: bool,
     }
-    let restored = status.halted.as_deref() == Some(RESTORED_GAME);
+    let restored = status.halted.as_deref().map(HaltCause::of) == Some(HaltCause::GameRestored);
     Extended { status, trust: status.trust(), restored }.serialize(serializer)
 }

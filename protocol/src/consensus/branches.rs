@@ -15,6 +15,9 @@ use crate::identity::{Context, Epoch};
 use crate::link::{Fault, LinkId};
 
 /// The reason with which a node halts when the network's only validator has abandoned its blocks.
+///
+/// Programs built against a release compare this text, so it must not change. New code uses
+/// [`HaltCause`](crate::node::HaltCause).
 pub const RESTORED_GAME: &str = "the game was probably restored from a backup: its host no longer \
     has blocks that this node saw, so recent bets and payments may be undone. Ask the host. To \
     continue with the restored game, run `bitcraps store reset` and start the node again";

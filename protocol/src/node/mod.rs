@@ -44,8 +44,8 @@ pub(crate) use common::packet::Packet;
 pub use common::packet::{Agreement, Packet};
 pub use common::signer::EXPIRES_AFTER_BLOCKS;
 pub use common::status::{
-    BanStatus, DiceStatus, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus, RotationStatus,
-    Status,
+    BanStatus, DiceStatus, HaltCause, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus,
+    RotationStatus, Status,
 };
 pub use full::Node;
 pub use full::epochs::standing::{Leaving, Marked, ValidatorReport};

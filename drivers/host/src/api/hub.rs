@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::task::Poll;
 
-use bitcraps_protocol::chain::{TableId, TransactionId};
+use bitcraps_protocol::chain::{Rejection, TableId, TransactionId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::NetworkId;
@@ -94,6 +94,11 @@ impl Hub {
     /// Returns the roll that a transaction requested, if any.
     pub(super) fn roll(&self, id: TransactionId) -> Option<(TableId, Round)> {
         lock(&self.outcomes).outcomes.roll(id)
+    }
+
+    /// Whether a transaction has failed because its sender cancelled it.
+    pub(super) fn is_cancelled(&self, id: TransactionId) -> bool {
+        lock(&self.outcomes).outcomes.rejection(id) == Some(&Rejection::Withdrawn)
     }
 
     pub(crate) fn outcome(&self, id: TransactionId) -> Outcome {

@@ -66,10 +66,10 @@ pub use bitcraps_api::{
     TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
+pub use bitcraps_api::{FailureCause, GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_api::{
     GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, game, games,
 };
-pub use bitcraps_api::{GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

@@ -12,13 +12,13 @@ use bitcraps_api::proved;
 use bitcraps_api::ticket::GroupPass;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TransactionId;
-use bitcraps_protocol::chain::game::{Game, GameRejection};
+use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::redeem::TakeError;
-use crate::api::{Code, Failure, Hub, Outcome, Probe, Service, ask};
+use crate::api::{Code, Failure, FailureCause, Hub, Outcome, Probe, Service, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 
@@ -81,7 +81,7 @@ impl GroupClaim {
                     Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
                     // An idle network's last block can be older than the expiry. So can the block
                     // of a node that is catching up, which has yet to see the renewal.
-                    Err(failure) if is_expired(&failure) => {
+                    Err(failure) if failure.cause() == Some(FailureCause::InvitationExpired) => {
                         if confirmed == CONFIRMATIONS {
                             break ClaimState::Expired;
                         }
@@ -149,8 +149,4 @@ impl GroupClaim {
     fn is_caught_up(&self) -> bool {
         !self.handle.status().peers.is_empty() && Probe::Ready.examine(Some(&self.handle)).ok
     }
-}
-
-fn is_expired(failure: &Failure) -> bool {
-    failure.code == Code::Refused && failure.message == GameRejection::Expired.to_string()
 }

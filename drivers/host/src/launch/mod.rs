@@ -14,6 +14,7 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{Address, Keypair};
+use bitcraps_protocol::node::HaltCause;
 use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Passphrase};
@@ -261,7 +262,7 @@ fn log(node: &str, view: View, height: Height, notice: &Notice) {
         Notice::Undelivered { id, to } => {
             log_at!(info, id = id.short(), to = to.short(), "direct message not delivered");
         }
-        Notice::Halted { reason } if reason == bitcraps_protocol::node::RESTORED_GAME => {
+        Notice::Halted { reason } if HaltCause::of(reason) == HaltCause::GameRestored => {
             log_at!(error, reason, "the node has halted; ask the game's host");
         }
         Notice::Halted { reason } => {

@@ -10,6 +10,7 @@ use crate::beacon::threshold;
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
 use crate::chain::Genesis;
 use crate::consensus::ValidatorSet;
+use crate::consensus::branches::RESTORED_GAME;
 use crate::event::LinkId;
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::keyring::Keyring;
@@ -186,7 +187,31 @@ impl PrivateStatus {
     }
 }
 
+/// The machine-readable cause of a halt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum HaltCause {
+    /// The validators went back in time, as after a restore, and abandoned blocks that this node
+    /// has. It can continue with the restored game once its data is reset.
+    GameRestored,
+    /// Any other cause. A later release may give it a variant of its own.
+    Other,
+}
+
+impl HaltCause {
+    /// Classifies the reason in [`Notice::Halted`](crate::event::Notice::Halted) or
+    /// [`Status::halted`].
+    pub fn of(reason: &str) -> Self {
+        if reason == RESTORED_GAME { Self::GameRestored } else { Self::Other }
+    }
+}
+
 impl Status {
+    /// Returns why the node has halted, or `None` if it is running.
+    pub fn halt_cause(&self) -> Option<HaltCause> {
+        self.halted.as_deref().map(HaltCause::of)
+    }
+
     /// Creates a status with the node's identity and links, and no chain data.
     pub(crate) fn new(
         address: Address,

@@ -15,7 +15,7 @@ use bitcraps_protocol::block::{BlockHash, Header};
 use bitcraps_protocol::event::{Label, Notice, Record};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::node::{Node, RESTORED_GAME, Status};
+use bitcraps_protocol::node::{HaltCause, Node, Status};
 use bitcraps_protocol::rng::Rng;
 
 use super::deadline::Deadline;
@@ -251,7 +251,7 @@ impl Rollback<'_> {
                 continue;
             };
             let is_lost = !self.is_on_chain(block) || self.epoch(node) > self.epoch(self.host);
-            if reason != RESTORED_GAME || !is_lost {
+            if HaltCause::of(&reason) != HaltCause::GameRestored || !is_lost {
                 let branch = if is_lost { "a lost" } else { "the host's" };
                 let message = format!("it has halted on {branch} branch: {reason}");
                 return Err(self.world.failure(Check::Halted, Some(node), message));

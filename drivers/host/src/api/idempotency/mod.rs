@@ -104,9 +104,7 @@ impl Deduplicator {
                         self.hub.roll(*id).zip(dice).map(|((at, round), dice)| (at, round, dice));
                     State::Final { height, table, roll }
                 }
-                Outcome::Failed { reason } if reason == Rejection::Withdrawn.to_string() => {
-                    State::Cancelled
-                }
+                Outcome::Failed { .. } if self.hub.is_cancelled(*id) => State::Cancelled,
                 Outcome::Failed { .. } | Outcome::Unknown => return false,
             };
             let record = store.get(key).filter(|record| record.id == *id).cloned();

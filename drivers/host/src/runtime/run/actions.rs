@@ -3,7 +3,7 @@
 
 use bitcraps_protocol::event::{Action, CloseReason, Endpoint, Event, LinkId, Notice};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{LightOutput, RESTORED_GAME};
+use bitcraps_protocol::node::{HaltCause, LightOutput};
 use bitcraps_store::journal::Background;
 
 use super::Loop;
@@ -121,7 +121,9 @@ impl Loop {
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
             self.faults.mark_changed();
         }
-        if matches!(&notice, Notice::Halted { reason } if reason == RESTORED_GAME) {
+        if let Notice::Halted { reason } = &notice
+            && HaltCause::of(reason) == HaltCause::GameRestored
+        {
             old_branch::mark(&self.data_dir);
         }
         self.metrics.counted.note(&notice);

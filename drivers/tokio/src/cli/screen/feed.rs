@@ -3,8 +3,9 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest};
-use bitcraps_protocol::node::RESTORED_GAME;
+use bitcraps_host::api::{
+    ChatRequest, Code, EventView, FailureCause, HostedSummary, OperationRequest,
+};
 use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
@@ -59,7 +60,9 @@ impl Feed {
                     ClientError::Refused(failure) if failure.code == Code::NotFound => {
                         Update::Closed
                     }
-                    ClientError::Refused(failure) if failure.message == RESTORED_GAME => {
+                    ClientError::Refused(failure)
+                        if failure.cause() == Some(FailureCause::GameRestored) =>
+                    {
                         Update::Restored
                     }
                     ClientError::Unreachable { .. } => {

@@ -1,8 +1,8 @@
 //! A game at its member limit: the advice that every command gives, and `game forget --absent`.
 
 use anyhow::ensure;
-use bitcraps_host::api::{GameView, OperationRequest, RankView, TransactionView};
-use bitcraps_protocol::chain::game::{GameRejection, MEMBERS};
+use bitcraps_host::api::{FailureCause, GameView, OperationRequest, RankView, TransactionView};
+use bitcraps_protocol::chain::game::MEMBERS;
 use bitcraps_tokio::client::ClientError;
 use serde::Serialize;
 
@@ -56,7 +56,7 @@ pub(crate) fn offer(game: &GameView) {
 /// Adds the next step to a refusal for lack of room.
 pub(super) async fn explain(session: &Session, mut error: anyhow::Error) -> anyhow::Error {
     if let Some(ClientError::Refused(failure)) = error.downcast_mut()
-        && failure.message.ends_with(&GameRejection::TooManyMembers.to_string())
+        && failure.cause() == Some(FailureCause::TooManyMembers)
         && let Ok(game) = find::hosted(&session.client).await
     {
         failure.message = format!("{}; {}", failure.message, next_step(&game));
