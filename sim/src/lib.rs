@@ -22,7 +22,9 @@ pub mod workload;
 pub mod world;
 
 pub use self::config::{latency, plan, scenario, topology};
-pub use self::explore::{aims, canary, coverage, determinism, shrink, sometimes, swarm, sweep};
-pub use self::report::{compare, failure, recorder, show, tested, timing, verdict};
+pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
+pub use self::report::{compare, failure, recorder, show, timing, verdict};
 pub use self::workload::owners;
 pub use self::world::{air, clock, decision, digest, disk, network, process, queue};
+#[doc(hidden)]
+pub use self::{explore::aims, report::tested};

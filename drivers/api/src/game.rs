@@ -193,14 +193,17 @@ impl GameSummary {
 
 impl GameView {
     /// The room below which a host is advised to forget members, and the number that is suggested.
+    #[doc(hidden)]
     pub const MIN_ROOM: usize = 8;
 
     /// Returns the number of further members that the game can have.
+    #[doc(hidden)]
     pub fn room(&self) -> usize {
         MEMBERS.saturating_sub(self.overall.players.iter().filter(|row| !row.is_guest).count())
     }
 
     /// Whether the game is full, or is nearly full and has less room than its link has places.
+    #[doc(hidden)]
     pub fn is_short_of_room(&self) -> bool {
         let open = self.invitation.as_ref().filter(|link| !link.revoked && !link.expired);
         let places = open.map_or(0, |link| link.places.saturating_sub(link.taken));
@@ -209,6 +212,7 @@ impl GameView {
 
     /// Returns the members who take up room and have not taken part tonight, longest absent first.
     /// Among equals, those who have won or lost least come first.
+    #[doc(hidden)]
     pub fn absent(&self) -> Vec<&RankView> {
         let is_absent = |row: &&RankView| {
             let is_active = row.on_table > 0 || self.rebuys.contains(&row.player);

@@ -170,6 +170,7 @@ impl fmt::Display for ClaimState {
 /// A [`ClaimState`] with the details that decide the player's next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct ClaimReport {
     /// The state.
     #[serde(flatten)]
@@ -240,6 +241,7 @@ impl Claimant {
     }
 
     /// Adds the details to the state that the last step reported.
+    #[doc(hidden)]
     pub fn report(&self, state: ClaimState) -> ClaimReport {
         ClaimReport { state, at_member_limit: state == ClaimState::Full && self.is_game_full }
     }

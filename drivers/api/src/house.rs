@@ -97,6 +97,7 @@ impl House {
 
     /// Returns a warning if a number of chips may have been rounded by JavaScript. `at` is the path
     /// of the rules in the file, for the message.
+    #[doc(hidden)]
     pub fn warning(&self, at: &str) -> Option<String> {
         crate::rounding::warning(&self.field(at, ""), &self.overrides)
     }

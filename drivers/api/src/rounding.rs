@@ -59,6 +59,7 @@ fn quote(name: &str, value: &mut Value) -> bool {
 
 /// Returns a warning about the first number of chips in the house rules `rules` that looks rounded.
 /// Such a number is used as written. `at` is the path of the rules, for the message.
+#[doc(hidden)]
 pub fn warning(at: &str, rules: &Map<String, Value>) -> Option<String> {
     rules.iter().find_map(|(name, value)| {
         let path = || if at.is_empty() { name.clone() } else { format!("{at}.{name}") };

@@ -31,7 +31,7 @@
 //!   from any thread. A transport opens links through [`Links`], passes received frames to each
 //!   link's [`LinkInbound`] while there is credit, and sends the frames that its [`LinkSink`] gets.
 //! * [`config`] loads and validates the settings.
-//! * [`sys`] has clocks, the limit on open files, queued output and local sockets.
+//! * [`sys`] has clocks, the limit on open files and local sockets.
 //!
 //! Storage is in [`bitcraps_store`], and offline play in [`bitcraps_practice`].
 

@@ -70,6 +70,7 @@ impl Lock {
 
     /// Like [`take`](Self::take), for a caller that only reads. It also works if the disk is
     /// read-only or full.
+    #[doc(hidden)]
     pub fn take_for_reading(data_dir: &Path) -> Result<Self, LockError> {
         let unwritable = match Self::take(data_dir) {
             Err(error @ LockError::Io { .. }) if data_dir.is_dir() => error,

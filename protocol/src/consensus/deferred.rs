@@ -19,6 +19,7 @@ use crate::time::Time;
 impl Consensus {
     /// Like [`Input::Received`], for a vote on an authenticated link that the caller does not have to
     /// relay. If the link's peer is its author, the vote may be verified later or never.
+    #[doc(hidden)]
     pub fn handle_unrelayed_vote(&mut self, now: Time, link: LinkId, vote: Vote) {
         self.now = now;
         if self.halted || !self.may_defer(link, &vote) {

@@ -41,9 +41,9 @@ use crate::wire::{DecodeError, List, decode, encode, limits};
 
 pub use history::History;
 pub use rolls::{BYTES, BuildReceiptError, Material, ROLLS, Rolls, Thrown};
-pub use verify::{
-    Asked, FailureReason, Passed, Proven, REDRAW_CAVEAT, Step, Trust, Verdict, VerifyReceiptError,
-};
+#[doc(hidden)]
+pub use verify::REDRAW_CAVEAT;
+pub use verify::{Asked, FailureReason, Passed, Proven, Step, Trust, Verdict, VerifyReceiptError};
 
 #[doc(hidden)]
 pub use crate::compat::names::receipt::*;

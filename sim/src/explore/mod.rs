@@ -1,5 +1,6 @@
 //! Tools that execute many runs: to find failures, shrink them, and test the simulator itself.
 
+#[doc(hidden)]
 pub mod aims;
 pub(crate) mod baseline;
 pub mod canary;

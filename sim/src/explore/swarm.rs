@@ -23,6 +23,7 @@ use crate::verdict::{self, Requested, Verdict, is_drawn};
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
 /// The size limit of a file of reports, which are merged in memory.
+#[doc(hidden)]
 pub const REPORTS_BYTES: usize = 3 << 30;
 
 /// Seeds to run, and how to run them.

@@ -165,6 +165,7 @@ impl SavedRun {
     }
 
     /// Like [`Self::read`], but also returns the requested events, if the file records them.
+    #[doc(hidden)]
     pub fn read_with_requested(path: &Path) -> anyhow::Result<(Self, Option<Requested>)> {
         const MAX_BYTES: usize = 1 << 30;
         let wrong = || format!("{} is not a saved run", path.display());
@@ -205,6 +206,7 @@ impl SavedRun {
     /// Like [`Self::write`], but also records the requested events, so that a replay can tell
     /// whether the run is complete. A failed run is written without them: it only has to stop
     /// failing.
+    #[doc(hidden)]
     pub fn write_with_requested(&self, path: &Path, requested: &Requested) -> anyhow::Result<()> {
         #[derive(Serialize)]
         struct WithRequested<'a> {

@@ -4,6 +4,7 @@ pub mod compare;
 pub mod failure;
 pub mod recorder;
 pub mod show;
+#[doc(hidden)]
 pub mod tested;
 pub mod timing;
 pub mod verdict;

@@ -17,6 +17,7 @@ pub(super) struct Phase {
 /// When a sound node first saw a roll settled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct FirstRoll {
     /// The height of the block that settled it.
     pub height: u64,
@@ -26,6 +27,7 @@ pub struct FirstRoll {
 
 impl World {
     /// Returns the phase of the run, with what it waits for.
+    #[doc(hidden)]
     pub fn phase(&self) -> String {
         let is_faulty = self.now.as_micros() <= self.config.faulty_ms * 1_000;
         match (&self.phase.recovery, self.dice_wait()) {
@@ -36,6 +38,7 @@ impl World {
     }
 
     /// Returns when the first roll was settled.
+    #[doc(hidden)]
     pub const fn first_roll(&self) -> Option<FirstRoll> {
         self.phase.first_roll
     }

@@ -109,6 +109,7 @@ impl GroupClaim {
     }
 
     /// Adds the details to the state that [`next`](Self::next) has just returned.
+    #[doc(hidden)]
     pub fn report(&self, state: ClaimState) -> ClaimReport {
         self.claimant.report(state)
     }

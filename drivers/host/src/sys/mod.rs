@@ -2,9 +2,11 @@
 
 pub mod clock;
 #[cfg(unix)]
+#[doc(hidden)]
 pub mod hangup;
 pub(crate) mod memory;
 pub mod open_files;
+#[doc(hidden)]
 pub mod output;
 #[cfg(any(windows, test))]
 pub mod powershell;

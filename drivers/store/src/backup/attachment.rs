@@ -119,6 +119,7 @@ impl Attachment {
 }
 
 /// Returns the name under which a target stores the attachment of the backup `name`.
+#[doc(hidden)]
 pub fn attachment_name(name: &str) -> String {
     format!("{}.files", name.strip_suffix(EXTENSION).unwrap_or(name))
 }

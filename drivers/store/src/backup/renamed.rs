@@ -10,6 +10,7 @@ use super::{Backup, BackupError, HEADER_BYTES, Header, Listing, Target, list};
 
 /// Like [`list`], but also recognizes the renamed backups of `keypair`. `named` is a file to examine
 /// whatever its name ends with.
+#[doc(hidden)]
 pub fn list_with_key(
     target: &dyn Target,
     keypair: &Keypair,

@@ -63,12 +63,14 @@ impl Schedule {
     };
 
     /// Makes a backup due at the next run.
+    #[doc(hidden)]
     pub const fn expedite(&mut self) {
         self.is_due = true;
     }
 
     /// Backs up the last blocks of a node that has stopped, and returns the height that it reached
     /// and any problem. To keep the stop short, it is incremental if possible, and prunes nothing.
+    #[doc(hidden)]
     pub fn finish(
         &self,
         subject: Subject<'_>,

@@ -241,6 +241,7 @@ impl JournalError {
     }
 
     /// Returns whether the journal was removed or replaced while it was open for appending.
+    #[doc(hidden)]
     pub fn is_removed(&self) -> bool {
         let Self::Io { source, .. } = self else { return false };
         source.get_ref().is_some_and(|cause| cause.is::<disk::Removed>())

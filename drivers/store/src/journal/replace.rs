@@ -209,6 +209,7 @@ pub fn move_aside(directory: &Path, siblings: &[&str], aside: &Path) -> io::Resu
 }
 
 /// Fails if [`move_aside`] would. It changes nothing.
+#[doc(hidden)]
 pub fn check_move_aside(directory: &Path, siblings: &[&str]) -> io::Result<()> {
     let parent = parent(directory);
     [parent, workspace(directory)].into_iter().try_for_each(access::directory)?;

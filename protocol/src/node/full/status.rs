@@ -130,6 +130,7 @@ impl Node {
 
     /// Returns the peers that have sent this process such blocks, and how many each has sent. A peer
     /// may have withheld later ones.
+    #[doc(hidden)]
     pub fn recovered_blocks(&self) -> impl Iterator<Item = (PeerId, u64)> {
         self.consensus.fetched_blocks()
     }

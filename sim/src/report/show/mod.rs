@@ -38,6 +38,7 @@ pub fn html(outcome: &Outcome) -> String {
 }
 
 /// Like [`html`]. The verdict also requires that the `requested` events happened.
+#[doc(hidden)]
 pub fn html_with(outcome: &Outcome, requested: &Requested) -> String {
     let report = &outcome.report;
     let timeline = outcome.timeline.as_ref();
@@ -53,6 +54,7 @@ pub fn page(report: &Report, timeline: &Timeline, view: Option<u64>) -> String {
 }
 
 /// Like [`page`]. The verdict also requires that the `requested` events happened.
+#[doc(hidden)]
 pub fn page_with(
     report: &Report,
     timeline: &Timeline,

@@ -48,6 +48,7 @@ pub fn start(config: &Config, default: Option<&str>) {
 /// # Errors
 ///
 /// Fails if a thread cannot be started.
+#[doc(hidden)]
 pub fn start_queued(config: &Config, default: Option<&str>) -> io::Result<()> {
     let format = config.log_format.value;
     output::start(move |dropped| lines::dropped_notice(format, dropped))?;
