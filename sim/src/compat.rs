@@ -1,6 +1,9 @@
 //! Deprecated items. Each stays available at its released path through a re-export.
 
+use std::collections::BTreeSet;
+
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::keyring::NetworkKey;
 
 use crate::adversary::Attacker;
 use crate::config::Config;
@@ -39,6 +42,24 @@ impl World {
     #[deprecated(since = "0.5.0", note = "use `node_of_peer`")]
     pub fn place_of_peer(&self, peer: &PeerId) -> Option<usize> {
         self.node_of_peer(peer)
+    }
+
+    /// Issues new invitations to members of a private network that lack its newest key because its
+    /// validators have changed too. Their nodes restart with the invitations.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "members get the key from their peers")]
+    pub fn invite_again(&mut self, members: &BTreeSet<usize>) {
+        let newest = |node: &usize| self.places[*node].keys.keys.first().cloned();
+        let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);
+        let Some(newest) = newest.filter(|_| self.config.changes > 0) else { return };
+        for node in members.range(..self.config.member_count()) {
+            let keys = self.places[*node].keys.clone();
+            let version = keys.keys.first().map(NetworkKey::version);
+            if version < Some(newest.version()) {
+                self.stop(*node);
+                self.places[*node].keys = keys.with(newest.clone());
+            }
+        }
     }
 }
 

@@ -334,13 +334,6 @@ impl Routes {
             gateways.map(|gateway| IrohEndpoint { key: node.link, gateway })
         })
     }
-
-    /// Returns the door of each node at each gateway, with the gateway's token.
-    pub fn doors(&self) -> impl Iterator<Item = PageEndpoint> {
-        self.nodes.iter().filter_map(|node| node.door).flat_map(|key| {
-            self.gateways.iter().cloned().map(move |gateway| PageEndpoint::Door { key, gateway })
-        })
-    }
 }
 
 #[cfg(test)]

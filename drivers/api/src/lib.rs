@@ -15,6 +15,7 @@ mod account;
 mod cause;
 mod change;
 mod chat;
+mod compat;
 pub mod endpoint;
 mod event;
 mod failure;

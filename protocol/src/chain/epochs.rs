@@ -75,12 +75,8 @@ impl Chain {
         self.search.invalidate();
     }
 
-    /// Opts in to the upgrade from rules 1, but only while the network has no blocks.
-    pub const fn want_newest_start(&mut self) {
-        self.want_start_with(rules::NEWEST);
-    }
-
-    /// Like [`want_newest_start`](Self::want_newest_start), with no rules later than `version`.
+    /// Opts in to the upgrade from rules 1 to no rules later than `version`, but only while the
+    /// network has no blocks.
     pub const fn want_start_with(&mut self, version: u32) {
         self.first_change.initial = version;
         self.search.invalidate();
@@ -99,7 +95,7 @@ impl Chain {
     }
 
     /// The newest rules to which this node would upgrade from rules 1 on `parent`.
-    fn wanted_rules(&self, parent: &BlockHash) -> u32 {
+    pub(crate) fn wanted_rules(&self, parent: &BlockHash) -> u32 {
         let FirstChange { requested, initial, supported, .. } = self.first_change;
         // Otherwise the faulty dealer could veto the redraw with its greeting.
         if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
@@ -182,7 +178,7 @@ impl Chain {
     }
 
     /// Whether only a closing block is valid on `parent`.
-    pub(super) fn must_close(&self, parent: &BlockHash) -> bool {
+    pub(crate) fn must_close(&self, parent: &BlockHash) -> bool {
         let Some(info) = self.blocks.info(parent) else { return false };
         if info.last.is_some() && self.terms.hooks.has(Flaw::PlayAfterClosing) {
             return false;
@@ -202,12 +198,6 @@ impl Chain {
         let closing = end.as_end()?;
         let is_flawed = self.terms.hooks.has(Flaw::OpeningOnClosing);
         Some(if is_flawed { end.block.hash() } else { closing.last.hash })
-    }
-
-    /// Whether this node votes for a closing block on `parent`. The upgrade from rules 1 happens
-    /// only if the operators of a quorum have opted in.
-    pub fn may_close(&self, parent: &BlockHash) -> bool {
-        self.wanted_rules(parent) > rules::FIRST || self.must_close(parent)
     }
 
     /// Whether this node votes for the block that has just passed [`check`](Self::check). This is

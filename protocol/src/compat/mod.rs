@@ -6,8 +6,8 @@ pub(crate) mod names;
 
 use bytes::Bytes;
 
-use crate::block::Height;
-use crate::chain::{Operation, Reconfiguration, State, rules};
+use crate::block::{BlockHash, Height};
+use crate::chain::{Chain, Operation, Reconfiguration, State, rules};
 use crate::consensus::Consensus;
 use crate::event::{Action, CloseReason, Endpoint, LinkId, Notice};
 use crate::light::{Follower, Proven, Query, Response, Verified, VerifyError};
@@ -154,6 +154,23 @@ impl Consensus {
     #[deprecated(note = "use `with_checkpoints_every`")]
     pub const fn with_bases_every(self, blocks: u64) -> Self {
         self.with_checkpoints_every(blocks)
+    }
+}
+
+impl Chain {
+    /// Opts in to the upgrade from rules 1, but only while the network has no blocks.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `want_start_with`")]
+    pub const fn want_newest_start(&mut self) {
+        self.want_start_with(rules::NEWEST);
+    }
+
+    /// Whether this node votes for a closing block on `parent`. The upgrade from rules 1 happens
+    /// only if the operators of a quorum have opted in.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "it ignores the closing block's rules")]
+    pub fn may_close(&self, parent: &BlockHash) -> bool {
+        self.wanted_rules(parent) > rules::FIRST || self.must_close(parent)
     }
 }
 

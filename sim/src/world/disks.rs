@@ -1,10 +1,7 @@
 //! Journals: writing records, making them durable, and losing them in crashes.
 
-use std::collections::BTreeSet;
-
 use bitcraps_protocol::event::{Event, Label, Position, Record};
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::time::Time;
 
 use super::restarts::Milestone;
@@ -154,24 +151,6 @@ impl World {
         self.promise(node);
         self.places[node].promises.clear();
         lost
-    }
-
-    /// Issues new invitations to members of a private network that lack its newest key because its
-    /// validators have changed too. Their nodes restart with the invitations.
-    ///
-    /// The recovery phase does not call this: members must get the key from their peers.
-    pub fn invite_again(&mut self, members: &BTreeSet<usize>) {
-        let newest = |node: &usize| self.places[*node].keys.keys.first().cloned();
-        let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);
-        let Some(newest) = newest.filter(|_| self.config.changes > 0) else { return };
-        for node in members.range(..self.config.member_count()) {
-            let keys = self.places[*node].keys.clone();
-            let version = keys.keys.first().map(NetworkKey::version);
-            if version < Some(newest.version()) {
-                self.stop(*node);
-                self.places[*node].keys = keys.with(newest.clone());
-            }
-        }
     }
 
     pub(super) fn wipe(&mut self, node: usize) {

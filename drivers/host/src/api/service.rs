@@ -1,6 +1,7 @@
 //! Handles the API requests of one running node, with runtime-independent futures.
 
 mod changes;
+mod compat;
 mod group;
 mod guests;
 mod host_tools;

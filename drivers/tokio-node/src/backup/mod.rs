@@ -3,6 +3,7 @@
 
 #[cfg(feature = "s3")]
 mod bucket;
+mod compat;
 mod jobs;
 #[cfg(feature = "s3")]
 mod settings;
@@ -20,7 +21,9 @@ use bitcraps_host::backup::{Catalog, Subject};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 
-use self::jobs::Job;
+#[doc(hidden)]
+#[expect(deprecated, reason = "released path")]
+pub use self::compat::keep_making;
 #[doc(hidden)]
 pub use self::jobs::{Backups, FinalBackup};
 
@@ -57,11 +60,6 @@ impl Source {
     fn catalog<'a>(&self, target: &'a dyn Target) -> Result<Catalog<'a>, BackupError> {
         Catalog::open(target, self.subject().origin(), unix_seconds())
     }
-}
-
-/// Runs the backup schedule for `target` until the future is dropped.
-pub async fn keep_making(source: Source, target: Box<dyn Target>) {
-    Job::configured(source, target).run(None).await;
 }
 
 /// Returns the current time in seconds since the Unix epoch.

@@ -139,15 +139,6 @@ impl Service {
         let _ = self.keys.set(keys);
     }
 
-    /// Like [`answer_page_from`](Self::answer_page_from), with one rate limit for all senders.
-    pub async fn answer_page(
-        &self,
-        body: &[u8],
-        admit: impl FnOnce() -> Result<(), Failure> + Send,
-    ) -> Result<Answer, Failure> {
-        self.answer_key_request(Source::Other, body, admit).await
-    }
-
     /// Handles the request about key copies of a web page at `address`, and rate-limits guesses.
     /// `admit` is called before a request that may write to disk, and can refuse it.
     pub async fn answer_page_from(
