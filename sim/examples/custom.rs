@@ -8,10 +8,10 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::simulation::Packet;
+use bitcraps_sim::RunOptions;
 use bitcraps_sim::config::{Config, DiceKeySource};
 use bitcraps_sim::extension::{Attacker, CustomCheck, CustomStrategy, Extensions, Original};
 use bitcraps_sim::failure::Failure;
-use bitcraps_sim::shrink::shrink_with;
 use bitcraps_sim::swarm::Swarm;
 use bitcraps_sim::world::World;
 
@@ -45,8 +45,9 @@ impl CustomCheck for FewFailedViews {
     }
 }
 
-fn extensions() -> Extensions {
-    Extensions::default().strategy(SkipOwnView).check(FewFailedViews)
+fn options() -> RunOptions<'static> {
+    RunOptions::new()
+        .extensions(|| Extensions::default().strategy(SkipOwnView).check(FewFailedViews))
 }
 
 fn config(seed: u64) -> Config {
@@ -61,9 +62,9 @@ fn config(seed: u64) -> Config {
 fn find_and_shrink() -> Option<(Failure, Failure)> {
     let swarm = Swarm { first: 1, last: 6, shard: (0, 1), jobs: 2, budget: None };
     let mut failures = Vec::new();
-    swarm.run_with(config, extensions, |_, failure| failures.extend(failure.cloned()));
+    options().swarm(&swarm, config, |_, failure| failures.extend(failure.cloned()));
     let found = failures.into_iter().min_by_key(|failure| failure.config.seed)?;
-    Some((found.clone(), shrink_with(found, 60, extensions, |_| {})))
+    Some((found.clone(), options().shrink(found, 60, |_| {})))
 }
 
 #[expect(clippy::print_stdout, reason = "an example")]
@@ -85,5 +86,5 @@ fn a_swarm_finds_a_violation_that_shrinks_and_replays() {
     let (found, shrunk) = find_and_shrink().unwrap();
     assert_eq!(shrunk.check, Check::Custom);
     assert!(shrunk.decisions.len() < found.decisions.len());
-    assert_eq!(shrunk.replay_with(Default::default(), &extensions()).0, Replayed::Same);
+    assert_eq!(options().replay(&shrunk).0, Replayed::Same);
 }

@@ -5,9 +5,39 @@ use std::collections::BTreeSet;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::keyring::NetworkKey;
 
+use crate::RunOptions;
 use crate::adversary::Attacker;
 use crate::config::Config;
+use crate::failure::Failure;
+use crate::run::Report;
+use crate::swarm::Swarm;
 use crate::world::World;
+
+pub(crate) mod run {
+    use crate::config::Config;
+    use crate::decision::Decision;
+    use crate::extension::Extensions;
+    use crate::run::{Outcome, Watch, execute};
+
+    /// Like [`run`](crate::run::run), with a custom strategy and custom checks.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `RunOptions::extensions`")]
+    pub fn run_with(
+        config: &Config,
+        listed: Option<&[Decision]>,
+        watch: Watch<'_>,
+        extensions: &Extensions,
+    ) -> Outcome {
+        execute(config, listed, watch, extensions, true)
+    }
+
+    /// Like [`run`](crate::run::run), without the isolated tests. The digest is the same.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `RunOptions::isolated_tests`")]
+    pub fn run_network(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
+        execute(config, listed, watch, &Extensions::default(), false)
+    }
+}
 
 pub(crate) mod world {
     pub use crate::world::{SimNode as Place, node_of as place_of};
@@ -33,6 +63,20 @@ impl Config {
     #[deprecated(since = "0.5.0", note = "use `member_count`")]
     pub fn member_places(&self) -> usize {
         self.member_count()
+    }
+}
+
+impl Swarm {
+    /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it with
+    /// the reports so far.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `RunOptions::try_swarm`")]
+    pub fn try_run(
+        &self,
+        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
+        seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
+    ) -> (Vec<Report>, anyhow::Result<()>) {
+        RunOptions::new().try_swarm(self, config, seen)
     }
 }
 

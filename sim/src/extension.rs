@@ -1,10 +1,7 @@
 //! Strategies and checks that are defined in another crate. `docs/extending.md` is the guide, and
 //! `examples/custom.rs` has one of each.
 //!
-//! Pass them to [`run_with`](crate::run::run_with),
-//! [`Swarm::run_with`](crate::swarm::Swarm::run_with),
-//! [`Failure::replay_with`](crate::failure::Failure::replay_with) or
-//! [`shrink_with`](crate::shrink::shrink_with).
+//! Pass them to [`RunOptions::extensions`](crate::RunOptions::extensions).
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,10 +1,15 @@
 //! Simulates whole BitCraps networks in one thread: real nodes on simulated links, disks and
 //! clocks, with simulated players and hostile validators. Everything follows from one seed.
 //!
-//! [`run::run`] executes one run. First, faults are injected into the [`world`] according to
-//! [`decision`]s, which are drawn from the seed or replayed from a list. Then the world is healed
-//! and must make progress. The [`checks`] observe the nodes throughout. The nodes run the real core;
-//! only the oracle and the test models repeat its rules, in order to check it.
+//! Start with [`RunOptions`], which runs, replays and shrinks a [`Config`](config::Config), with
+//! any [`extension`]s of your own.
+//!
+//! In a run, faults are first injected into the [`world`] according to [`decision`]s, which are
+//! drawn from the seed or replayed from a list. Then the world is healed and must make progress.
+//! The [`checks`] observe the nodes throughout. The nodes run the real core; only the oracle and
+//! the test models repeat its rules, in order to check it.
+//!
+//! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 pub mod adversary;
 pub mod checks;
@@ -18,12 +23,14 @@ pub mod isolated;
 pub mod oracle;
 mod report;
 pub mod run;
+mod run_options;
 pub mod workload;
 pub mod world;
 
 pub use self::config::{latency, plan, scenario, topology};
 pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
 pub use self::report::{compare, failure, recorder, show, timing, verdict};
+pub use self::run_options::RunOptions;
 pub use self::workload::owners;
 pub use self::world::{air, clock, decision, digest, disk, network, process, queue};
 #[doc(hidden)]

@@ -11,6 +11,8 @@ use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, Violation};
+#[doc(hidden)]
+pub use crate::compat::run::*;
 use crate::config::Config;
 use crate::decision::Decision;
 use crate::extension::{self, Extensions};
@@ -146,23 +148,9 @@ pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<Stri
 }
 
 /// Runs a configuration, with decisions drawn from its seed or exactly those in `listed`.
+/// [`RunOptions`](crate::RunOptions) has further options.
 pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
-    run_with(config, listed, watch, &Extensions::default())
-}
-
-/// Like [`run`], with a custom strategy and custom checks.
-pub fn run_with(
-    config: &Config,
-    listed: Option<&[Decision]>,
-    watch: Watch<'_>,
-    extensions: &Extensions,
-) -> Outcome {
-    execute(config, listed, watch, extensions, true)
-}
-
-/// Like [`run`], without the [`isolated`] tests. The digest is the same.
-pub fn run_network(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
-    execute(config, listed, watch, &Extensions::default(), false)
+    execute(config, listed, watch, &Extensions::default(), true)
 }
 
 /// Repeats a run. Its [`isolated`] tests are repeated only if they may be what `failed`.
@@ -177,7 +165,7 @@ pub(crate) fn replay(
     execute(config, Some(listed), watch, extensions, with_isolated)
 }
 
-fn execute(
+pub(crate) fn execute(
     config: &Config,
     listed: Option<&[Decision]>,
     watch: Watch<'_>,

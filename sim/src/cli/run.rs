@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use bitcraps_sim::RunOptions;
 use bitcraps_sim::checks::Caught;
 use bitcraps_sim::determinism::NETWORK_ONLY;
 use bitcraps_sim::failure::SavedRun;
-use bitcraps_sim::run::{self, Report, Watch};
+use bitcraps_sim::run::{Report, Watch};
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
@@ -114,8 +115,10 @@ impl Run {
         self.junit.begin("run")?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
-        let execute = if is_network_only { run::run_network } else { run::run };
-        let outcome = execute(&config, None, watch(trace, html));
+        let outcome = RunOptions::new()
+            .watch(watch(trace, html))
+            .isolated_tests(!is_network_only)
+            .run(&config);
         let observed = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.

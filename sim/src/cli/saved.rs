@@ -105,8 +105,8 @@ fn read(path: &Path) -> anyhow::Result<(SavedRun, Option<Requested>)> {
     let (saved, requested) = SavedRun::read_with_requested(path)?;
     ensure!(
         !saved.needs_extensions(),
-        "{} was recorded with a custom strategy or check, which this program does not have: call \
-         `SavedRun::replay_with` or `shrink_with` in the program that defines it",
+        "{} was recorded with a custom strategy or check, which this program does not have: use \
+         `RunOptions` to replay or shrink it in the program that defines it",
         path.display()
     );
     Ok((saved, requested))

@@ -25,7 +25,7 @@ use crate::adversary;
 use crate::decision::TimedFault;
 
 pub use partial::Partial;
-pub(crate) use scaled::Scaled;
+pub use scaled::Scaled;
 pub(crate) use scripts::{Script, is_setting};
 
 /// The highest rate, in parts per million.

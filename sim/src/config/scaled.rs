@@ -1,15 +1,16 @@
 //! Limits that a run scales down, so that a few simulated seconds reach them.
 //!
-//! They are named in [`Config::flaws`], beside the other changes to every node, because a new field
-//! of `Config` would break programs that build one. Unlike a flaw, they must not make a run fail.
+//! A `Config` stores their names in [`Config::flaws`], because it cannot gain a field. Unlike a flaw,
+//! they must not make a run fail.
 
 use bitcraps_protocol::simulation::LimitGroup;
 
 use super::{Config, is_setting};
 
-/// A group of limits that is scaled down.
+/// A group of limits that is scaled down; see [`RunOptions::scale`](crate::RunOptions::scale).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Scaled {
+#[non_exhaustive]
+pub enum Scaled {
     /// The budgets of links.
     Budgets,
     /// The sizes of caches, pages and circuit tables.

@@ -10,19 +10,16 @@ use crate::run::{self, Watch};
 /// Shrinks `failure` with at most `attempts` runs. Calls `seen` with the best result after each
 /// pass.
 pub fn shrink(failure: Failure, attempts: u32, seen: impl FnMut(&Failure)) -> Failure {
-    shrink_with(failure, attempts, Extensions::default, seen)
+    execute(failure, attempts, &Extensions::default, seen)
 }
 
-/// Like [`shrink`], with a custom strategy and custom checks, which `extensions` creates anew for
-/// each run. If one of several custom checks failed, the same one fails in the result.
-pub fn shrink_with(
+pub(crate) fn execute(
     failure: Failure,
     attempts: u32,
-    extensions: impl Fn() -> Extensions,
+    extensions: &dyn Fn() -> Extensions,
     mut seen: impl FnMut(&Failure),
 ) -> Failure {
-    let mut shrinker =
-        Shrinker { best: failure, attempts, extensions: &extensions, custom_check: None };
+    let mut shrinker = Shrinker { best: failure, attempts, extensions, custom_check: None };
     // A replay of all recorded decisions must fail as well.
     if !shrinker.attempt(|_| {}) {
         return shrinker.best;

@@ -13,12 +13,11 @@ use crate::checks::{Check, Tally, add_faces, is_fair};
 use crate::config::Config;
 use crate::digest::Digest;
 use crate::explore::baseline;
-use crate::extension::Extensions;
 use crate::failure::Failure;
 use crate::network::Traffic;
-use crate::run::{self, Report, Watch};
-use crate::sometimes;
+use crate::run::{self, Outcome, Report};
 use crate::verdict::{self, Requested, Verdict, is_drawn};
+use crate::{RunOptions, sometimes};
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
@@ -99,45 +98,19 @@ impl Swarm {
         config: impl Fn(u64) -> Config + Sync,
         seen: impl FnMut(&Report, Option<&Failure>),
     ) -> Vec<Report> {
-        self.run_with(config, Extensions::default, seen)
+        RunOptions::new().swarm(self, config, seen)
     }
 
-    /// Like [`Self::run`], with a custom strategy and custom checks, which `extensions` creates
-    /// anew for each run.
-    pub fn run_with(
+    /// Calls `run` with each seed in parallel, until the budget is spent or there is an error.
+    pub(crate) fn execute(
         &self,
-        config: impl Fn(u64) -> Config + Sync,
-        extensions: impl Fn() -> Extensions + Sync,
-        mut seen: impl FnMut(&Report, Option<&Failure>),
-    ) -> Vec<Report> {
-        let seen = |report: &Report, failure: Option<&Failure>| {
-            seen(report, failure);
-            Ok(())
-        };
-        self.try_run_with(|seed| Ok(config(seed)), extensions, seen).0
-    }
-
-    /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it with
-    /// the reports so far.
-    pub fn try_run(
-        &self,
-        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
-        seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
-    ) -> (Vec<Report>, anyhow::Result<()>) {
-        self.try_run_with(config, Extensions::default, seen)
-    }
-
-    /// Like [`Self::try_run`], with `extensions` as for [`Self::run_with`].
-    pub fn try_run_with(
-        &self,
-        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
-        extensions: impl Fn() -> Extensions + Sync,
+        run: impl Fn(u64) -> anyhow::Result<Outcome> + Sync,
         mut seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
     ) -> (Vec<Report>, anyhow::Result<()>) {
         let (started, mut reports) = (Instant::now(), Vec::new());
         let has_time = |_: &u64| self.budget.is_none_or(|budget| started.elapsed() < budget);
         let run = |seed| {
-            let outcome = run::run_with(&config(seed)?, None, Watch::default(), &extensions());
+            let outcome = run(seed)?;
             Ok((Failure::of(&outcome), outcome.report))
         };
         let seeds = self.seeds().take_while(has_time);

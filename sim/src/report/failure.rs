@@ -9,11 +9,12 @@ use anyhow::{Context as _, ensure};
 use bitcraps_api::user_file::read_values;
 use serde::{Deserialize, Serialize};
 
+use crate::RunOptions;
 use crate::checks::Check;
 use crate::config::{Config, rounding};
 use crate::decision::Decision;
-use crate::extension::{self, Extensions};
-use crate::run::{self, Outcome, Watch};
+use crate::extension;
+use crate::run::{Outcome, Report, Watch};
 use crate::verdict::Requested;
 
 /// Version of the file format.
@@ -125,20 +126,17 @@ impl Failure {
 
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> (Replayed, Outcome) {
-        self.replay_with(watch, &Extensions::default())
+        RunOptions::new().watch(watch).replay(self)
     }
 
-    /// Like [`Self::replay`], with new instances of the run's custom strategy and checks.
-    pub fn replay_with(&self, watch: Watch<'_>, extensions: &Extensions) -> (Replayed, Outcome) {
-        let outcome =
-            run::replay(&self.config, &self.decisions, watch, Some(self.check), extensions);
-        let check = outcome.report.violation.as_ref().map(|violation| violation.check);
-        let replayed = match (check == Some(self.check), outcome.report.digest == self.digest) {
+    /// Compares the report of a replay with this failure.
+    pub(crate) fn compare(&self, report: &Report) -> Replayed {
+        let check = report.violation.as_ref().map(|violation| violation.check);
+        match (check == Some(self.check), report.digest == self.digest) {
             (true, true) => Replayed::Same,
             (true, false) => Replayed::Differently,
             (false, _) => Replayed::Gone,
-        };
-        (replayed, outcome)
+        }
     }
 }
 
@@ -220,20 +218,15 @@ impl SavedRun {
         }
     }
 
-    /// Whether the result depends on a custom strategy or check. Only [`Self::replay_with`]
-    /// reproduces such a run.
+    /// Whether the result depends on a custom strategy or check. Only a replay with
+    /// [`RunOptions::extensions`] reproduces such a run.
     pub fn needs_extensions(&self) -> bool {
         self.format == FORMAT_WITH_EXTENSIONS || self.check == Some(Check::Custom)
     }
 
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> Outcome {
-        self.replay_with(watch, &Extensions::default())
-    }
-
-    /// Like [`Self::replay`], with new instances of the run's custom strategy and checks.
-    pub fn replay_with(&self, watch: Watch<'_>, extensions: &Extensions) -> Outcome {
-        run::replay(&self.config, &self.decisions, watch, self.check, extensions)
+        RunOptions::new().watch(watch).replay_saved(self)
     }
 
     /// Returns the failure, or `None` if the run passed.

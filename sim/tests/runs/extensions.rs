@@ -7,15 +7,15 @@ use bitcraps_protocol::consensus::Message;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::simulation::Packet;
+use bitcraps_sim::RunOptions;
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::{Config, Scaled};
 use bitcraps_sim::decision::Decision;
 use bitcraps_sim::extension::{
     Attacker, CustomCheck, CustomStrategy, Extensions, Original, PacketCheck, Received,
 };
 use bitcraps_sim::failure::{Failure, Replayed, SavedRun};
-use bitcraps_sim::run::{Outcome, Watch, run, run_with};
-use bitcraps_sim::shrink::shrink_with;
+use bitcraps_sim::run::{Outcome, Watch, run};
 use bitcraps_sim::swarm::Swarm;
 use bitcraps_sim::topology::{Links, Topology};
 use bitcraps_sim::world::World;
@@ -33,7 +33,7 @@ fn hostile() -> Config {
 }
 
 fn simulate(config: &Config, extensions: &Extensions) -> Outcome {
-    run_with(config, None, Watch::default(), extensions)
+    RunOptions::new().extensions(|| extensions.clone()).run(config)
 }
 
 /// A check that judges the end of a run with a function.
@@ -89,15 +89,29 @@ fn end_of_run_check_does_not_change_the_run() {
 }
 
 #[test]
+fn options_give_the_same_run_as_a_config_and_a_list_of_decisions() {
+    let mut config = short(1);
+    config.faults.loss_ppm = 100_000;
+    let options = RunOptions::new().scale(Scaled::Timers);
+    let drawn = options.run(&config);
+    let listed = options.decisions(&[]).run(&config).report;
+    assert_ne!(listed.digest, drawn.report.digest);
+    config.flaws = vec!["short-timers".to_owned()];
+    assert_eq!(listed.config, config);
+    assert_eq!(listed.digest, run(&config, Some(&[]), Watch::default()).report.digest);
+}
+
+#[test]
 fn each_run_of_a_swarm_and_of_shrinking_has_new_extensions() {
     let swarm = Swarm { first: 1, last: 3, shard: (0, 1), jobs: 2, budget: None };
     let mut failures = Vec::new();
-    swarm.run_with(short, counting, |_, failure| failures.extend(failure.cloned()));
+    let options = RunOptions::new().extensions(counting);
+    options.swarm(&swarm, short, |_, failure| failures.extend(failure.cloned()));
     assert_eq!(failures.len(), 3);
-    let shrunk = shrink_with(failures[0].clone(), 4, counting, |_| {});
+    let shrunk = options.shrink(failures[0].clone(), 4, |_| {});
     assert!(shrunk.config.faulty_ms < 300);
     for failure in failures.into_iter().chain([shrunk]) {
-        let (replayed, outcome) = failure.replay_with(Watch::default(), &counting());
+        let (replayed, outcome) = options.replay(&failure);
         assert_eq!(replayed, Replayed::Same);
         assert_eq!(outcome.report.violation.unwrap().message, failure.message);
     }
@@ -110,7 +124,7 @@ fn shrinking_does_not_switch_to_another_custom_check() {
         Extensions::default().check(five).check(AtEnd(|_| Err("always".into())))
     };
     let failure = Failure::of(&simulate(&Config { nodes: 5, ..short(1) }, &extensions())).unwrap();
-    let shrunk = shrink_with(failure, 2, extensions, |_| {});
+    let shrunk = RunOptions::new().extensions(extensions).shrink(failure, 2, |_| {});
     assert_eq!((shrunk.config.nodes, shrunk.message.as_str()), (5, "five"));
 }
 
@@ -153,18 +167,15 @@ fn a_packet_check_can_fail_a_run() {
 
 #[test]
 fn the_chances_of_a_strategy_are_decisions() {
-    let extensions = Extensions::default().strategy(HalfDeaf);
-    let outcome = simulate(&hostile(), &extensions);
+    let options = RunOptions::new().extensions(|| Extensions::default().strategy(HalfDeaf));
+    let outcome = options.run(&hostile());
     assert_eq!(outcome.report.violation, None);
     let choices = outcome.decisions.iter().filter(|it| matches!(it, Decision::Choice { .. }));
     assert_eq!(choices.count() as u64, outcome.report.followed["custom"]);
     let mut saved = SavedRun::of(&outcome);
-    assert_eq!(saved.replay_with(Watch::default(), &extensions).report.digest, saved.digest);
+    assert_eq!(options.replay_saved(&saved).report.digest, saved.digest);
     saved.decisions.clear();
-    assert_eq!(
-        saved.replay_with(Watch::default(), &extensions).report.followed.get("custom"),
-        None
-    );
+    assert_eq!(options.replay_saved(&saved).report.followed.get("custom"), None);
 }
 
 #[test]
