@@ -15,7 +15,7 @@
 //!  player ─► submit(Command) ────────────────►      └─► Notify(Notice)
 //! ```
 //!
-//! This is a complete driver for a network of one validator. Records are durable immediately, and
+//! This is a minimal driver for a network of one validator. Records are durable immediately, and
 //! time skips to the next deadline.
 //!
 //! ```
@@ -27,7 +27,8 @@
 //! use bitcraps_protocol::wire::Text;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let (keypair, bits) = (Keypair::from_seed([1; 32]), 8);
+//! let keypair = Keypair::from_seed([1; 32]);
+//! let bits = 8;
 //! let proof = ProofOfWork::mine(keypair.peer(), bits);
 //! let cards = vec![ValidatorCard::new(&keypair, proof)];
 //! let name = Text::new("alone")?;
@@ -51,30 +52,77 @@
 //! # }
 //! ```
 //!
-//! `examples/embed.rs` does the same for four validators.
+//! # Driving a node
 //!
-//! Every state machine, from `Node` down, has the same three methods: `handle(now, input)`, `poll()
-//! -> Option<Output>` and `deadline() -> Option<Time>`. After `handle(now, _)`, any deadline is
-//! later than `now`. The same seed and the same timed events always produce the same actions, on
-//! any platform.
+//! Pass each event to `handle(now, event)`, execute the actions from `poll()` until there are none,
+//! and send `Event::Tick` at `deadline()`. After `handle(now, _)`, any deadline is later than
+//! `now`. The same seed and the same timed events always produce the same actions, on any platform.
 //!
-//! A driver with threads can move signature checks and snapshots off the node's thread: see
+//! A real driver must also store the journal, load records, dial peers and supply the wall clock.
+//! These files of the package show how:
+//!
+//! * `docs/driver.md` lists a driver's obligations. Read it before you run a validator.
+//! * `examples/embed.rs` plays a roll with four validators in memory.
+//! * `examples/udp.rs` is a driver for UDP sockets.
+//!
+//! The crates `bitcraps-tokio` and `bitcraps-smol` are complete drivers. A driver with threads can
+//! move signature checks and snapshots off the node's thread: see
 //! [`Node::enable_offloading`](node::Node::enable_offloading).
 //!
-//! # Overview
+//! # Main types
 //!
-//! * [`event`] defines everything that a driver exchanges with the core; [`node`] assembles the
-//!   state machines into nodes.
+//! Each of these has an example.
+//!
+//! | to | use |
+//! |---|---|
+//! | define a network | [`Genesis`](chain::Genesis) |
+//! | validate, or play with the whole state | [`Node`](node::Node) |
+//! | play with only headers and proofs | [`LightNode`](node::LightNode) |
+//! | forward a private network's messages | [`Relay`](node::Relay) |
+//! | verify a roll offline | [`Receipt`](receipt::Receipt) |
+//! | play craps without a network | [`Table`](craps::Table) |
+//!
+//! [`event`] defines everything that a driver exchanges with a node, and
+//! [`Operation`](chain::Operation) what a player can do. [`seat`] builds a player's view of a table.
+//!
+//! # Errors
+//!
+//! Misbehaviour by a peer is a [`Fault`](event::Fault) and is penalised. An invalid command from
+//! the local player is a [`CommandError`](event::CommandError) and changes nothing. Internal
+//! invariants are checked with `assert!`, in release builds too.
+//!
+//! Match on variants and causes, such as [`HaltCause`](node::HaltCause), and not on messages.
+//!
+//! # Stability
+//!
+//! These rules apply to all BitCraps crates. A stable item keeps working in every later release,
+//! although it may be deprecated.
+//!
+//! * Every item that is reachable in 0.4.0 is stable, even if it is hidden or needs a feature. The
+//!   exception is the module `testing`.
+//! * A later item is stable once it is released, unless it is `#[doc(hidden)]` or needs one of the
+//!   features `simulation`, `fuzzing` and `testing`. Such items may change in any release.
+//!
+//! Some released variants and fields have unusual names. Searching these docs for the standard
+//! term finds them: `Checkpoint` finds [`Label::Base`](event::Label::Base), for example.
+//!
+//! # Internals
+//!
+//! The rest of this page is for contributors and auditors.
+//!
+//! * [`node`] assembles the state machines into nodes.
 //! * [`consensus`] verifies votes in `ballot.rs`, counts them in `round.rs`, casts them in
 //!   `voting.rs`, and sends them once they are durable in the [`journal`]. `amnesia.rs` recovers a
 //!   validator that has lost its journal.
-//! * Validator and rule changes are in `chain/reconfiguration.rs`. `chain/epochs.rs`, `consensus/epochs.rs`
-//!   and `node/full/epochs/` implement the epoch changes specified in `docs/epochs.md`.
-//! * Chips move only in [`ledger`] (between accounts), `chain/execute.rs` (between an account and a
-//!   table) and `craps/settle.rs` (between a table's bank and its bets).
+//! * Validator and rule changes are in `chain/reconfiguration.rs`. `chain/epochs.rs`,
+//!   `consensus/epochs.rs` and `node/full/epochs/` implement the epoch changes specified in
+//!   `docs/epochs.md`.
+//! * Balances change through the methods of [`ledger`]. Their callers are `chain/execute.rs`
+//!   (transfers, bets, banks and payouts), `chain/tables.rs` (refunds from tables),
+//!   `chain/game/invitation.rs` (escrow and buy-ins) and `chain/game/members.rs` (rebuys). Within a
+//!   table, `craps/table/` and `craps/settle.rs` move chips to and from its bank and its bets.
 //! * The dice come from [`beacon`], a threshold coin whose shares are sent with the finalize votes.
 //!   `craps/dice.rs` maps its bytes to two dice.
-//! * [`seat`] builds a player's view of a table.
 //! * A [`receipt`] proves to anyone the result of a roll, and that it was fair.
 //! * [`light`] verifies headers and proofs for light nodes.
 //! * [`session`] encrypts a link. [`mesh`] broadcasts messages, and [`mesh::direct`] routes them to
@@ -87,7 +135,8 @@
 //!
 //! A node's internal state machines (`Consensus`, `Mesh`, `Beacon`, `Chain`, `Session`) can be
 //! driven individually, as the simulator and the benchmarks do. The feature `simulation` shows
-//! their documentation.
+//! their documentation. The first three have `handle`, `poll` and `deadline`, as a node does.
+//! `Session::handle` returns its results, and `Chain` has ordinary methods.
 //!
 //! # Layers
 //!
@@ -112,12 +161,6 @@
 //! [`craps`] can therefore be reviewed without networking, and [`consensus`] without money: it
 //! shares only the types in [`block`] with the chain. Only [`node`] knows all the state machines.
 //! [`event`] re-exports `link` and `record`.
-//!
-//! # Errors
-//!
-//! Misbehaviour by a peer is a [`Fault`](event::Fault) and is penalised. An invalid command from
-//! the local player is a [`CommandError`](event::CommandError) and changes nothing. Internal invariants are
-//! checked with `assert!`, in release builds too.
 
 extern crate alloc;
 #[cfg(any(test, feature = "fuzzing", feature = "simulation"))]

@@ -24,6 +24,31 @@ use crate::time::BlockTime;
 use crate::wire::{DecodeError, Hash, List, Text, decode, encode, limits};
 
 /// The initial configuration of a network.
+///
+/// # Examples
+///
+/// A network with one validator, who holds all the chips:
+///
+/// ```
+/// use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+/// use bitcraps_protocol::craps::Chips;
+/// use bitcraps_protocol::identity::{Keypair, ProofOfWork};
+/// use bitcraps_protocol::time::BlockTime;
+/// use bitcraps_protocol::wire::Text;
+///
+/// let keypair = Keypair::from_seed([1; 32]); // Use a secret, random seed.
+/// let bits = 8;
+/// let card = ValidatorCard::new(&keypair, ProofOfWork::mine(keypair.peer(), bits));
+/// let chips = vec![(card.address, Chips(1_000))];
+/// let time = BlockTime(1_800_000_000_000);
+/// let genesis = Genesis::new(Text::new("kitchen")?, vec![card], chips, time, bits)?;
+///
+/// // Other nodes receive its bytes, and check them against the network's id.
+/// let received = Genesis::decode(&genesis.encode())?;
+/// received.check()?;
+/// assert_eq!(received.network(), genesis.network());
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
     /// The network's display name.

@@ -2,7 +2,10 @@
 //!
 //! A [`Node`] executes every block and may validate. A [`LightNode`] follows only headers and
 //! proofs. A [`Relay`] forwards the messages of a private network without being able to read them.
-//! All three are driven in the same way.
+//!
+//! All three take events through `handle`, and report their next timeout through `deadline`. A
+//! `Node` returns its actions from [`poll`](Node::poll). The other two have no journal, and return
+//! [`LightOutput`]s from `poll_output`.
 //!
 //! A driver supplies the [wall clock](crate::event::Event::WallClock) at startup and about once a
 //! minute. Validators put it in their votes, and tables open and close their betting windows by the

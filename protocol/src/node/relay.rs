@@ -65,6 +65,36 @@ pub struct RelaySetup {
 }
 
 /// A relay. It is driven like a [`LightNode`](super::LightNode), but outputs only actions.
+///
+/// # Examples
+///
+/// A relay needs only the network's id, and no genesis or network key. It starts the handshake on a
+/// link that its driver has opened:
+///
+/// ```
+/// use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind};
+/// use bitcraps_protocol::identity::{Keypair, ProofOfWork};
+/// use bitcraps_protocol::node::{LightOutput, Relay, RelaySetup};
+/// use bitcraps_protocol::time::Time;
+///
+/// # let network = bitcraps_protocol::wire::Hash([7; 32]);
+/// let keypair = Keypair::from_seed([1; 32]);
+/// let work_bits = 8;
+/// let proof = ProofOfWork::mine(keypair.peer(), work_bits);
+/// let mesh = Default::default();
+/// let setup = RelaySetup { network, work_bits, keypair, proof, seed: [2; 32], mesh };
+/// let mut relay = Relay::new(setup, Time::ZERO);
+///
+/// relay.handle(Time::ZERO, Event::LinkUp {
+///     link: LinkId(1),
+///     kind: LinkKind::Stream,
+///     mtu: 65_535,
+///     direction: Direction::Outbound,
+///     endpoint: Endpoint { transport: 0, bytes: "192.0.2.1:7000".into() },
+/// });
+/// let output = relay.poll_output();
+/// assert!(matches!(output, Some(LightOutput::Action(Action::Send { link: LinkId(1), .. }))));
+/// ```
 #[derive(Debug)]
 pub struct Relay {
     address: Address,

@@ -74,6 +74,25 @@ pub const RECEIPT_BYTES: usize = 512 * 1024;
 pub const MAX_HEADERS: usize = 256;
 
 /// A proof of one roll at one table.
+///
+/// # Examples
+///
+/// ```
+/// use bitcraps_protocol::chain::Genesis;
+/// use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
+///
+/// # let genesis_file = include_bytes!("golden/4.genesis");
+/// # let receipt_file = include_bytes!("golden/4.receipt");
+/// // The genesis must come from a source that you trust. The receipt can come from anywhere.
+/// let genesis = Genesis::decode(genesis_file)?;
+/// genesis.check()?;
+///
+/// let receipt = Receipt::decode(receipt_file)?;
+/// let proven = receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end?;
+/// assert_eq!(proven.network, genesis.network());
+/// println!("round {} at table {}", proven.round, proven.name);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The ends of all epochs before the roll's, starting from genesis. Omitted when a receipt is

@@ -38,6 +38,28 @@ pub use upkeep::{TableEvent, Unseated};
 ///
 /// The caller moves the chips: it debits the price of a bet for [`Table::bet`], and credits
 /// players with the amounts that calls return. [`Table::held`] counts all chips in between.
+///
+/// # Examples
+///
+/// A pass line bet wins on a come-out 7:
+///
+/// ```
+/// use bitcraps_protocol::block::Height;
+/// use bitcraps_protocol::craps::{Bet, Chips, Dice, Moment, Player, RollTicket, Rules, Table};
+/// use bitcraps_protocol::time::BlockTime;
+///
+/// let owner = Player([1; 32]);
+/// let shooter = Player([2; 32]);
+/// let at = Moment { height: Height(1), time: BlockTime(0) };
+/// let mut table = Table::open(Rules::default(), owner, Chips(1_000), at)?;
+///
+/// table.sit(shooter)?;
+/// table.bet(shooter, table.round(), Bet::Pass, Chips(10), at)?;
+/// table.roll(Some(shooter), table.round(), at, RollTicket::default())?;
+/// let settlement = table.settle(Dice::new(3, 4).ok_or("invalid dice")?, at);
+/// assert_eq!(settlement.payouts[&shooter], Chips(20)); // The stake and the winnings.
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "EncodedTable")]
 pub struct Table {

@@ -57,6 +57,54 @@ use setup::{Setup, StartError, genesis_header};
 use sync::StateSync;
 
 /// A full node of a BitCraps network. The [crate documentation](crate) describes how to drive it.
+///
+/// # Examples
+///
+/// A sole validator, set up as in the crate's example, transfers chips:
+///
+/// ```
+/// # use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+/// # use bitcraps_protocol::identity::{Keypair, ProofOfWork};
+/// # use bitcraps_protocol::time::{BlockTime, Time};
+/// # use bitcraps_protocol::wire::Text;
+/// # use bitcraps_protocol::identity::Address;
+/// use bitcraps_protocol::chain::Operation;
+/// use bitcraps_protocol::craps::Chips;
+/// use bitcraps_protocol::event::{Action, Command, Event, Notice};
+/// use bitcraps_protocol::node::{Node, Setup};
+///
+/// # let keypair = Keypair::from_seed([1; 32]);
+/// # let proof = ProofOfWork::mine(keypair.peer(), 8);
+/// # let card = ValidatorCard::new(&keypair, proof);
+/// # let chips = vec![(card.address, Chips(1_000))];
+/// # let time = BlockTime(1_800_000_000_000);
+/// # let genesis = Genesis::new(Text::new("kitchen")?, vec![card], chips, time, 8)?;
+/// # let peer = Keypair::from_seed([3; 32]).peer();
+/// # let friend = Address { peer, proof: ProofOfWork::mine(peer, 8) };
+/// let mut now = Time::ZERO;
+/// let mut node = Node::new(Setup::new(genesis, keypair, proof, [2; 32]), now, [])?;
+/// node.begin_with_newest_rules();
+///
+/// let transfer = Operation::Transfer { to: friend, amount: Chips(10) };
+/// node.submit(now, Command::Operate(transfer))?;
+/// loop {
+///     match node.poll() {
+///         // A real driver writes and syncs the record first.
+///         Some(Action::Persist { position, .. }) => {
+///             node.handle(now, Event::Persisted { position });
+///         }
+///         Some(Action::Notify(Notice::Done { .. })) => break,
+///         Some(Action::Notify(Notice::Failed { rejection, .. })) => Err(rejection)?,
+///         Some(_) => {}
+///         None => {
+///             now = node.deadline().ok_or("the node has halted")?;
+///             node.handle(now, Event::Tick);
+///         }
+///     }
+/// }
+/// assert_eq!(node.state().account(&friend.peer).map(|it| it.balance), Some(Chips(10)));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct Node {
     // The `pub(super)` fields are those that `simulated.rs` and the tests use.

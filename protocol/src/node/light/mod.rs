@@ -68,6 +68,39 @@ impl LightSetup {
 }
 
 /// A light node. It is driven like a [`Node`](super::Node), but has no journal.
+///
+/// # Examples
+///
+/// A query's result arrives as an output. This node has no links, so its query fails:
+///
+/// ```
+/// # use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+/// # use bitcraps_protocol::identity::{Keypair, ProofOfWork};
+/// # use bitcraps_protocol::time::{BlockTime, Time};
+/// # use bitcraps_protocol::wire::Text;
+/// use bitcraps_protocol::event::Event;
+/// use bitcraps_protocol::light::Query;
+/// use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, QueryError};
+///
+/// # let host = Keypair::from_seed([1; 32]);
+/// # let cards = vec![ValidatorCard::new(&host, ProofOfWork::mine(host.peer(), 8))];
+/// # let time = BlockTime(1_800_000_000_000);
+/// # let genesis = Genesis::new(Text::new("kitchen")?, cards, vec![], time, 8)?;
+/// let keypair = Keypair::from_seed([2; 32]);
+/// let proof = ProofOfWork::mine(keypair.peer(), genesis.proof_of_work_bits);
+/// let mut node = LightNode::new(LightSetup::new(genesis, keypair, proof, [3; 32]), Time::ZERO);
+///
+/// let id = node.ask(Time::ZERO, Query::Headers)?;
+/// let result = loop {
+///     match node.poll_output() {
+///         Some(LightOutput::Answer { question, answer }) if question == id => break answer,
+///         Some(_) => {} // A real driver executes actions, and stores the bytes of `Keep`.
+///         None => node.handle(node.deadline().ok_or("the node has halted")?, Event::Tick),
+///     }
+/// };
+/// assert_eq!(result.err(), Some(QueryError::NoNeighbour));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct LightNode {
     signer: Signer,
