@@ -1,5 +1,5 @@
-//! A library for the self-test of `semver`: a release, and with `--cfg new` its successor. The name
-//! of each item says whether its change breaks a program.
+//! A library for the self-test of `semver`: 0.4.0, with `--cfg later` a later release, and with
+//! `--cfg new` as well its successor. The name of each item says whether its change is a break.
 
 pub enum BrokenByVariant { A, #[cfg(new)] B }
 pub enum BrokenByHiddenVariant { A, #[cfg(new)] #[doc(hidden)] B }
@@ -40,6 +40,40 @@ pub mod unstable {
     #[cfg(not(new))]
     pub fn removed() {}
 }
+
+// Everything that 0.4.0 had is stable.
+#[cfg(not(new))]
+#[doc(hidden)]
+pub struct BrokenHidden;
+#[cfg(all(feature = "simulation", not(new)))]
+pub struct BrokenBehindFeature;
+
+// Later items are stable unless they are hidden or behind a test feature.
+#[cfg(all(later, not(new)))]
+pub struct BrokenLater;
+#[cfg(later)]
+pub enum BrokenLaterEnum { A, #[cfg(new)] B }
+#[cfg(all(later, not(new)))]
+#[doc(hidden)]
+pub struct IntactLaterHidden;
+#[cfg(all(later, feature = "simulation", not(new)))]
+pub struct IntactLaterBehindFeature;
+#[cfg(later)]
+pub enum IntactLaterVariant { A, #[doc(hidden)] B, #[cfg(not(new))] #[doc(hidden)] C }
+#[cfg(later)]
+pub struct IntactLaterMembers { pub a: u8, #[cfg(not(new))] #[doc(hidden)] pub b: u8 }
+#[cfg(all(later, not(new)))]
+impl IntactLaterMembers {
+    #[doc(hidden)]
+    pub fn removed() {}
+}
+#[cfg(all(later, not(new)))]
+mod private {
+    #[doc(hidden)]
+    pub struct IntactLaterReexport;
+}
+#[cfg(all(later, not(new)))]
+pub use private::IntactLaterReexport;
 
 /// Its use is ambiguous, which must not hide any of the errors above.
 pub fn intact_generic<T>() {}

@@ -6,6 +6,8 @@
 //! Keys, hashes and ids are strings, chips and heights are numbers, and times are Unix
 //! milliseconds. The crate also computes responses from a node's state; querying a running node is
 //! up to the driver.
+//!
+//! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 extern crate alloc;
 #[cfg(feature = "std")]

@@ -34,6 +34,8 @@
 //! * [`sys`] has clocks, the limit on open files and local sockets.
 //!
 //! Storage is in [`bitcraps_store`], and offline play in [`bitcraps_practice`].
+//!
+//! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 pub mod api;
 mod compat;

@@ -11,6 +11,8 @@
 //! * `bluetooth`, `bluetooth-vendored`: Bluetooth LE links, with the system's or a bundled libdbus.
 //! * `internet`: links over iroh through routers, and the `gateway` command.
 //! * `s3`: backups to an S3-compatible store.
+//!
+//! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 pub mod client;
 mod compat;
