@@ -83,7 +83,8 @@
 //! | play craps without a network | [`Table`](craps::Table) |
 //!
 //! [`event`] defines everything that a driver exchanges with a node, and
-//! [`Operation`](chain::Operation) what a player can do. [`seat`] builds a player's view of a table.
+//! [`Operation`](chain::Operation) what a player can do. [`seat`] builds a player's view of a
+//! table.
 //!
 //! # Errors
 //!

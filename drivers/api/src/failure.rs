@@ -64,7 +64,7 @@ pub enum Code {
     Unreachable,
 }
 
-/// A cause of a [`Failure`] that programs handle specially, and that its [`Code`] does not identify.
+/// A cause of a [`Failure`] that programs handle specially, beyond its [`Code`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FailureCause {

@@ -1,7 +1,7 @@
 //! Limits that a run scales down, so that a few simulated seconds reach them.
 //!
-//! A `Config` stores their names in [`Config::flaws`], because it cannot gain a field. Unlike a flaw,
-//! they must not make a run fail.
+//! A `Config` stores their names in [`Config::flaws`], because it cannot gain a field. Unlike a
+//! flaw, they must not make a run fail.
 
 use bitcraps_protocol::simulation::LimitGroup;
 

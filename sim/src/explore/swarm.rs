@@ -310,6 +310,7 @@ pub fn merge(mut reports: Vec<Report>) -> Vec<Report> {
 mod tests {
     use super::*;
     use crate::checks::Violation;
+    use crate::run::Watch;
 
     #[test]
     fn every_seed_is_in_exactly_one_shard() {
