@@ -83,6 +83,7 @@ pub enum Domain {
     /// A line of a node's audit log.
     Audit,
     /// A direct message, relayed by other nodes.
+    #[doc(alias = "DirectMessage")]
     Letter,
     /// A chat message at a table.
     Chat,
@@ -127,7 +128,8 @@ impl Domain {
 pub struct Signature(pub [u8; 64]);
 
 /// The signature does not verify.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the signature is invalid")]
 pub struct SignatureError;
 
 impl PeerId {

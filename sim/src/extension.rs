@@ -1,10 +1,7 @@
 //! Strategies and checks that are defined in another crate. `docs/extending.md` is the guide, and
 //! `examples/custom.rs` has one of each.
 //!
-//! Pass them to [`run_with`](crate::run::run_with),
-//! [`Swarm::run_with`](crate::swarm::Swarm::run_with),
-//! [`Failure::replay_with`](crate::failure::Failure::replay_with) or
-//! [`shrink_with`](crate::shrink::shrink_with).
+//! Pass them to [`RunOptions::extensions`](crate::RunOptions::extensions).
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -104,7 +101,7 @@ pub trait PacketCheck: Send {
 #[non_exhaustive]
 pub struct Received {
     /// The index of the receiver.
-    pub place: usize,
+    pub node: usize,
     /// The index of the neighbour that sent or relayed it; `None` if it came through a relay's
     /// circuit.
     pub from: Option<usize>,
@@ -203,7 +200,7 @@ pub(crate) fn received(world: &mut World, node: usize, from: Option<usize>, pack
         Ok((epoch, agreement)) => (Some(epoch), Packet::of_agreement(Epoch(0), agreement)),
         Err(other) => (None, other),
     };
-    let received = Received { place: node, from, epoch, packet };
+    let received = Received { node, from, epoch, packet };
     if let Err(message) = call_checks(world, |check, world| check.on_receive(world, &received)) {
         world.violate(Check::Custom, node, message);
     }

@@ -254,6 +254,7 @@ impl FromStr for IrohEndpoint {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PageEndpoint {
     /// Datagrams through a gateway.
+    #[doc(alias = "GatewayEndpoint")]
     Door {
         /// The node's door key.
         key: RelayKey,
@@ -307,6 +308,7 @@ pub struct NodeKeys {
     /// The key that nodes dial.
     pub link: RelayKey,
     /// The key that pages dial, if the node admits pages.
+    #[doc(alias = "page_endpoint_key")]
     pub door: Option<RelayKey>,
 }
 
@@ -330,13 +332,6 @@ impl Routes {
         self.nodes.iter().flat_map(|node| {
             let gateways = self.gateways.iter().cloned();
             gateways.map(|gateway| IrohEndpoint { key: node.link, gateway })
-        })
-    }
-
-    /// Returns the door of each node at each gateway, with the gateway's token.
-    pub fn doors(&self) -> impl Iterator<Item = PageEndpoint> {
-        self.nodes.iter().filter_map(|node| node.door).flat_map(|key| {
-            self.gateways.iter().cloned().map(move |gateway| PageEndpoint::Door { key, gateway })
         })
     }
 }

@@ -6,6 +6,8 @@
 //! Keys, hashes and ids are strings, chips and heights are numbers, and times are Unix
 //! milliseconds. The crate also computes responses from a node's state; querying a running node is
 //! up to the driver.
+//!
+//! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
 extern crate alloc;
 #[cfg(feature = "std")]
@@ -15,6 +17,7 @@ mod account;
 mod cause;
 mod change;
 mod chat;
+mod compat;
 pub mod endpoint;
 mod event;
 mod failure;
@@ -69,7 +72,7 @@ pub use change::{
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 pub use event::{EventLine, EventView, event};
-pub use failure::{Code, Failure};
+pub use failure::{Code, Failure, FailureCause};
 pub use game::{GameInvitationView, GameSummary, GameView, RankView, StandingsView, game, games};
 pub use hosting::{HostedSummary, HostedTable, HostingView};
 pub use life::{LifeState, LifeView, ReasonView};

@@ -2,7 +2,10 @@
 //!
 //! A [`Node`] executes every block and may validate. A [`LightNode`] follows only headers and
 //! proofs. A [`Relay`] forwards the messages of a private network without being able to read them.
-//! All three are driven in the same way.
+//!
+//! All three take events through `handle`, and report their next timeout through `deadline`. A
+//! `Node` returns its actions from [`poll`](Node::poll). The other two have no journal, and return
+//! [`LightOutput`]s from `poll_output`.
 //!
 //! A driver supplies the [wall clock](crate::event::Event::WallClock) at startup and about once a
 //! minute. Validators put it in their votes, and tables open and close their betting windows by the
@@ -44,8 +47,8 @@ pub(crate) use common::packet::Packet;
 pub use common::packet::{Agreement, Packet};
 pub use common::signer::EXPIRES_AFTER_BLOCKS;
 pub use common::status::{
-    BanStatus, DiceStatus, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus, RotationStatus,
-    Status,
+    BanStatus, DiceStatus, HaltCause, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus,
+    RotationStatus, Status,
 };
 pub use full::Node;
 pub use full::epochs::standing::{Leaving, Marked, ValidatorReport};

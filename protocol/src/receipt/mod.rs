@@ -41,9 +41,9 @@ use crate::wire::{DecodeError, List, decode, encode, limits};
 
 pub use history::History;
 pub use rolls::{BYTES, BuildReceiptError, Material, ROLLS, Rolls, Thrown};
-pub use verify::{
-    Asked, FailureReason, Passed, Proven, REDRAW_CAVEAT, Step, Trust, Verdict, VerifyReceiptError,
-};
+#[doc(hidden)]
+pub use verify::REDRAW_CAVEAT;
+pub use verify::{Asked, FailureReason, Passed, Proven, Step, Trust, Verdict, VerifyReceiptError};
 
 #[doc(hidden)]
 pub use crate::compat::names::receipt::*;
@@ -74,6 +74,25 @@ pub const RECEIPT_BYTES: usize = 512 * 1024;
 pub const MAX_HEADERS: usize = 256;
 
 /// A proof of one roll at one table.
+///
+/// # Examples
+///
+/// ```
+/// use bitcraps_protocol::chain::Genesis;
+/// use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
+///
+/// # let genesis_file = include_bytes!("golden/4.genesis");
+/// # let receipt_file = include_bytes!("golden/4.receipt");
+/// // The genesis must come from a source that you trust. The receipt can come from anywhere.
+/// let genesis = Genesis::decode(genesis_file)?;
+/// genesis.check()?;
+///
+/// let receipt = Receipt::decode(receipt_file)?;
+/// let proven = receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end?;
+/// assert_eq!(proven.network, genesis.network());
+/// println!("round {} at table {}", proven.round, proven.name);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The ends of all epochs before the roll's, starting from genesis. Omitted when a receipt is
@@ -87,6 +106,7 @@ pub struct Receipt {
     /// The validators of its epoch, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
     /// The chain of headers after `header`, up to the block that a quorum signed.
+    #[doc(alias = "header_chain")]
     pub trail: List<Header, MAX_HEADERS>,
     /// The finalization of the trail's last block, or of the throw's block if the trail is empty.
     pub finalization: Finalization,
