@@ -16,10 +16,25 @@ pub struct LinkId(pub u64);
 /// A link's delivery guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LinkKind {
-    /// Ordered and reliable until it goes down, like TCP.
+    /// Ordered and reliable until it goes down, like TCP. The driver preserves frame boundaries,
+    /// and both ends use the same MTU.
     Stream,
-    /// Frames arrive intact but may be lost, delayed, duplicated or reordered, like Bluetooth.
+    /// Frames arrive intact but may be lost, delayed, duplicated or reordered, like UDP or
+    /// Bluetooth. The core fragments, retransmits and reorders. Its sequence numbers start anew on
+    /// each link, so a frame of one link must never be delivered on another.
+    ///
+    /// The link is treated as a radio unless the driver calls
+    /// [`Node::mark_not_radio`](crate::node::Node::mark_not_radio).
     Datagram,
+}
+
+impl LinkKind {
+    /// The smallest MTU of a stream, in bytes: a handshake message must fit in one frame. A link
+    /// with a smaller one is closed with [`Fault::TooLarge`].
+    pub const MIN_STREAM_MTU: u32 = 256;
+    /// The smallest MTU of a datagram link, in bytes: that of Bluetooth LE, less its driver's
+    /// header. A link with a smaller one is closed with [`Fault::TooLarge`].
+    pub const MIN_DATAGRAM_MTU: u32 = 16;
 }
 
 /// Which side opened a link.
@@ -34,22 +49,25 @@ pub enum Direction {
 /// A node's transport address: a transport number and bytes that are opaque to the core.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Endpoint {
-    /// The transport; 0 is TCP, whose bytes are `host:port` in UTF-8.
+    /// The transport: one of this type's constants, or a number from
+    /// [`FIRST_CUSTOM`](Self::FIRST_CUSTOM) up.
     pub transport: u8,
-    /// The address, in the transport's own encoding.
+    /// The address, in the transport's own encoding. Peers share addresses of up to 128 bytes.
     pub bytes: Bytes,
 }
 
 impl Endpoint {
+    /// TCP, whose addresses are `host:port` in UTF-8.
+    pub const TCP: u8 = 0;
+    /// Bluetooth LE, whose addresses are the system's names for devices.
+    pub const BLUETOOTH: u8 = 1;
     /// The transport that dials nodes by key, through gateways. Other streams take precedence.
     pub const IROH: u8 = 2;
     /// The transport by which pages reach nodes. Nodes tell only neighbours of such endpoints.
     pub const PAGE: u8 = 3;
-
-    /// Whether a link of this kind at this endpoint is a radio: slow, and expensive to dial.
-    pub(crate) fn is_radio(&self, kind: LinkKind) -> bool {
-        kind == LinkKind::Datagram && !matches!(self.transport, Self::IROH | Self::PAGE)
-    }
+    /// The first of the numbers 128 to 255, which are left to other projects' transports. Lower
+    /// numbers are reserved for BitCraps.
+    pub const FIRST_CUSTOM: u8 = 128;
 }
 
 /// Formats the address for people: `KEY@GATEWAY` if it holds a key, or else its bytes as text.
@@ -86,41 +104,62 @@ pub enum CloseReason {
 }
 
 /// A protocol violation by a peer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, thiserror::Error,
+)]
 pub enum Fault {
     /// Bytes that do not decode as a message.
+    #[error("malformed message")]
     Malformed,
     /// A handshake that is not Noise XX of this protocol version.
+    #[error("invalid handshake, or another protocol version")]
     Handshake,
     /// The handshake is for a different network.
+    #[error("handshake for another network")]
     WrongNetwork,
     /// The proof of work in the handshake has too few zero bits.
+    #[error("identity with too little proof of work")]
     TooLittleWork,
     /// The signature in the handshake does not bind the Noise key to the identity.
+    #[error("handshake not signed by the claimed identity")]
     WrongIdentity,
     /// A record that does not decrypt, repeats a nonce, or is out of sequence.
+    #[error("record that does not decrypt or is out of sequence")]
     Decryption,
-    /// A frame or message that exceeds the link's limits, or a link whose MTU is too small.
+    /// A frame or message that exceeds the link's limits. Also the reason for closing a link whose
+    /// own driver reported an MTU below [`LinkKind::MIN_STREAM_MTU`] or
+    /// [`LinkKind::MIN_DATAGRAM_MTU`]; no peer is penalised for that.
+    #[error("frame or message too large, or MTU too small")]
     TooLarge,
     /// A relayed message with a bad signature; honest neighbours verify before they relay.
+    #[error("invalid signature")]
     BadSignature,
     /// A certificate that does not verify.
+    #[error("invalid certificate")]
     BadCertificate,
     /// A coin share with an invalid proof. Its signer is not blamed: a relay may have altered it.
+    #[error("invalid coin share")]
     BadShare,
     /// A block that contradicts its own certificates or its parent.
+    #[error("invalid block")]
     BadBlock,
     /// A message from or about a peer that is not a validator.
+    #[error("message from or about a peer that is not a validator")]
     NotAValidator,
     /// A response that was not requested.
+    #[error("unsolicited response")]
     Unsolicited,
     /// Traffic above the link's rate limit.
+    #[error("rate limit exceeded")]
     Flooding,
     /// A record that was already received, replayed by the neighbour or by an on-path attacker.
+    #[error("replayed record")]
     Replay,
     /// A transaction that its sender did not sign; honest neighbours verify before they relay.
+    #[error("transaction not signed by its sender")]
     ForgedTransaction,
     /// A plaintext message of a kind that this private network encrypts; the sender has no key.
+    #[error("unencrypted message in a private network")]
     Unsealed,
 }
 

@@ -38,8 +38,8 @@ impl Mesh {
             return self.outputs.push_back(Output::Close { link, reason: CloseReason::Full });
         }
         let least = match kind {
-            LinkKind::Stream => Session::MIN_MTU,
-            LinkKind::Datagram => Datagrams::MIN_MTU,
+            LinkKind::Stream => LinkKind::MIN_STREAM_MTU,
+            LinkKind::Datagram => LinkKind::MIN_DATAGRAM_MTU,
         };
         if mtu < least {
             let reason = CloseReason::Fault(Fault::TooLarge);
@@ -60,11 +60,15 @@ impl Mesh {
             }
             Direction::Inbound => (Session::accept(&self.identity, rng, mtu, carried), None),
         };
-        let endpoint_of_it = endpoint.clone();
-        let known = Link::new(now, session, datagrams, direction, endpoint_of_it, &self.config);
+        let is_radio = datagrams.is_some() && !self.non_radios.contains(&endpoint.transport);
+        let known =
+            Link::new(now, session, datagrams, is_radio, direction, endpoint.clone(), &self.config);
         self.links.insert(link, Box::new(known));
         self.schedule_check(link);
-        self.tell_membership(now, membership::Input::LinkUp { link, kind, direction, endpoint });
+        self.tell_membership(
+            now,
+            membership::Input::LinkUp { link, is_radio, direction, endpoint },
+        );
         if let Some(frame) = first {
             self.send(now, link, frame);
         }

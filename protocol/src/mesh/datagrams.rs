@@ -97,10 +97,6 @@ struct UnderWay {
 }
 
 impl Datagrams {
-    /// The minimum datagram size, in bytes: the smallest Bluetooth LE MTU, less its driver's
-    /// header.
-    pub(super) const MIN_MTU: u32 = 16;
-
     /// A link for datagrams of at most `mtu` bytes.
     pub(super) const fn new(mtu: usize) -> Self {
         assert!(mtu > HEADER_BYTES, "the MTU must exceed the header size");

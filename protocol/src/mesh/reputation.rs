@@ -51,13 +51,11 @@ pub(super) struct Host {
     name: Bytes,
 }
 
-/// The transport whose endpoints end in a port.
-const TCP: u8 = 0;
-
 impl Host {
     pub(super) fn of(endpoint: &Endpoint) -> Self {
         let Endpoint { transport, bytes } = endpoint;
-        let port = bytes.iter().rposition(|byte| *byte == b':').filter(|_| *transport == TCP);
+        let has_port = *transport == Endpoint::TCP;
+        let port = bytes.iter().rposition(|byte| *byte == b':').filter(|_| has_port);
         Self { transport: *transport, name: bytes.slice(..port.unwrap_or(bytes.len())) }
     }
 
@@ -284,7 +282,10 @@ mod tests {
     }
 
     fn host(text: &str) -> Host {
-        Host::of(&Endpoint { transport: TCP, bytes: Bytes::copy_from_slice(text.as_bytes()) })
+        Host::of(&Endpoint {
+            transport: Endpoint::TCP,
+            bytes: Bytes::copy_from_slice(text.as_bytes()),
+        })
     }
 
     fn minutes(count: u64) -> Duration {

@@ -127,6 +127,11 @@ impl Relay {
         self.run_until_idle();
     }
 
+    /// See [`Node::mark_not_radio`](super::Node::mark_not_radio).
+    pub fn mark_not_radio(&mut self, transport: u8) {
+        self.mesh.mark_not_radio(transport);
+    }
+
     /// See [`Node::faults`](super::Node::faults).
     pub fn faults(&self) -> Vec<u8> {
         self.mesh.faults()

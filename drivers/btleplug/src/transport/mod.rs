@@ -31,7 +31,7 @@ use crate::sightings::{Sighting, Sightings};
 use dials::{Attempt, Dials, Waiting};
 
 /// Number of this transport in an [`Endpoint`], whose bytes are the address of the device as text.
-pub const TRANSPORT: u8 = 1;
+pub const TRANSPORT: u8 = Endpoint::BLUETOOTH;
 
 /// Maximum number of adapters. More are ignored.
 const ADAPTERS: usize = 16;

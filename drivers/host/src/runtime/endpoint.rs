@@ -8,7 +8,7 @@ use bitcraps_protocol::event::Endpoint;
 use bytes::Bytes;
 
 /// The tag of TCP in an [`Endpoint`].
-pub const TRANSPORT: u8 = 0;
+pub const TRANSPORT: u8 = Endpoint::TCP;
 
 /// The endpoint of `peer`, given as `host:port`.
 pub fn endpoint_of(peer: &str) -> Endpoint {

@@ -28,7 +28,7 @@ use address_book::{AddressBook, Released};
 use super::Config;
 use super::budget::{Bucket, Rate};
 use crate::identity::PeerId;
-use crate::link::{CloseReason, Direction, Endpoint, LinkId, LinkKind};
+use crate::link::{CloseReason, Direction, Endpoint, LinkId};
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::List;
@@ -90,7 +90,7 @@ pub(super) enum MembershipMessage {
 #[derive(Debug)]
 pub(super) enum Input {
     /// A link came up.
-    LinkUp { link: LinkId, kind: LinkKind, direction: Direction, endpoint: Endpoint },
+    LinkUp { link: LinkId, is_radio: bool, direction: Direction, endpoint: Endpoint },
     /// The handshake succeeded, and the peer was admitted.
     Met { link: LinkId, peer: PeerId },
     /// The peer is a light node, which does not count as a neighbour.
@@ -201,12 +201,12 @@ impl Membership {
 
     pub(super) fn handle(&mut self, now: Time, input: Input) {
         match input {
-            Input::LinkUp { link, kind, direction, endpoint } => {
+            Input::LinkUp { link, is_radio, direction, endpoint } => {
                 match direction {
                     Direction::Outbound => self.book.linked(now, &endpoint, link),
                     Direction::Inbound => {}
                 }
-                if endpoint.is_radio(kind) {
+                if is_radio {
                     self.book.mark_expensive(endpoint.transport);
                 }
             }

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use super::crowd::{Crowd, component, place};
 use crate::identity::PeerId;
-use crate::link::{Direction, Endpoint, LinkId, LinkKind};
+use crate::link::{Direction, Endpoint, LinkId};
 use crate::mesh::membership::{self, Contact, Membership, MembershipMessage, SAMPLE};
 use crate::mesh::packet::Packet;
 use crate::mesh::{Config, Input, Lane};
@@ -192,12 +192,12 @@ fn radio_endpoints_are_not_exchanged() {
         core::iter::from_fn(|| membership.poll()).collect::<Vec<_>>()
     };
     let (radio, stream) = (LinkId(1), LinkId(2));
-    for (link, kind, endpoint, number) in
-        [(radio, LinkKind::Datagram, on_radio(1), 1), (stream, LinkKind::Stream, place(2), 2)]
+    for (link, is_radio, endpoint, number) in
+        [(radio, true, on_radio(1), 1), (stream, false, place(2), 2)]
     {
         input(membership::Input::Discovered { endpoint: endpoint.clone() });
         let direction = Direction::Outbound;
-        input(membership::Input::LinkUp { link, kind, direction, endpoint });
+        input(membership::Input::LinkUp { link, is_radio, direction, endpoint });
         input(membership::Input::Met { link, peer: peer(number) });
     }
     let contact = |number, endpoint| Contact { peer: peer(number), endpoint };

@@ -269,6 +269,18 @@ impl Node {
         self.clock.agreed_time(self.now, &self.consensus, &self.chain)
     }
 
+    /// Declares that the [datagram](crate::event::LinkKind::Datagram) links of `transport` are not
+    /// radios, as with UDP or Unix sockets. Call it at every start, before their first
+    /// [`Event::LinkUp`].
+    ///
+    /// Otherwise they are treated like Bluetooth: their addresses are not shared, a dead link is
+    /// noticed after 45 s instead of about 4 s, validators redial each other less often, and this
+    /// node's blocks do not grow under load. Streams, and the transports [`Endpoint::IROH`] and
+    /// [`Endpoint::PAGE`], are never radios.
+    pub fn mark_not_radio(&mut self, transport: u8) {
+        self.mesh.mark_not_radio(transport);
+    }
+
     /// Returns counters of how gossip reached this node.
     pub const fn gossip_tally(&self) -> &mesh::Tally {
         self.mesh.tally()

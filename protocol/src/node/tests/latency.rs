@@ -154,12 +154,14 @@ fn leaders_collect_transactions_under_moderate_load() {
     );
 }
 
-/// The blocks in which a sole validator orders a backlog of 2,560 transfers.
-fn blocks_for_backlog(has_radio: bool) -> Vec<u32> {
+/// The blocks in which a sole validator orders a backlog of 2,560 transfers, while it has a
+/// datagram link of `transport`, if one is given.
+fn blocks_for_backlog(transport: Option<u8>) -> Vec<u32> {
     let mut net = Network::validators(1).start().with_transport();
     let keys = net.accounts(40, 200);
-    if has_radio {
-        let endpoint = Endpoint { transport: 1, bytes: Bytes::new() };
+    net.node_mut(0).mark_not_radio(Endpoint::FIRST_CUSTOM);
+    if let Some(transport) = transport {
+        let endpoint = Endpoint { transport, bytes: Bytes::new() };
         let (link, kind, direction) = (LinkId(99), LinkKind::Datagram, Direction::Inbound);
         net.deliver(0, Event::LinkUp { link, kind, mtu: 512, direction, endpoint });
     }
@@ -176,7 +178,8 @@ fn blocks_for_backlog(has_radio: bool) -> Vec<u32> {
 
 #[test]
 fn blocks_grow_under_a_backlog_unless_a_link_is_a_radio() {
-    let (grown, small) = (blocks_for_backlog(false), blocks_for_backlog(true));
+    let grown = blocks_for_backlog(None);
+    let small = blocks_for_backlog(Some(Endpoint::BLUETOOTH));
     let target = small[0];
     assert!((460..=490).contains(&target), "64 KiB of transfers: {small:?}");
     assert_eq!(small.iter().sum::<u32>(), 2560);
@@ -184,4 +187,5 @@ fn blocks_grow_under_a_backlog_unless_a_link_is_a_radio() {
     assert_eq!(grown.iter().sum::<u32>(), 2560);
     assert!(grown[0] == target && grown[1].abs_diff(2 * target) < 16, "{grown:?}");
     assert_eq!(grown[2], 1024);
+    assert_eq!(blocks_for_backlog(Some(Endpoint::FIRST_CUSTOM)), grown);
 }
