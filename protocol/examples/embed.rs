@@ -123,3 +123,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     Ok(())
 }
+
+#[test]
+fn four_validators_settle_a_roll() {
+    main().unwrap();
+}

@@ -2,7 +2,8 @@
 //! [`Action`]s. The local player submits [`Command`]s, which may fail with a [`CommandError`]. A peer's
 //! protocol violation is a [`Fault`], and informational output is a [`Notice`].
 //!
-//! This module exports every type that a driver exchanges with the core.
+//! This module exports every type that a driver exchanges with the core. `docs/driver.md`, "Write a
+//! driver", lists a driver's obligations, and `examples/udp.rs` is a complete driver.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -28,20 +29,26 @@ pub use crate::record::{Label, Position, Record, RecordKey};
 #[doc(hidden)]
 pub use crate::compat::names::event::*;
 
+/// Tests the examples of the page "Write a driver".
+#[cfg(doctest)]
+#[doc = include_str!("../docs/driver.md")]
+struct DriverPage;
+
 /// An input from the driver to the core.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A link was established.
+    /// A link was established. Each end reports it, before any of the link's frames.
     LinkUp {
-        /// The id that the driver assigned to the link.
+        /// The id that the driver assigned to the link. It must be new.
         link: LinkId,
         /// The link's delivery guarantees.
         kind: LinkKind,
-        /// The maximum frame size, in bytes.
+        /// The maximum frame size, in bytes: at least [`LinkKind::MIN_STREAM_MTU`] or
+        /// [`LinkKind::MIN_DATAGRAM_MTU`].
         mtu: u32,
         /// Which side opened the link.
         direction: Direction,
-        /// The remote endpoint.
+        /// The remote endpoint. On an outbound link, exactly that of the [`Action::Dial`].
         endpoint: Endpoint,
     },
     /// A link was closed or lost. No more frames arrive on it, and frames not yet reported as
@@ -57,7 +64,8 @@ pub enum Event {
         /// The frame.
         frame: Bytes,
     },
-    /// The oldest outstanding [`Action::Send`] on this link has completed.
+    /// The oldest outstanding [`Action::Send`] on this link has completed. Report it once for
+    /// each frame, even for a datagram that was dropped.
     Sent {
         /// The link.
         link: LinkId,
@@ -74,7 +82,8 @@ pub enum Event {
         /// The record's bytes, or `None` if there is no such record.
         bytes: Option<Bytes>,
     },
-    /// The current wall-clock time. Validators include it in their votes; no rule depends on it.
+    /// The current wall-clock time. Report it at the start, and then at least once a minute.
+    /// Validators include it in their votes, whose median becomes the block time.
     WallClock {
         /// Milliseconds since the Unix epoch.
         unix_ms: u64,
@@ -101,7 +110,7 @@ pub enum Event {
 }
 
 /// An output from the core for the driver to execute. The driver reports the completion of `Send`,
-/// `Persist` and `Load` with an [`Event`].
+/// `Persist`, `Load` and `Dial` with an [`Event`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Send a frame, in order with the link's other frames. Completes with [`Event::Sent`].
@@ -119,14 +128,15 @@ pub enum Action {
         /// The record.
         record: Record,
     },
-    /// Read a record from the journal. Completes with [`Event::Loaded`].
+    /// Read a record from the journal, including those that are not durable yet. Completes with
+    /// [`Event::Loaded`].
     Load {
         /// The record's key.
         key: RecordKey,
     },
     /// Open a link. Completes with [`Event::LinkUp`] or [`Event::DialFailed`].
     Dial {
-        /// The endpoint to dial.
+        /// The endpoint to dial. It may come from a peer, and hold any transport and any bytes.
         endpoint: Endpoint,
     },
     /// Close a link. No [`Event::LinkDown`] follows.
@@ -204,15 +214,18 @@ pub enum CommandError {
     TooMuchTalk,
     /// Too many direct messages are awaiting delivery.
     #[error("too many of your messages are still undelivered: try again in 30 seconds")]
+    #[doc(alias = "TooManyDirectMessages")]
     TooManyLetters,
     /// A direct message was addressed to this node itself.
     #[error("cannot send a message to yourself: use another peer's address")]
     ToOneself,
     /// The network key cannot be proposed or approved.
     #[error(transparent)]
+    #[doc(alias = "RotationError")]
     NoRotation(RotationError),
     /// The submitted bytes are not a transaction signed for this network.
     #[error("not a transaction signed for this network: check the network id and signing key")]
+    #[doc(alias = "AuthenticationError")]
     NotAuthentic,
     /// The node has halted; the reason was reported in [`Notice::Halted`].
     #[error("the node has stopped: check its status or log for the cause")]

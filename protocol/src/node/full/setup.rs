@@ -21,11 +21,12 @@ pub struct Setup {
     pub keypair: Keypair,
     /// The proof of work of that identity.
     pub proof: ProofOfWork,
-    /// The random seed; must be fresh for each process.
+    /// The random seed; must be secret, and fresh for each start.
     pub seed: [u8; 32],
     /// Local policy.
     pub config: Config,
-    /// Whether the journal holds this node's complete history.
+    /// Whether the journal holds this node's complete history. See the warning on [`Setup::new`].
+    #[doc(alias = "journal_state")]
     pub past: JournalState,
     /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
@@ -58,8 +59,15 @@ pub struct Config {
 pub struct StartError(pub String);
 
 impl Setup {
-    /// Creates the setup for a node in an open network, with an empty journal and the default
-    /// policy.
+    /// Creates the setup for a node in an open network, with the default policy and a journal that
+    /// is replayed from its first record.
+    ///
+    /// # Warning
+    ///
+    /// This assumes [`JournalState::Known`]: the journal holds every vote that this key has ever
+    /// signed. A validator that starts so after losing its journal may contradict its earlier votes,
+    /// which counts as cheating. If the key has been used and its journal is gone, set
+    /// [`past`](Self::past) to [`JournalState::Lost`], at this start and at every later one.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
         let (config, journal_state, begins) =
             (Config::default(), JournalState::default(), Position(0));
