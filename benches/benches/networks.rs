@@ -1,7 +1,7 @@
 //! How fast are whole networks? δ is the latency of a link.
 //!
 //! * `final blocks`: final blocks per second of CPU time, with 4, 31 and 100 validators, with
-//!   Ed25519 signatures and with keyed hashes instead, and with votes for everybody and gathered.
+//!   Ed25519 signatures and with keyed hashes instead, and with broadcast and aggregated votes.
 //!   Nodes share their verdicts on signatures, except in the `every node` cases.
 //! * `scenarios`: Twins scenarios of four validators per second of CPU time. Each has five
 //!   views in which the twins are heard by different peers, and then three more final blocks.

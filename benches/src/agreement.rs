@@ -146,7 +146,7 @@ impl Network {
         }
     }
 
-    /// Carries out an output of the validator with this index, and returns the response, if any.
+    /// Executes an output of the validator with this index, and returns the response, if any.
     fn perform(&mut self, index: usize, output: Output) -> Option<Input> {
         match output {
             Output::Persist(position, entry) => {

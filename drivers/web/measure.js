@@ -51,11 +51,11 @@ async function cost() {
 }
 
 try {
-  const door = await network.openTable('door');
+  const entrance = await network.openTable('door');
   /** @type {number[]} */
   const first = [];
   for (let count = 0; count < LINKS; count += 1) {
-    const link = await network.link(door);
+    const link = await network.link(entrance);
     const began = performance.now();
     const page = await visit(browser, link, PHONE, `Guest ${count}`);
     await bet(page);

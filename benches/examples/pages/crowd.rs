@@ -145,7 +145,7 @@ impl<'a> Crowd<'a> {
         Ok(())
     }
 
-    /// Asks each of these pages a question, and waits for their answers.
+    /// Sends each of these pages a request, and waits for their responses.
     pub(crate) fn ask(&mut self, pages: Range<usize>, request: &Value) -> Result<Vec<Value>> {
         for index in pages.clone() {
             let (now, request) = (self.now(), serde_json::from_value(request.clone())?);

@@ -1,7 +1,7 @@
 //! Gateways, and the endpoints of nodes that are reached through them.
 //!
 //! A gateway is an iroh relay, usually a `bitcraps gateway`. A node connects to each of its
-//! gateways under two keys: its *link key*, which other nodes dial over iroh, and its *door key*,
+//! gateways under two keys: its *link key*, which other nodes dial over iroh, and its *page key*,
 //! to which pages send datagrams. Neither proves an identity; the Noise handshake does. This module
 //! only parses and encodes, and does not depend on iroh.
 
@@ -255,7 +255,7 @@ impl FromStr for IrohEndpoint {
 pub enum PageEndpoint {
     /// Datagrams through a gateway.
     Door {
-        /// The node's door key.
+        /// The node's page key.
         key: RelayKey,
         /// The gateway. Its token is never encoded.
         gateway: Gateway,
@@ -265,7 +265,8 @@ pub enum PageEndpoint {
 }
 
 impl PageEndpoint {
-    /// Encodes a door as 0, the key and the gateway's address, and a local address as 1 and UTF-8.
+    /// Encodes a gateway endpoint as 0, the key and the gateway's address, and a local address as 1
+    /// and UTF-8.
     pub fn to_endpoint(&self) -> Endpoint {
         let bytes = match self {
             Self::Door { key, gateway } => keyed(&[GATEWAY], *key, gateway),
@@ -333,7 +334,7 @@ impl Routes {
         })
     }
 
-    /// Returns the door of each node at each gateway, with the gateway's token.
+    /// Returns the page endpoint of each node at each gateway, with the gateway's token.
     pub fn doors(&self) -> impl Iterator<Item = PageEndpoint> {
         self.nodes.iter().filter_map(|node| node.door).flat_map(|key| {
             self.gateways.iter().cloned().map(move |gateway| PageEndpoint::Door { key, gateway })

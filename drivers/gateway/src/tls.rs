@@ -1,6 +1,6 @@
 //! TLS with certificates that are ordered and renewed by ACME.
 //!
-//! The ACME library only carries out single orders (`tls/order.rs`). Its own schedule and cache are
+//! The ACME library only executes single orders (`tls/order.rs`). Its own schedule and cache are
 //! not used: it reports an expired certificate as usable, backs off to 18 hours, has no timeouts,
 //! and does not write files atomically.
 

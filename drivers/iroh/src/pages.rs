@@ -1,5 +1,5 @@
 //! Admits web pages through a gateway. A browser cannot speak QUIC, so a page sends plain relay
-//! datagrams to the node's door key, from a throwaway key for each link.
+//! datagrams to the node's page key, from a throwaway key for each link.
 //!
 //! This file keeps the connection to the relay. `datagram.rs` has the format, `pool.rs` limits the
 //! pages, and `page.rs` runs one of them as a link. As on TCP, the node itself authenticates the
@@ -55,7 +55,7 @@ impl RelayError {
 }
 
 /// Accepts pages at one gateway as links of a full node, and reconnects until it is dropped or the
-/// node has stopped. `key` is the node's door key.
+/// node has stopped. `key` is the node's page key.
 pub(crate) async fn serve(
     links: Links,
     client: Client,

@@ -1,8 +1,8 @@
-//! Four validators in one program, the first of which serves the page and tells it lies on demand: that
-//! every account holds a million chips. The page's tests run it (`tests/dishonest.test.js`).
+//! Four validators in one program. The first serves the page and, on demand, forges responses in
+//! which every account holds a million chips. The page's tests run it (`tests/dishonest.test.js`).
 //!
-//! It prints a link to a table. Then it reads lines: `lie` and `be honest`. At the end of the input it
-//! stops. What it answers truthfully is what a node without `lie` answers.
+//! It prints a link to a table. It then reads the commands `lie` and `be honest`, one per line, and
+//! stops at the end of the input. Without `lie`, it responds like any other node.
 //!
 //! With `--droppers`, two further nodes serve the page instead. After the line `drop`, they accept
 //! transactions but forward none, and the first validator starts to serve the page too.
@@ -132,7 +132,7 @@ impl DishonestCluster {
 }
 
 impl Server {
-    /// Converts what happens on the links to pages.
+    /// Converts an input from a page's link to an event.
     fn event(&mut self, input: Input) -> Event {
         match input {
             Input::LinkUp(up) => {
@@ -159,7 +159,7 @@ impl Server {
     }
 }
 
-/// Makes every account rich that a light node asks for or is pushed.
+/// Inflates the balance of every account in a response or push to a light node.
 fn enrich(outgoing: &mut Outgoing) {
     if let Some(Ok(PushMessage::Push(mut push))) = PushMessage::decode(&outgoing.message) {
         let mut entries = push.entries.to_vec();
@@ -182,7 +182,7 @@ fn enrich(outgoing: &mut Outgoing) {
     }
 }
 
-/// Does what the lines of the input say, and ends the program with it.
+/// Applies the commands on standard input, and exits at its end.
 fn apply_faults(Faults { forgeries, drops }: &Faults) {
     for line in io::stdin().lines().map_while(Result::ok) {
         match line.trim() {

@@ -149,8 +149,8 @@ pub extern "C" fn peer(link: f64) -> u32 {
     instance.answer(peer.map(|peer| json!(peer.map(|it| bitcraps_api::hex(&it.0)))))
 }
 
-/// Starts the [`PageRequest`](crate::PageRequest) or the request for a night in the input buffer, with
-/// `number` as its id.
+/// Starts the [`PageRequest`](crate::PageRequest) or the request for a night in the input buffer,
+/// with `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
     let instance = instance();

@@ -81,7 +81,7 @@ struct Shared {
 
 impl Bridge {
     /// Requests a proof from the neighbours, unless it is cached. The request is queued before the
-    /// future is polled. A push of the subject completes it too.
+    /// future is polled. A push for the same query completes it too.
     pub(crate) fn prove(
         &self,
         query: Query,

@@ -12,7 +12,8 @@ use serde_json::Value;
 use crate::bridge::Bridge;
 use crate::request::RequestError;
 
-/// The request for a night. It cannot be a [`PageRequest`](crate::PageRequest), which is exhaustive.
+/// The request for a night. It cannot be a [`PageRequest`](crate::PageRequest), which is
+/// exhaustive.
 #[derive(Deserialize)]
 #[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum NightRequest {

@@ -81,7 +81,7 @@ pub struct Page {
     watched: Option<(TableId, Task<()>)>,
     /// The earliest time at which headers are stored again.
     headers_due_at: Time,
-    /// The latest trail, if it arrived before then.
+    /// The latest header chain, if it arrived before then.
     unsaved_headers: Option<Bytes>,
     requests: BTreeMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
     submissions:

@@ -34,7 +34,7 @@ pub(crate) fn describe(RoutedTicket { invitation, routes, .. }: &RoutedTicket) -
     })
 }
 
-/// Builds a ticket's routes from gateway URLs, and from pairs of a link key and a door key.
+/// Builds a ticket's routes from gateway URLs, and from pairs of a link key and a page key.
 pub(crate) fn routes(gateways: &[String], keys: &[[u8; 32]]) -> Result<Routes, Failure> {
     let gateways = gateways.iter().map(|it| it.parse().ok()).collect::<Option<Vec<Gateway>>>();
     let node = |[link, page_key]: &[[u8; 32]; 2]| NodeKeys {

@@ -120,7 +120,7 @@ impl Signers {
 /// Fetches the keys of the current validators, in index order.
 pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec<String>, Failure> {
     let proven = bridge.prove(Query::Entry(StateKey::Council)).await?;
-    // Under rules 1 there is no council, and the validators never change.
+    // Under rules 1 there is no reconfiguration, and the validators never change.
     let mut cards = &genesis.validators[..];
     if let Proven::Entry(_, Some(entry)) = &proven
         && let StateEntry::Council(reconfiguration) = &**entry

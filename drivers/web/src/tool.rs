@@ -36,7 +36,7 @@ enum Tool {
     /// Returns the rows of a QR code, with `1` for a dark module.
     Qr { text: String },
     /// Returns a ticket without chips if the stored keys are those of a private network, or if
-    /// there are gateways. `nodes` has the link key and then the door key of each node.
+    /// there are gateways. `nodes` has the link key and then the page key of each node.
     Ticket {
         server: Server,
         keys: String,

@@ -1,5 +1,5 @@
 // @ts-check
-/** Nodes that serve the page, and lie to it or drop its bets. */
+/** Nodes that serve the page, and forge its responses or drop its bets. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

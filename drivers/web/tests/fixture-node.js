@@ -30,7 +30,7 @@ export class PageNode extends EventTarget {
   member = null;
   invitation = null;
   links = { unopenedMs: () => 0 };
-  company = new Scenes(/** @type {any} */ (this), async (question) => this.#answer(/** @type {any} */ (question)));
+  company = new Scenes(/** @type {any} */ (this), async (request) => this.#answer(/** @type {any} */ (request)));
 
   static async open() {
     return Object.assign(window, { node: new PageNode() }).node;
@@ -43,7 +43,7 @@ export class PageNode extends EventTarget {
     await this.company.refresh(Object.keys(answers.names));
   }
 
-  /** @param {{ask: string, round: number}} question */
+  /** @param {{ask: string, round: number}} request */
   #answer({ ask, round }) {
     const { night, rolls } = this.answers;
     if (ask === 'night') return structuredClone(night ?? null);

@@ -185,11 +185,11 @@ test('chips and spare keys follow a game through two successors, and a new host 
   assert.deepEqual(await copies(third), []);
 });
 
-test('forged routes cannot hide the door of a host, and another node’s door is not tried', () => {
+test('forged routes cannot hide the page endpoint of a host, and another node’s endpoint is not tried', () => {
   const routes = new Routes(new Profile(temporaryStore()), null);
   const url = 'https://named.example/';
   routes.addTicket({ gateways: [{ url, token: null }], nodes: [{ link: 'a', door: 'other' }, { link: 'b', door: 'host' }] });
   routes.prove(routes.all.find(({ door }) => door === 'other') ?? assert.fail(), 'somebody');
   routes.addDirectory([{ peer: 'liar', url, door: 'host' }, ...Array.from({ length: 20 }, (_, number) => ({ peer: 'anna', url, door: `forged-${number}` }))]);
-  assert.deepEqual(routes.doorsOf('anna').map(({ door }) => door?.replace(/-.*/, '')), ['host', ...Array(5).fill('forged')]);
+  assert.deepEqual(routes.endpointsOf('anna').map(({ door }) => door?.replace(/-.*/, '')), ['host', ...Array(5).fill('forged')]);
 });

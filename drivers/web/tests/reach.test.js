@@ -179,7 +179,7 @@ function routesAt(server, profile = new Profile(temporaryStore())) {
   return routes;
 }
 
-test('peers can add only doors at the gateways of a ticket, and addresses near the page', () => {
+test('peers can add only page endpoints at the gateways of a ticket, and addresses near the page', () => {
   const addresses = ['127.0.0.1:1', '0x7f.1:2', '192.168.1.3:7713', 'pi.local:7713', '192.0.2.1:7713', '10.0.0.1.other.example:80', '[2001:db8::1]:80', '0.0.0.0:1'];
   const entries = [...addresses.map((address) => ({ peer: 'p', address })), ...['named', 'other'].map((name) => ({ peer: 'p', url: `https://${name}.example/`, door: 'heard' }))];
   const learned = (/** @type {string | null} */ server) => {
@@ -192,7 +192,7 @@ test('peers can add only doors at the gateways of a ticket, and addresses near t
   for (const server of ['http://craps.example/', 'https://192.168.1.2/', null]) assert.deepEqual(learned(server), ['named.example']);
 });
 
-test('a flood of doors displaces neither those of the ticket nor one that has worked', () => {
+test('a flood of page endpoints displaces neither those of the ticket nor one that has worked', () => {
   const profile = new Profile(temporaryStore());
   const routes = routesAt(null, profile);
   const hear = (/** @type {string} */ door) => routes.addDirectory([{ peer: 'liar', url: 'https://named.example/', door }]);

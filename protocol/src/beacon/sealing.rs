@@ -129,7 +129,7 @@ impl SealingSecret {
     }
 
     /// Encrypts `share` to `receiver`. This must be the dealer's one-time secret, and it must not
-    /// be used for two shares with the same `letter`.
+    /// be used for two shares with the same `context`.
     pub(super) fn seal(
         &self,
         receiver: SealingKey,

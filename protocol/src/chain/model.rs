@@ -29,7 +29,7 @@ pub(super) fn open(bank: u64) -> Operation {
 /// An event in a [`ChainModel`].
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    /// Somebody sends a transaction, perhaps an invalid one.
+    /// A player sends a transaction, perhaps an invalid one.
     Ask { player: usize, skip: u64, what: What },
     /// A leader proposes after this many milliseconds; the block may be dropped later.
     Block { millis: u64, lost: bool },

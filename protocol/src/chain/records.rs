@@ -151,7 +151,7 @@ impl Records {
         self.waiting.get(&(author, kind)).map(|(_, record)| &**record)
     }
 
-    /// Adds `record`; `judged` is the result of checking it against the finalized state.
+    /// Adds `record`; `verified` is the result of checking it against the finalized state.
     pub(super) fn insert(
         &mut self,
         record: Arc<VerifiedRecord>,

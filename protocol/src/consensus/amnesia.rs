@@ -9,8 +9,8 @@
 //! view that never comes, and responses need no certificate.
 //!
 //! It journals the highest of these views as `maximum` and votes only above `maximum + 1`. It
-//! nullifies and answers inquiries only once it holds a notarization from such a view. With f = 0
-//! no response can be trusted, and only the operator can decide.
+//! nullifies and answers view requests only once it holds a notarization from such a view. With f =
+//! 0 no response can be trusted, and only the operator can decide.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -64,7 +64,7 @@ pub struct ViewRequest {
     signature: Signature,
 }
 
-/// A validator's signed response to an [`ViewRequest`], stating its current view.
+/// A validator's signed response to a [`ViewRequest`], stating its current view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewResponse {
     pub(super) requester: ValidatorIndex,
@@ -74,7 +74,7 @@ pub struct ViewResponse {
     signature: Signature,
 }
 
-/// Maximum number of doublings of the delay between inquiries, or responses to one validator.
+/// Maximum number of doublings of the delay between view requests, or responses to one validator.
 const DOUBLINGS: u32 = 5;
 
 /// The delay after `times` attempts, with exponential backoff.
@@ -82,7 +82,7 @@ pub(super) fn pause(first: Duration, times: u32) -> Duration {
     first * (1 << times.min(DOUBLINGS))
 }
 
-/// The signed payload of an inquiry or testimony, in [`Domain::Recovery`].
+/// The signed payload of a view request or response, in [`Domain::Recovery`].
 #[derive(Serialize)]
 enum Signed {
     Inquiry(ValidatorIndex, Hash),
@@ -220,7 +220,8 @@ impl Consensus {
         }
     }
 
-    /// Completes recovery if there are enough responses, or repeats the inquiry when it is due.
+    /// Completes recovery if there are enough responses, or repeats the view request when it is
+    /// due.
     pub(super) fn drive_recovery(&mut self) {
         self.try_to_recover();
         if self.next_view_request_at().is_none_or(|at| at > self.now) {
@@ -242,7 +243,7 @@ impl Consensus {
         self.outputs.push_back(Output::Broadcast { message, attempt: sent });
     }
 
-    /// Handles another validator's inquiry.
+    /// Handles another validator's view request.
     pub(super) fn on_view_request(&mut self, link: LinkId, view_request: ViewRequest) {
         let ViewRequest { requester, nonce, signature } = view_request;
         let bytes = encode(&Signed::Inquiry(requester, nonce));
@@ -255,7 +256,7 @@ impl Consensus {
         self.answer_view_request(link, &view_request);
     }
 
-    /// Signs this validator's response to an inquiry.
+    /// Signs this validator's response to a view request.
     pub(super) fn send_view_response(
         &self,
         requester: ValidatorIndex,
@@ -296,7 +297,7 @@ impl Consensus {
         self.is_signed(link, *voter, &bytes, signature)
     }
 
-    /// Stores a response to this validator's own inquiry.
+    /// Stores a response to this validator's own view request.
     fn count_answer(&mut self, view_response: ViewResponse) {
         let ViewResponse { requester, nonce, voter, view, .. } = view_response;
         let mine = self.index() == Some(requester) && voter != requester;

@@ -539,7 +539,7 @@ impl<'a> ConsensusCluster<'a> {
         }
     }
 
-    /// Signs a vote of validator `index` the way that the nodes of this world sign.
+    /// Signs a vote of validator `index` the way that the nodes of this cluster sign.
     pub(crate) fn sign(&self, index: usize, statement: Statement) -> Vote {
         #[cfg(feature = "simulation")]
         if let Some(signatures) = &self.signatures {

@@ -66,7 +66,7 @@ impl Consensus {
         }
     }
 
-    /// Verifies all deferred votes of a view, so that its holdings are complete.
+    /// Verifies all deferred votes of a view, so that its vote summary is complete.
     pub(super) fn verify_all_deferred(&mut self, view: View) {
         Kind::ALL.into_iter().for_each(|kind| self.verify_deferred(view, kind));
     }

@@ -147,8 +147,8 @@ impl Consensus {
         }
     }
 
-    /// Handles a gathered certificate. Only the first of its kind is relayed: a view has many valid
-    /// certificates, and one is enough.
+    /// Handles an aggregated certificate. Only the first of its kind is relayed: a view has many
+    /// valid certificates, and one is enough.
     pub(super) fn on_aggregate(&mut self, link: LinkId, quorum: &Quorum) {
         let round = self.rounds.get(&quorum.view());
         let is_known = round.is_some_and(|round| match quorum {

@@ -38,7 +38,7 @@ impl Consensus {
 
     /// Whether the tip should get a successor at once, even an empty one.
     ///
-    /// Where votes are gathered, a coin is recorded only two views later. After a nullify vote or
+    /// Where votes are aggregated, a coin is recorded only two views later. After a nullify vote or
     /// an equivocation, the tip may not get its own finalization. A nullify vote for the current
     /// view also means that the view may be unable to succeed, which is better found out now than
     /// with the next transaction. Older releases cast one if no successor follows.

@@ -1,13 +1,13 @@
 //! Responding to validators that lost their journal (see [`amnesia`](super::amnesia)).
 //!
 //! Every validator responds, but only the requester needs the response. A response therefore
-//! follows the inquiry's path in reverse; each hop forwards one response per validator each time it
-//! receives the inquiry. A hostile neighbour may drop responses, so repeated inquiries are also
+//! follows the request's path in reverse; each hop forwards one response per validator each time it
+//! receives the request. A hostile neighbour may drop responses, so repeated requests are also
 //! answered by broadcast. Broadcasts are expensive, so each of n validators broadcasts a response
 //! at most every n · 200 ms, for the requester that has had the fewest so far. Thus f hostile
 //! validators that keep inquiring can delay an honest one but not starve it.
 //!
-//! Only each validator's latest inquiry is stored. An attacker who recorded one from an earlier
+//! Only each validator's latest request is stored. An attacker who recorded one from an earlier
 //! journal loss can replay it and disrupt the responses.
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -25,18 +25,18 @@ use crate::wire::Hash;
 const BROADCAST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The average interval between responses that a node relays, after a burst of one per validator.
-/// It limits the traffic that replayed inquiries can cause.
+/// It limits the traffic that replayed requests can cause.
 const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Minimum interval between relayed inquiries of one validator. Neighbours charge this node's link
+/// Minimum interval between relayed requests of one validator. Neighbours charge this node's link
 /// for each one, and a faulty validator can sign any number of them.
 const VIEW_REQUEST_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Each validator's latest inquiry, and the rate limits on responses.
+/// Each validator's latest request, and the rate limits on responses.
 #[derive(Debug)]
 pub(super) struct ViewResponses {
     asked: BTreeMap<ValidatorIndex, Asked>,
-    /// When each validator's next inquiry may be relayed.
+    /// When each validator's next request may be relayed.
     next_view_request: BTreeMap<ValidatorIndex, Time>,
     /// When the next response may be broadcast.
     broadcast_at: Time,
@@ -46,7 +46,7 @@ pub(super) struct ViewResponses {
     attempt: u8,
 }
 
-/// A validator's latest inquiry.
+/// A validator's latest request.
 #[derive(Debug)]
 struct Asked {
     nonce: Hash,
@@ -57,7 +57,7 @@ struct Asked {
     /// The validators whose broadcast responses have been relayed since.
     relayed: BTreeSet<ValidatorIndex>,
     /// The time of this node's last response, and the number of earlier ones. Responses back off,
-    /// since one inquiry makes all validators respond.
+    /// since one request makes all validators respond.
     answered: Option<(Time, u32)>,
     /// The number of responses that were broadcast.
     broadcasts: u32,
@@ -79,7 +79,7 @@ impl ViewResponses {
         }
     }
 
-    /// Whether a validator's inquiry may be relayed now. If so, starts a new interval.
+    /// Whether a validator's request may be relayed now. If so, starts a new interval.
     pub(super) fn may_relay_view_request(&mut self, now: Time, requester: ValidatorIndex) -> bool {
         let next = self.next_view_request.entry(requester).or_insert(now);
         let is_due = *next <= now;
@@ -89,7 +89,7 @@ impl ViewResponses {
         is_due
     }
 
-    /// Records an inquiry received on `link`.
+    /// Records a request received on `link`.
     fn note(&mut self, requester: ValidatorIndex, nonce: Hash, link: LinkId) {
         let (forwarded, relayed) = Default::default();
         let (answered, broadcasts) = self
@@ -141,8 +141,8 @@ impl ViewResponses {
         Some(attempt)
     }
 
-    /// Whether to relay a response: its inquiry is known, no response of this voter has been
-    /// relayed yet, and the rate limit allows it. If so, returns the inquiry.
+    /// Whether to relay a response: its request is known, no response of this voter has been
+    /// relayed yet, and the rate limit allows it. If so, returns the request.
     fn may_relay(
         &mut self,
         now: Time,
@@ -163,7 +163,7 @@ impl ViewResponses {
 }
 
 impl Consensus {
-    /// Responds to an inquiry received on `link`, unless this validator is itself recovering.
+    /// Responds to a request received on `link`, unless this validator is itself recovering.
     pub(super) fn answer_view_request(&mut self, link: LinkId, view_request: &ViewRequest) {
         let ViewRequest { requester, nonce, .. } = *view_request;
         self.view_responses.note(requester, nonce, link);
@@ -198,7 +198,7 @@ impl Consensus {
     }
 
     /// Forwards another validator's response to the requester, directly or back along the path of
-    /// the inquiry.
+    /// the request.
     pub(super) fn forward_answer(&mut self, view_response: ViewResponse) {
         let there = self.link_to_validator(view_response.requester);
         let (now, validators) = (self.now, self.count_of_validators());
@@ -210,7 +210,7 @@ impl Consensus {
         }
     }
 
-    /// Relays a broadcast response to a known inquiry.
+    /// Relays a broadcast response to a known request.
     pub(super) fn relay_answer(&mut self, view_response: &ViewResponse) {
         let (now, validators) = (self.now, self.count_of_validators());
         let passes =

@@ -2,7 +2,7 @@
 //!
 //! Votes spread by gossip, and their authors retransmit them while they are relevant. On networks
 //! with many slow, short-lived links some are lost anyway. A stalled node therefore sends its vote
-//! holdings to each neighbour in turn, which responds with the missing votes. A vote that one
+//! summary to each neighbour in turn, which responds with the missing votes. A vote that one
 //! honest node holds thus reaches every node connected to it, over any number of hops. Between
 //! neighbours with the same votes, this costs one bit per validator and kind of vote.
 
@@ -56,8 +56,8 @@ impl Voters {
 }
 
 impl Consensus {
-    /// Sends the next neighbour this node's holdings for the current view and for views with an own
-    /// finalize vote whose block is not finalized yet.
+    /// Sends the next neighbour this node's vote summary for the current view and for views with an
+    /// own finalize vote whose block is not finalized yet.
     pub(super) fn send_vote_summary(&mut self) {
         let Some(link) = self.sync.next_to_ask() else { return };
         let mut views = vec![self.view];

@@ -44,7 +44,7 @@ pub(crate) enum Ask {
     PassDice(u8),
     Roll(Option<u8>),
     Settle(Dice),
-    /// A roll by whoever may throw, and its settlement.
+    /// A roll by the player who may throw, and its settlement.
     Throw(Dice),
     Close(u8),
 }
@@ -92,7 +92,7 @@ pub(crate) struct Played {
     pub(crate) table: Table,
     opened_with: i128,
     pub(super) accounts: BTreeMap<Player, i128>,
-    /// What was put into the bank while the dice rolled.
+    /// The chips that were added to the bank during the roll.
     queued: u64,
     /// Whether the owner has closed it.
     closed: bool,

@@ -1,4 +1,4 @@
-//! Validators of which one may be two, on a network that does what the bytes say.
+//! The fuzz target `consensus`: validators, one of which may be twinned, on a faulty network.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -14,18 +14,18 @@ use crate::wire::Hash;
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 48;
-/// Who is hostile, if somebody is.
+/// The index of the Byzantine validator, if there is one.
 const TWIN: usize = 0;
 const HOP: Duration = Duration::from_millis(10);
-/// After a storm, how long the others may take to decide on two more blocks.
+/// The time in which the honest validators must finalize two more blocks once the faults end.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(240);
 
-/// The bytes say how many validators there are, whether one of them runs twice and forges votes,
-/// when nodes crash or lose their journals, and of every message whether it arrives and when.
+/// Fuzzes consensus. The input chooses the number of validators, whether one of them runs twice and
+/// forges votes, when nodes crash or lose their journals, and the loss and delay of each message.
 ///
-/// At every moment: an honest validator's vote leaves when it is durable and contradicts none of
-/// its others, nobody honest is blamed or accused, nobody halts, and no two honest nodes decide
-/// differently. In the end the network behaves, and everybody goes on.
+/// An honest validator sends a vote only once it is durable, and never contradicts its earlier
+/// votes. No honest node is blamed or accused, none halts, and no two finalize different blocks.
+/// Once the faults end, all of them make progress.
 pub fn consensus(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let n = choices.pick(&[4, 4, 3, 1, 2, 5]);
@@ -34,7 +34,7 @@ pub fn consensus(bytes: &[u8]) {
     let choices = RefCell::new(choices);
     let mut cluster = network(n, twins);
     if n == 1 {
-        // It waits for nothing else, and would make thousands of blocks in a minute.
+        // A sole validator waits only for its disk, and would make thousands of blocks a minute.
         cluster.disk = 5 * HOP;
     }
     cluster.network = Box::new(|_, _, _, _| delay(&mut choices.borrow_mut()));
@@ -65,7 +65,7 @@ fn network<'a>(n: usize, twins: &[usize]) -> ConsensusCluster<'a> {
     ConsensusCluster::new(n, twins, 1)
 }
 
-/// What becomes of one message.
+/// Returns the delay of one message, or `None` to drop it.
 fn delay(choices: &mut Choices<'_>) -> Option<Duration> {
     match choices.below(16) {
         0..=8 => Some(HOP),
@@ -103,7 +103,7 @@ fn step(
             cluster.hear(TWIN, to, Message::Vote(vote));
         }
         5 if !has_twin => {
-            // At most f at a time lose their journals: of four or five, one, once.
+            // At most f validators may lose their journals at a time, so only one does, once.
             let slot = choices.borrow_mut().index(n);
             if n >= 4 && cluster.wiped.is_none_or(|wiped| wiped == slot) && cluster.runs(slot) {
                 cluster.crash_and_wipe(slot, HOP);
@@ -119,7 +119,7 @@ fn step(
     }
 }
 
-/// A vote that the twin's owner signs, about a block that somebody has or nobody knows.
+/// Returns a vote with the Byzantine validator's signature, for a known or an unknown block.
 fn forged(
     cluster: &ConsensusCluster<'_>,
     choices: &mut Choices<'_>,
@@ -151,7 +151,7 @@ fn block(cluster: &ConsensusCluster<'_>, choices: &mut Choices<'_>, n: usize) ->
     }
 }
 
-/// Networks that behave, lose something, and have a twin.
+/// Inputs for networks without faults, with losses, and with a twin.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (size, twin) in [(0, 0), (0, 1), (3, 0), (5, 1)] {

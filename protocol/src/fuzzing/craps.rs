@@ -1,4 +1,4 @@
-//! One table, whose players ask for anything while the dice show anything.
+//! The fuzz target `craps`: one table with arbitrary player actions and dice.
 
 use alloc::vec::Vec;
 
@@ -10,10 +10,11 @@ use crate::wire::{decode, encode};
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 256;
 
-/// The bytes are house rules, a bank, and what is asked of the table. Every step is checked by the
-/// model of the property tests: chips are conserved, the bank covers the reserve and a roll pays
-/// no more than that, a refusal changes nothing, every bet has a seat and keeps to its cap. In the
-/// end the table has one encoding.
+/// Fuzzes a table. The input chooses house rules, a bank and actions.
+///
+/// The model of the property tests checks every step: chips are conserved, the bank covers the
+/// reserve, a roll pays at most the reserve, a refused action changes nothing, and every bet has a
+/// seat and is within its cap. The final table has a unique encoding.
 pub fn craps(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let rules = any_house(&mut choices);
@@ -63,7 +64,7 @@ fn dice(choices: &mut Choices<'_>) -> Dice {
     Dice::new(1 + faces / 6, 1 + faces % 6).expect("faces of one to six")
 }
 
-/// Small, round, or anything.
+/// Returns a small, a round or an arbitrary amount.
 fn amount(choices: &mut Choices<'_>) -> u64 {
     match choices.below(4) {
         0 => choices.below(256),
@@ -80,7 +81,7 @@ fn some_of(choices: &mut Choices<'_>) -> Option<u64> {
     }
 }
 
-/// Hands in which somebody bets a little on everything that is open.
+/// Inputs for hands with small stakes on every available bet.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     (0..8)
         .map(|seed: u64| {

@@ -1,4 +1,4 @@
-//! A datagram link whose air does what the bytes say.
+//! The fuzz target `fragments`: a datagram link over an unreliable medium.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -11,15 +11,17 @@ use crate::mesh::air::Air;
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 200;
-/// Bytes of all frames, in pieces: so many per byte of the MTU.
+/// The total size of all frames, as a multiple of the MTU.
 const PIECES: usize = 600;
-/// Events within which everything arrives once the air is clear.
+/// The number of events within which all frames must arrive once the faults end.
 const MAX_EVENTS: usize = 20_000;
 
-/// The bytes say how large datagrams are, which frames both sides have for one another, which
-/// datagrams are lost, repeated, late or overtaken, when drivers say that one has left, and what
-/// somebody else puts on the link. What is held is bounded; unless somebody else speaks, frames
-/// arrive whole, once and in order, and all of them do when the air is clear.
+/// Fuzzes fragmentation and reassembly. The input chooses the MTU, the frames of both sides, which
+/// datagrams are lost, duplicated, delayed or reordered, when drivers report a datagram as sent,
+/// and which datagrams a third party injects.
+///
+/// Buffers stay bounded. Without injected datagrams, frames arrive intact, once and in order, and
+/// all of them arrive once the faults end.
 pub fn fragments(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let mtu = choices.pick(&[64, 19, 20, 247, 510, 9_000]);
@@ -35,7 +37,7 @@ pub fn fragments(bytes: &[u8]) {
         if air.is_done() || air.is_disturbed {
             break;
         }
-        // What drivers still have leaves first: full ones take nothing.
+        // Flush the drivers' queues first, because a full driver accepts nothing.
         air.all_sent();
         air.hand_over(|| vec![Duration::from_millis(10)]);
         air.all_sent();
@@ -69,7 +71,7 @@ fn step(air: &mut Air, choices: &mut Choices<'_>, mtu: usize, room: &mut usize) 
         }
         10 => air.pass(choices.pick(&[1, 10, 100, 1_000, 10_000].map(Duration::from_millis))),
         _ => {
-            // Not often: from then on nothing is promised but bounds.
+            // Rarely, because after an injection only the bounds can be checked.
             if choices.rarely(8) {
                 air.is_disturbed = true;
                 let datagram = invented(choices, mtu);
@@ -79,7 +81,7 @@ fn step(air: &mut Air, choices: &mut Choices<'_>, mtu: usize, room: &mut usize) 
     }
 }
 
-/// After which times copies of a datagram arrive.
+/// Returns the delay of each copy of a datagram that arrives.
 fn fate(choices: &mut Choices<'_>) -> Vec<Duration> {
     let millis: &[u64] = match choices.below(16) {
         0..=8 => &[10],
@@ -93,7 +95,7 @@ fn fate(choices: &mut Choices<'_>) -> Vec<Duration> {
     millis.iter().map(|millis| Duration::from_millis(*millis)).collect()
 }
 
-/// A datagram of nobody: a kind, a number, what has come, and a piece.
+/// Returns a forged datagram: a kind, a sequence number, acknowledgements and a fragment.
 fn invented(choices: &mut Choices<'_>, mtu: usize) -> Bytes {
     let mut datagram = vec![0x20 + choices.below(4) as u8];
     for _ in 0..3 {
@@ -110,7 +112,7 @@ fn invented(choices: &mut Choices<'_>, mtu: usize) -> Bytes {
     Bytes::from(datagram)
 }
 
-/// Frames of all lengths through air that is clear, loses, and delays.
+/// Inputs with frames of all lengths, over a reliable, a lossy and a slow medium.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (mtu, weather) in [(0, 0), (1, 0), (4, 14), (3, 12), (2, 13), (5, 10)] {

@@ -1,4 +1,5 @@
-//! A key generation in which the bytes say who sleeps, who cheats and what strangers say.
+//! The fuzz target `keygen`: key generation with absent members, cheating dealers and modified
+//! records.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -10,13 +11,15 @@ use crate::wire::{decode, encode};
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 40;
-/// Blocks within which honest validators that are all awake have a key, whatever was before.
+/// The number of blocks within which there must be a key once all honest validators are online.
 const TIMEOUT_BLOCKS: usize = 200;
 
-/// The bytes say how many members there are, which f of them deal badly to whom, who is awake in
-/// which block, and how somebody changes records on their way. A changed record is refused, or is
-/// the same. In the end all are awake: the honest agree on a key of which every choice of shares
-/// gives one coin, and nobody but cheaters is excluded.
+/// Fuzzes key generation. The input chooses the number of members, up to f cheating dealers and
+/// their victims, which members are online in each block, and how records are modified in transit.
+///
+/// A modified record is rejected unless it equals the original. Once all members are online, the
+/// honest ones agree on a key for which every choice of shares gives the same coin. Only cheating
+/// dealers are excluded.
 pub fn keygen(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let n = choices.pick(&[4, 1, 2, 3, 5, 7]);
@@ -70,7 +73,7 @@ fn check(ceremony: &Ceremony, n: usize) {
     assert_eq!(decode(&bytes, bytes.len()).as_ref(), Ok(generation));
 }
 
-/// Somebody changes, repeats or holds back a record.
+/// Modifies, repeats or withholds a record.
 fn interfere(ceremony: &mut Ceremony, choices: &mut Choices<'_>) {
     if ceremony.waiting.is_empty() {
         return;
@@ -96,7 +99,7 @@ fn interfere(ceremony: &mut Ceremony, choices: &mut Choices<'_>) {
     }
 }
 
-/// Everybody awake; somebody late; somebody who cheats; something changed on its way.
+/// Inputs without faults, with a late member, with a cheating dealer, and with a modified record.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (size, asleep, cheats) in [(0, 0, 0), (0, 1, 0), (0, 0, 1), (5, 3, 1), (1, 0, 0)] {

@@ -1,4 +1,5 @@
-//! Members of a private network of whom one is hostile, and two who are at times left out.
+//! The fuzz target `keyring`: key rotation in a private network with one hostile member, and two
+//! that are sometimes excluded.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -15,28 +16,29 @@ use crate::wire::{Hash, decode, encode};
 const STEPS: usize = 48;
 const VALIDATORS: usize = 4;
 const MEMBERS: usize = 6;
-/// Who signs anything.
+/// The index of the validator that signs anything.
 const HOSTILE: usize = 0;
 const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
-/// What a node may hold of rotations that too few stand by.
+/// The maximum number of rotations that a node may hold without enough endorsements.
 const MOST_PENDING: usize = 8;
 
 struct KeyringCluster {
     now: Time,
     rings: Vec<Keyring>,
-    /// Everything that anybody ever said.
+    /// Every rotation that has been sent.
     said: Vec<Endorsed>,
-    /// For whom each rotation is that some honest node follows.
+    /// The recipients of each rotation that an honest node has adopted.
     followed: BTreeMap<Hash, BTreeSet<usize>>,
     rng: Rng,
 }
 
-/// The bytes say who makes keys for whom, who stands by which, what reaches whom, what the hostile
-/// validator bends and signs, and when members restart.
+/// Fuzzes key rotation. The input chooses who proposes rotations for which members, who endorses
+/// them, which messages are delivered, what the hostile validator modifies and signs, and when
+/// members restart.
 ///
-/// No honest node ever follows a rotation of which another that is named in it has no key, none is
-/// followed that fewer than two validators signed, what is sealed opens as it was or not at all, and
-/// in the end all who are named in the newest rotation have one key.
+/// An honest node adopts a rotation only if at least two validators have signed it, and every
+/// honest member that it names has its key. A sealed message decrypts to its plaintext or not at
+/// all. In the end, all members that the newest rotation names have the same key.
 pub fn keyring(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let validators: Vec<PeerId> = (0..VALIDATORS).map(|index| keypair(index).peer()).collect();
@@ -118,7 +120,7 @@ impl KeyringCluster {
         }
     }
 
-    /// What an honest node follows has a key for each honest one that it names.
+    /// Checks that a rotation that an honest node adopts has a key for each honest member in it.
     fn note(&mut self, who: usize, endorsed: &Endorsed, heard: Heard) {
         if who == HOSTILE || !matches!(heard, Heard::Changed | Heard::LeftOut) {
             return;
@@ -129,7 +131,7 @@ impl KeyringCluster {
         self.followed.insert(endorsed.id(), members);
     }
 
-    /// The hostile validator bends what was said, signs it or not, and shows it to somebody.
+    /// Lets the hostile validator modify a rotation, perhaps sign it, and send it to a member.
     fn forge(&mut self, who: usize, choices: &mut Choices<'_>) {
         let said = &self.said[choices.index(self.said.len())];
         let mut bytes = encode(said);
@@ -146,7 +148,7 @@ impl KeyringCluster {
         self.said.push(forged);
     }
 
-    /// A sealed message, bent or not, reaches another, here or where it should not open.
+    /// Delivers a sealed message, perhaps modified, or in a context in which it must not decrypt.
     fn whisper(&mut self, who: usize, choices: &mut Choices<'_>) {
         let (message, to) = (choices.bytes(32), choices.index(MEMBERS));
         let sealed = self.rings[who].seal(None, b"here", &message).expect("it has a key");
@@ -166,7 +168,8 @@ impl KeyringCluster {
         }
     }
 
-    /// Everything reaches everybody, and what anybody follows is given to who asks: whoever is named in the newest rotation has its key.
+    /// Delivers all messages and serves all requests for adopted rotations. Checks that every
+    /// member that the newest rotation names has its key.
     fn settle(&mut self) {
         let mut said = self.said.clone();
         for round in 0..2 {
@@ -195,7 +198,7 @@ impl KeyringCluster {
     }
 }
 
-/// Keys that come into use, one after the other, with something bent between.
+/// Inputs in which successive keys take effect, with forgeries in between.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let member = |decisions: &mut Decisions, who: usize, kind: u64| {
         decisions.put(who as u64, MEMBERS as u64).put(kind, 9);

@@ -1,4 +1,4 @@
-//! A few meshes on wires that do what the bytes say, some of which say what they should not.
+//! The fuzz target `mesh`: a few meshes on faulty links, some of them hostile.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -13,14 +13,15 @@ use crate::mesh::{Attempt, Input, Lane, Output, Serial};
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 80;
-/// Links of one world.
+/// The maximum number of links in a run.
 const LINKS: usize = 24;
 
-/// The bytes say who opens which link to whom and ends it, in which order frames arrive, how time
-/// passes, what is said to everybody and to one, whose frames do not leave, and what hostile
-/// neighbours say. Meshes send only what fits on links that are up, and fall silent; they blame
-/// nobody but the hostile, know who is where, and deliver only what somebody said. In the end those
-/// who are honest are linked again, and everybody hears everybody.
+/// Fuzzes the mesh. The input chooses which links open and close, the order of frames, the passage
+/// of time, broadcast and direct messages, which links stall, and what hostile neighbours send.
+///
+/// A mesh sends only frames that fit, only on links that are up, and eventually becomes idle. It
+/// blames only hostile nodes, attributes each link to the right peer, and delivers only messages
+/// that were sent. Once the honest nodes are linked again, each receives the others' broadcasts.
 pub fn mesh(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let nodes = 2 + choices.index(3);
@@ -44,9 +45,9 @@ pub fn mesh(bytes: &[u8]) {
 struct Scene {
     cluster: MeshCluster,
     nodes: usize,
-    /// The near ends of all links that ever were.
+    /// One end of every link that has been opened.
     links: Vec<End>,
-    /// Nodes that said, or in whose name the wire said, what no mesh says.
+    /// The nodes that have sent invalid frames, or whose frames were modified in transit.
     hostile: BTreeSet<usize>,
     said: Vec<Bytes>,
 }
@@ -93,7 +94,7 @@ impl Scene {
         }
     }
 
-    /// An end of some link, which may be down.
+    /// Chooses an end of a link, which may be down.
     fn end_of_link(&self, choices: &mut Choices<'_>) -> Option<End> {
         if self.links.is_empty() {
             return None;
@@ -102,7 +103,7 @@ impl Scene {
         Some(if choices.rarely(2) { self.cluster.opposite[&near] } else { near })
     }
 
-    /// A node says something new to everybody, or something old again.
+    /// Broadcasts a new message, or repeats an old one.
     fn say(&mut self, author: usize, choices: &mut Choices<'_>) {
         let own = self.said.iter().filter(|it| it.starts_with(&peer(author).0));
         let own: Vec<Bytes> = own.cloned().collect();
@@ -133,7 +134,7 @@ impl Scene {
         self.cluster.input(node, Input::Unicast { link, lane, message });
     }
 
-    /// What an end hands to its driver does not leave any more, or does at last.
+    /// Stalls or resumes the sending of an end's frames.
     fn stick(&mut self, choices: &mut Choices<'_>) {
         let Some(end) = self.end_of_link(choices) else { return };
         if self.cluster.stuck.contains_key(&end) {
@@ -150,7 +151,7 @@ impl Scene {
         self.cluster.inject(end, packet);
     }
 
-    /// The wire loses, repeats or changes what is next for an end.
+    /// Drops, duplicates or modifies the next frame for an end.
     fn interfere(&mut self, choices: &mut Choices<'_>) {
         let Some(end) = self.end_of_link(choices) else { return };
         let from = self.cluster.opposite[&end].0;
@@ -172,7 +173,7 @@ impl Scene {
         self.hostile.insert(from);
     }
 
-    /// Everything else that a mesh can be told.
+    /// Passes one of the remaining kinds of input to a mesh.
     fn input(&mut self, node: usize, choices: &mut Choices<'_>) {
         let endpoint = Endpoint { transport: 0, bytes: Bytes::from(choices.bytes(3)) };
         let message = self.said.last().cloned().unwrap_or_default();
@@ -193,7 +194,7 @@ impl Scene {
         self.cluster.input(node, input);
     }
 
-    /// Looks at what the meshes wanted since last looked.
+    /// Checks the meshes' outputs since the previous call.
     fn check(&mut self) {
         for node in 0..self.nodes {
             for output in self.cluster.forget_of(node) {
@@ -205,7 +206,7 @@ impl Scene {
 
     fn judge(&self, node: usize, output: &Output) {
         let other = |link| self.cluster.opposite[&(node, link)].0;
-        // Links are in the clear here: whoever changes a bit on the wire can pretend to be anybody.
+        // These links are unencrypted, so a modified frame can claim any identity.
         let is_proven = |link, who| {
             let other = other(link);
             assert!(who == peer(other) || self.hostile.contains(&other), "{who:?} is {other}");
@@ -226,7 +227,7 @@ impl Scene {
         }
     }
 
-    /// Those who are honest are linked with one another, and each says something.
+    /// Links the honest nodes with each other, and lets each of them broadcast.
     fn end(mut self) {
         let stuck: Vec<End> = self.cluster.stuck.keys().copied().collect();
         stuck.into_iter().for_each(|end| self.cluster.release(end));
@@ -255,7 +256,7 @@ impl Scene {
     }
 }
 
-/// Everybody is linked and says something; links go down; one is hostile.
+/// Inputs in which all nodes are linked and broadcast, links go down, and one node is hostile.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (nodes, kind, hostile) in [(2, 0, false), (1, 1, false), (2, 0, true), (0, 1, true)] {

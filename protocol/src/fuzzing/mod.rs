@@ -1,10 +1,10 @@
-//! The bodies of the fuzz targets in `fuzz/`. Each makes of any bytes what a stranger could do, and
-//! panics if something does not hold that must hold whatever strangers do; `cargo test` carries
-//! out the committed corpus of each. The feature `fuzzing` only adds.
+//! The bodies of the fuzz targets in `fuzz/`. Each interprets its input as the actions of an
+//! untrusted party, and panics if an invariant is violated. `cargo test` runs each on its committed
+//! corpus. The feature `fuzzing` changes no existing behaviour.
 //!
-//! Most targets drive the model that the property tests of the same part drive, so that what must
-//! hold is said once. Bytes become decisions through [`Choices`]: no input is refused, and when
-//! the bytes run out everything else goes its ordinary way.
+//! Most targets drive the same model as the property tests of their module, so that each invariant
+//! is stated once. [`Choices`] turns bytes into decisions: every input is valid, and once the bytes
+//! run out, all decisions take their defaults.
 
 mod consensus;
 mod craps;
@@ -41,14 +41,14 @@ pub use signatures::signatures;
 pub use transactions::transactions;
 pub use wire::wire;
 
-/// A fuzz target: what it does with bytes, and inputs to begin with.
+/// A fuzz target: its body and its seed inputs.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
     /// Its name, and that of its corpus.
     pub name: &'static str,
-    /// Panics if something does not hold.
+    /// The body, which panics if an invariant is violated.
     pub body: fn(&[u8]),
-    /// Inputs made of real values.
+    /// Returns the seed inputs, which are built from real values.
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
@@ -80,9 +80,10 @@ pub fn assert_printable(message: &str) {
 }
 
 impl Target {
-    /// Carries out the inputs to begin with and the committed corpus; returns how many that holds.
+    /// Runs the seed inputs and the committed corpus. Returns the number of inputs in the corpus.
     ///
-    /// Panics like the body, having named the input on standard error, and if the corpus is empty.
+    /// Panics if the corpus is empty, or if the body panics. In that case it first names the input
+    /// on standard error.
     pub fn replay(&self) -> usize {
         let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus").join(self.name);
         let files = std::fs::read_dir(&corpus).expect("every target has a corpus");

@@ -1,4 +1,4 @@
-//! Letters, and relays that do with them what the bytes say.
+//! The fuzz target `post`: direct messages through faulty relays.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,14 +11,15 @@ use crate::wire::{decode, encode};
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 120;
-/// Bytes of the longest parcel that is read.
+/// The maximum size of a message that is decoded.
 const MESSAGE_BYTES: usize = 4096;
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Four posts in a ring write to one another; the bytes say what becomes of letters on the way: lost,
-/// kept and brought again to anybody, changed, or made of any bytes. Nobody hears what was not
-/// written to them, nor anything twice; what is said to have arrived has; and whoever is written to
-/// when all is well again hears it.
+/// Fuzzes direct messages among four nodes in a ring. The input chooses which messages are lost,
+/// replayed to any node, modified, or replaced by arbitrary bytes.
+///
+/// A node receives only messages that were sent to it, each at most once. A message that is
+/// reported as delivered was delivered. Once the faults end, new messages arrive.
 pub fn post(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let mut cluster = DirectCluster::ring(4);
@@ -31,7 +32,7 @@ pub fn post(bytes: &[u8]) {
     }
     judge(&cluster, &said);
     cluster.black_holes.clear();
-    // Until everybody's budgets are full and whatever was under way has ended.
+    // Long enough for all budgets to refill and all pending deliveries to end.
     cluster.run(SECOND * 300);
     for from in 0..4 {
         let words = alloc::format!("at the end {from}");
@@ -79,7 +80,7 @@ fn step(
     }
 }
 
-/// Brings a letter again that was carried before, changed.
+/// Replays an earlier message with modifications.
 fn bring(
     cluster: &mut DirectCluster,
     choices: &mut Choices<'_>,
@@ -117,7 +118,7 @@ fn judge(cluster: &DirectCluster, said: &[(usize, usize, String)]) {
     assert!(arrived <= cluster.delivered.len(), "what has arrived was heard");
 }
 
-/// Letters that go their way, and each kind of what can happen to them.
+/// Inputs without faults, and with each kind of fault.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for kind in 1..9 {

@@ -1,4 +1,4 @@
-//! A genuine receipt, changed.
+//! Fuzzes the verification of receipts with modified copies of genuine ones.
 
 use alloc::vec::Vec;
 use std::sync::LazyLock;
@@ -30,8 +30,9 @@ static GENUINE: LazyLock<Vec<(Genesis, Vec<u8>)>> = LazyLock::new(|| {
     first_rules.into_iter().chain(golden).collect()
 });
 
-/// The bytes say how a genuine receipt is changed: bytes set, taken out, put in, or taken from
-/// another one. What is still accepted must be a genuine receipt, bit for bit.
+/// Modifies a genuine receipt as the input chooses: bytes are overwritten, removed, inserted or
+/// copied from another receipt. A receipt that is still accepted must be identical to a genuine
+/// one.
 pub fn receipts(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let which = choices.pick(&CHOICES);
@@ -75,7 +76,7 @@ fn change(bytes: &mut Vec<u8>, other: &[u8], choices: &mut Choices<'_>) {
     }
 }
 
-/// The receipts as they are, and with a change of each kind.
+/// Inputs for the unmodified receipts, and for each kind of modification.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (which, at) in [(0, 0), (0, 40), (1, 700), (0, 2500), (2, 900), (4, 40), (4, 2500)] {

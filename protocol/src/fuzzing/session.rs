@@ -1,4 +1,4 @@
-//! Two sessions and whoever stands between them.
+//! The fuzz target `session`: two sessions with an attacker on the link between them.
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec;
@@ -33,11 +33,11 @@ struct End {
     failed: bool,
     /// Messages sealed here.
     sealed: Vec<Bytes>,
-    /// Which of those have been delivered over there.
+    /// The indexes of those that the other end has received.
     delivered: BTreeSet<usize>,
-    /// Frames on their way to the other end.
+    /// Frames in flight to the other end.
     flight: VecDeque<Bytes>,
-    /// Frames that have been on their way.
+    /// Frames that were in flight earlier.
     past: Vec<Bytes>,
 }
 
@@ -46,10 +46,12 @@ struct Link {
     ends: [End; 2],
 }
 
-/// The bytes say what the link is like, what both ends seal, and which frames arrive, changed,
-/// twice, late or never. An end that is established knows the other; what arrives was sealed by
-/// the other end, on a stream in order and without a gap, on a datagram link at most once; a fault
-/// is final; and nobody but the wire itself brings frames that are blamed.
+/// Fuzzes a session. The input chooses the kind of link, the messages of both ends, and which
+/// frames are modified, duplicated, delayed or dropped.
+///
+/// An established end knows its peer's identity. It receives only messages that the peer sealed: in
+/// order and without gaps on a stream, and at most once on a datagram link. A fault is permanent,
+/// and occurs only after the attacker has interfered.
 pub fn session(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let kind = choices.pick(&[LinkKind::Stream, LinkKind::Datagram]);
@@ -80,7 +82,7 @@ impl Link {
         let from = choices.index(2);
         match kind {
             0..=2 => {
-                // Whatever is next arrives as it was sent.
+                // The next frame arrives unmodified.
                 if let Some(frame) = self.ends[from].flight.pop_front() {
                     self.ends[from].past.push(frame.clone());
                     self.arrive(from, frame);
@@ -88,7 +90,7 @@ impl Link {
             }
             3 | 4 => self.seal(from, choices),
             5 => {
-                // Reordered: the last first.
+                // Reorder: the newest frame goes first.
                 self.ends[from].flight.rotate_right(1.min(self.ends[from].flight.len()));
             }
             6 => _ = self.ends[from].flight.pop_front(),
@@ -116,7 +118,7 @@ impl Link {
     fn seal(&mut self, from: usize, choices: &mut Choices<'_>) {
         let end = &mut self.ends[from];
         let length = choices.pick(&[0, 1, 7, 230, 231, 1000, 70_000]);
-        // Every message is another one, so that it is known which arrived.
+        // Messages are distinct, so that each arrival can be identified.
         let mut message = vec![choices.byte(); length];
         let number = (end.sealed.len() as u64).to_le_bytes();
         let (at, count) = (0, length.min(number.len()));
@@ -133,7 +135,7 @@ impl Link {
         }
     }
 
-    /// A frame comes from end `from` to the other one.
+    /// Delivers a frame from the end `from` to the other.
     fn arrive(&mut self, from: usize, frame: Bytes) {
         let [left, right] = &mut self.ends;
         let (sender, receiver) = if from == 0 { (left, right) } else { (right, left) };
@@ -181,7 +183,8 @@ fn change(frame: &mut Vec<u8>, choices: &mut Choices<'_>) {
     }
 }
 
-/// Handshakes, then messages of every length both ways; once with a changed frame.
+/// Inputs with a handshake and messages of every length in both directions, one of them with a
+/// modified frame.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for (kind, mtu, disturbed) in [(0, 4, None), (1, 4, None), (0, 0, Some(8)), (1, 2, Some(7))] {

@@ -1,4 +1,4 @@
-//! A chain whose players ask for anything, on whatever forks.
+//! Fuzzes a chain with arbitrary transactions and forks.
 
 use alloc::vec::Vec;
 
@@ -9,9 +9,11 @@ use crate::craps::Bet;
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 96;
 
-/// The bytes are what players ask for and when blocks are proposed, lost or made final. The model
-/// of the property tests checks each step: what one chain builds another accepts, all agree on
-/// every root and effect, chips are conserved.
+/// The input chooses the players' transactions, and when blocks are proposed, abandoned or
+/// finalized.
+///
+/// The model of the property tests checks each step: a block that one chain builds is valid on
+/// another, all chains agree on every root and effect, and chips are conserved.
 pub fn transactions(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let bets: Vec<Bet> = Bet::all().collect();
@@ -77,7 +79,7 @@ fn what(choices: &mut Choices<'_>, bets: &[Bet]) -> What {
     }
 }
 
-/// Small, about what players own, or anything.
+/// Returns a small amount, one near a player's balance, or an arbitrary one.
 fn amount(choices: &mut Choices<'_>) -> u64 {
     match choices.below(4) {
         0 | 1 => choices.below(256),

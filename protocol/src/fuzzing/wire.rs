@@ -1,4 +1,4 @@
-//! Formats: whatever decodes is the one encoding of what it decodes to.
+//! The fuzz target `wire`: every value that decodes has exactly one encoding.
 
 use alloc::string::ToString;
 use alloc::vec;
@@ -26,7 +26,7 @@ use crate::receipt::{Receipt, model as receipts};
 use crate::wire::limits::{GENESIS_BYTES, MESSAGE_BYTES, TRANSACTION_BYTES};
 use crate::wire::{Hash, List, Text, armor, assert_canonical, dearmor, decode, encode};
 
-/// What the first byte of an input can say that the others are.
+/// The types that the first byte of an input can select.
 const KINDS: [fn(&[u8]); 29] = [
     |bytes| assert_canonical::<Packet>(bytes, PAYLOAD_BYTES),
     |bytes| assert_canonical::<Entry>(bytes, MESSAGE_BYTES),
@@ -59,12 +59,14 @@ const KINDS: [fn(&[u8]); 29] = [
     |bytes| assert_canonical::<PushMessage>(bytes, PAYLOAD_BYTES),
 ];
 
-/// Every integer that has several encodings in the format that ours restricts, by itself.
+/// The types that have several encodings in postcard, and must have only one here.
 type Malleable = (u16, u32, u64, i64, u128, Option<bool>, Vec<u64>, char);
 
-/// The first byte says of which type the rest is said to be. Whatever decodes must encode to the
-/// same bytes, show itself without harm, and be refused with a byte more, a byte less or a smaller
-/// limit; what is written as text reads back as the same value.
+/// Decodes the rest of the input as the type that its first byte selects.
+///
+/// A value that decodes must encode to the same bytes and format without panicking. It must be
+/// rejected with one byte more, one byte less or a smaller limit. A value with a text form
+/// round-trips through it.
 pub fn wire(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     KINDS[usize::from(*kind) % KINDS.len()](bytes);
@@ -148,7 +150,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// A letter of each kind.
+/// A direct message of each kind.
 fn direct_messages() -> Vec<DirectMessage> {
     let mut cluster = direct::DirectCluster::line(2);
     cluster.say(0, 1, "hello");

@@ -1,5 +1,6 @@
-//! Where a simulation reaches into a node. Without the feature `simulation` this is an empty struct
-//! whose every answer is a constant: no flaw, and signatures are checked by [`PeerId::verify`].
+//! Hooks by which a simulation changes a node. Without the feature `simulation`, this is an empty
+//! struct whose methods return constants: there are no flaws, and [`PeerId::verify`] checks
+//! signatures.
 
 #[cfg(feature = "simulation")]
 mod coverage;
@@ -34,16 +35,16 @@ use serde::Serialize;
 use crate::identity::{Context, Domain, KeyCache, PeerId, Signature, SignatureError};
 use crate::wire::{Hash, limits};
 
-/// What a simulation changed about one node; by default nothing.
+/// A simulation's changes to one node; by default none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Hooks {
-    /// In what it is broken.
+    /// Its injected flaws.
     #[cfg(feature = "simulation")]
     pub(crate) flaws: Flaws,
     /// How it checks signatures.
     #[cfg(feature = "simulation")]
     pub(crate) signatures: Signatures,
-    /// What other nodes have found out for it.
+    /// The cache that it shares with other nodes.
     #[cfg(feature = "simulation")]
     pub(crate) shared: Shared,
     /// Where it counts rejections and faults.
@@ -79,8 +80,8 @@ impl Default for AccountLimits {
     }
 }
 
-/// A way in which a simulated node is broken on purpose, to see whether the simulator notices. Each
-/// is asked about at the one line that it concerns.
+/// A bug that is injected into a simulated node, to test that the simulator detects it. Each is
+/// checked at the line that it affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "then nobody can ask"))]
 pub enum Flaw {
@@ -88,25 +89,25 @@ pub enum Flaw {
     QuorumTwoFPlusOne,
     /// A quorum is 2f.
     QuorumTwoF,
-    /// Votes leave before they are durable.
+    /// Votes are sent before they are durable.
     VotesNotDurable,
     /// A view is nullified although the node has just finalized it.
     NullifyAfterFinalize,
-    /// What a nullify promised is forgotten at once.
+    /// The promise of a nullify vote is not recorded.
     PromiseForgotten,
-    /// A nullify's promise holds only until the next nullify, and views before the current one are
-    /// finalized too, or the promise would never be asked about.
+    /// A nullify vote's promise replaces the earlier ones. The node also finalizes past views,
+    /// because the promise would otherwise never be checked.
     PromiseReplaced,
-    /// A nullify states that no notarization is held at all.
+    /// A nullify vote states that the voter holds no notarization.
     HighestTooLow,
     /// A nullification is accepted without the notarization that its voters hold.
     HighestNotShown,
-    /// Finalize and nullify votes leave without the notarization they rest on being durable.
+    /// Finalize and nullify votes are sent before the notarization that they depend on is durable.
     NotarizationNotDurable,
-    /// Notarize votes leave without the block's body being durable.
+    /// Notarize votes are sent before the block's body is durable.
     BodyNotDurable,
-    /// A block may be finalized by whoever notarized another one of the same view, or knows that
-    /// its leader proposed two.
+    /// A validator finalizes a block although it notarized another one of the same view, or knows
+    /// that its leader proposed two.
     FinalizeOther,
     /// Votes are signed and checked for every network and epoch at once.
     NoDomainSeparation,
@@ -117,43 +118,43 @@ pub enum Flaw {
     /// The genesis deals a dice key of which f + 1 shares suffice.
     #[cfg(feature = "simulation")]
     ThresholdTooLow,
-    /// The share of a coin leaves with the notarize vote.
+    /// A coin share is sent with the notarize vote.
     ShareOnNotarize,
     /// Coins are indexed by height, which survives a failed view, instead of by view.
     CoinByHeight,
     /// A roll whose coin is not on the chain two views later, as when one fails, is drawn again.
     RedrawOnNullify,
-    /// A deal's one-time key may be anybody's: a complaint about the deal then opens what its owner
-    /// dealt.
+    /// A dealer need not prove that it owns its one-time key. A complaint about its deal then
+    /// reveals a share from the key's owner.
     OneTimeKeyUnproven,
-    /// A transfer to oneself makes chips.
+    /// A transfer to oneself creates chips.
     ChipsFromNothing,
-    /// A transaction does not use its nonce up.
+    /// A transaction does not consume its nonce.
     NonceReused,
     /// An epoch ends with a closing block that is notarized and not final.
     EndNotFinal,
-    /// Ordinary blocks may stand on a closing one.
+    /// Ordinary blocks may extend a closing block.
     PlayAfterClosing,
-    /// An epoch's first block stands on the closing block instead of the last ordinary one.
+    /// An epoch's first block extends the closing block instead of the last ordinary one.
     OpeningOnClosing,
     /// An epoch's views are counted from the closing block, of which there may be several.
     ViewsFromClosing,
     /// Votes are signed for all epochs at once.
     EpochUnsigned,
-    /// The votes of an epoch's first view leave before the end of the one before is durable.
+    /// The votes of an epoch's first view are sent before the previous epoch's end is durable.
     VotesBeforeEnd,
     /// A lost journal is forgiven when an epoch ends.
     LossForgiven,
     /// A lost journal is forgiven once any notarization is high enough: a closing block's, or one that
     /// is not durable.
     ClosingForgives,
-    /// The next epoch goes on with the dice key of the one before.
+    /// The next epoch keeps the previous epoch's dice key.
     DiceKeyKept,
-    /// Who leaves the validators stops at the end of the epoch.
+    /// A departing validator halts at the end of the epoch.
     LeaverStops,
     /// Every preparation of an epoch makes the same version of its dice key.
     VersionReused,
-    /// What a validator says that it has gathered is believed without a look at the votes.
+    /// An aggregated certificate is accepted without verifying its votes.
     GatheredUnchecked,
     /// A closing block may name any epoch as the next one, including the current one.
     ClosingRepeated,
@@ -166,7 +167,7 @@ pub enum Flaw {
     Unpaced,
 }
 
-/// What is different about a simulated node; by default nothing.
+/// The settings of a simulated node. The default behaves like a real one.
 #[cfg(feature = "simulation")]
 #[derive(Clone, Debug, Default)]
 pub struct Simulation {
@@ -174,24 +175,24 @@ pub struct Simulation {
     pub flaws: Flaws,
     /// How signatures are made and checked. All nodes of one world use clones of one value.
     pub signatures: Signatures,
-    /// What nodes find out once for all who have clones of one value, be it in several worlds.
+    /// A cache of computed results, shared by all nodes with a clone of it, even across worlds.
     pub shared: Shared,
     /// Where it counts rejections and faults, together with all nodes that have a clone of it.
     pub coverage: Coverage,
-    /// Whether its links run without Noise: both sides name themselves and are believed, and
-    /// records are plain text. All nodes of one world must agree.
+    /// Whether its links run without Noise: identities are not authenticated, and records are plain
+    /// text. All nodes of one world must agree.
     pub clear_links: bool,
-    /// Whether what it says waits in [`Node::outgoing`](crate::node::Node::outgoing) instead of
-    /// leaving.
+    /// Whether its messages are held in [`Node::outgoing`](crate::node::Node::outgoing) instead of
+    /// being sent.
     pub holds_outgoing: bool,
-    /// Whether what it hears waits in [`Node::incoming`](crate::node::Node::incoming) instead of
-    /// being handled.
+    /// Whether received messages are held in [`Node::incoming`](crate::node::Node::incoming)
+    /// instead of being handled.
     pub holds_incoming: bool,
-    /// Whether [`Node::observation`](crate::node::Node::observation) tells what it does.
+    /// Whether [`Node::observation`](crate::node::Node::observation) reports its actions.
     pub observed: bool,
-    /// Whether it takes no part in making a dice key, so that somebody else can in its name.
+    /// Whether it skips key generation, so that the simulation can take part in its name.
     pub makes_no_key: bool,
-    /// Whether it tells which votes it hears, too.
+    /// Whether it also reports the votes that it receives.
     pub overheard: bool,
     /// The thresholds for empty accounts. All nodes of one world must agree.
     pub account_limits: AccountLimits,

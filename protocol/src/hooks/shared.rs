@@ -1,5 +1,5 @@
-//! What the nodes of simulated worlds find out once for all of them. Each finding is a pure function
-//! of what names it, so that remembering or forgetting one changes nothing but the time it takes.
+//! A cache that simulated nodes share. Each value is a pure function of its key, so hits and misses
+//! affect only the running time.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::{Arc, Weak};
@@ -12,16 +12,16 @@ use std::sync::{Mutex, PoisonError};
 use super::signatures::{Fingerprint, Verdicts};
 use crate::wire::Hash;
 
-/// Findings that nodes share; by default none, and each node finds out for itself.
+/// Cached results that nodes share. By default there is no cache, and each node computes its own.
 #[derive(Clone, Default)]
 pub struct Shared(Option<Arc<Findings>>);
 
 struct Findings {
     verdicts: Verdicts,
-    /// Tables without locks, in which the newer entry takes the older one's place: a tag, a coin, and
-    /// the sum of both, so that an entry that two threads wrote at once is none.
+    /// A lock-free table in which a new entry replaces the old one. An entry is a tag, a coin and
+    /// their checksum, so that one torn by concurrent writes counts as a miss.
     coins: Vec<[AtomicU64; 6]>,
-    /// Larger values, by name, for as long as somebody has them.
+    /// Larger values by name, kept while any node holds them.
     values: Mutex<Values>,
 }
 
@@ -30,14 +30,14 @@ struct Values {
     by_name: BTreeMap<Hash, Weak<dyn Any + Send + Sync>>,
     /// The number that remained when the unused ones were last removed.
     live: usize,
-    /// The newest values that are kept although nobody may have them.
+    /// The newest values, which are kept even if no node holds them.
     cached: VecDeque<Arc<dyn Any + Send + Sync>>,
 }
 
 /// The number of those: the records and the decoded deals of two key generations.
 const CACHED: usize = 1024;
 
-/// The least number of names at which those of unused values are removed.
+/// The minimum number of names at which those of unused values are removed.
 const VALUES: usize = 1024;
 
 impl Shared {

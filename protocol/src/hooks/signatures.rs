@@ -1,4 +1,4 @@
-//! Signatures in a simulated world: real ones whose verdicts are remembered, or a cheap stand-in.
+//! Signatures in a simulation: real ones with cached verification, or a cheap stand-in.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -12,20 +12,20 @@ use crate::identity::{
 /// How votes and transactions are signed and checked. Cards and sessions always use Ed25519.
 #[derive(Clone, Debug, Default)]
 pub enum Signatures {
-    /// Ed25519, every signature checked by everybody, as outside a simulation.
+    /// Ed25519. Every node verifies every signature, as outside a simulation.
     #[default]
     Strict,
-    /// Ed25519, every distinct signature checked once for all who share the memory, and none that one
+    /// Ed25519. Nodes that share the cache verify each distinct signature once, and none that one
     /// of them made.
     Remembered(Verdicts),
-    /// A keyed hash that anybody who knows this secret can make: honest code does not forge, and
-    /// an adversary of the simulator is not given honest keys. For swarms of small networks.
+    /// A keyed hash, for swarms of small networks. Knowing this secret is enough to forge it, but
+    /// honest code does not, and the simulator's adversaries are not given honest keys.
     StandIn([u8; 32]),
 }
 
-/// Verdicts on signatures, shared by the nodes of one world. A verdict is a pure function of the
-/// bytes, so remembering or forgetting one changes nothing but the time it takes; therefore a plain
-/// table without locks will do, in which the newer entry takes the older one's place.
+/// A cache of signature verdicts, shared by the nodes of one world. A verdict is a pure function of
+/// the bytes, so a miss costs only time. It is therefore a lock-free table in which a new entry
+/// replaces the old one.
 #[derive(Clone)]
 pub struct Verdicts(Arc<[AtomicU64]>);
 
@@ -36,8 +36,8 @@ impl Verdicts {
         Self((0..1_u64 << bits).map(|_| AtomicU64::new(0)).collect::<Vec<_>>().into())
     }
 
-    /// The verdict on what has this fingerprint; `decide` is asked if it is not remembered. Two
-    /// fingerprints share an entry only if they share an index and 63 more bits.
+    /// Returns the cached verdict for this fingerprint, or else calls `decide`. Two fingerprints
+    /// share an entry only if they share an index and 63 more bits.
     pub(super) fn on(
         &self,
         Fingerprint(fingerprint): Fingerprint,
@@ -57,12 +57,12 @@ impl Verdicts {
 }
 
 impl Signatures {
-    /// Ed25519 with a memory of 2^18 verdicts, two megabytes.
+    /// Ed25519 with a cache of 2^18 verdicts, two megabytes.
     pub fn remembered() -> Self {
         Self::Remembered(Verdicts::with_room_for(18))
     }
 
-    /// The keypair as a node of this world signs with it.
+    /// Adapts a keypair to sign in this way.
     pub fn equip(&self, keypair: &Keypair) -> Keypair {
         match self {
             Self::Strict => keypair.clone(),
@@ -119,9 +119,9 @@ fn fingerprint(
         .with(bytes)
 }
 
-/// Names what a verdict is on: 128 bits that chance does not find twice. Who looks for two things of
-/// one fingerprint finds them, but no adversary of the simulator does, and it is several times as
-/// fast as a hash that would withstand one.
+/// The 128-bit cache key of a verdict. It does not collide by chance. Collisions can be
+/// constructed, but no adversary of the simulator does that, and it is several times as fast as a
+/// cryptographic hash.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Fingerprint(u128);
 

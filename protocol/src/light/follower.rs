@@ -23,7 +23,7 @@ use crate::wire::{Hash, List, decode, encode};
 /// are checked against the cached one of the same height.
 pub const HEADERS: usize = 1024;
 
-/// The first byte of saved state that includes epoch ends. A bare trail has fewer headers.
+/// The first byte of saved state that includes epoch ends. A bare header chain has fewer headers.
 const KEPT_WITH_ENDS: u8 = 127;
 /// Maximum size of the saved state, in bytes: a thousand epoch ends of a small network.
 const MOST_KEPT_BYTES: usize = 16 << 20;
@@ -196,7 +196,7 @@ impl Follower {
             },
         };
         if ends.into_iter().all(|end| self.cross(&end).is_ok()) {
-            // If the trail is invalid, this node requests headers from its neighbours.
+            // If the header chain is invalid, this node requests headers from its neighbours.
             let _ = self.follow(&header_chain);
         }
     }
@@ -266,7 +266,7 @@ impl Follower {
     ///
     /// # Errors
     ///
-    /// If the trail is invalid or conflicts with known headers. The follower is unchanged.
+    /// If the header chain is invalid or conflicts with known headers. The follower is unchanged.
     pub fn follow(&mut self, header_chain: &HeaderChain) -> Result<(), VerifyError> {
         let unproven = VerifyError::Unproven(Fault::BadCertificate);
         let last = *header_chain.headers.last().ok_or(unproven.clone())?;

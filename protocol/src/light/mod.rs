@@ -76,12 +76,12 @@ pub enum Query {
 /// A full node's response to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Response {
-    /// The subject of the request.
+    /// The query of the request.
     pub subject: Query,
     /// The headers above the requested height, or only the latest one. `None` if the node has just
     /// started or fetched a snapshot, and is waiting for the next block.
     pub trail: Option<HeaderChain>,
-    /// The result. State entries refer to the state after the trail's last block.
+    /// The result. State entries refer to the state after the header chain's last block.
     pub found: Found,
 }
 
@@ -102,7 +102,7 @@ pub struct HeaderChain {
 pub enum Found {
     /// No result, for this reason, which cannot be proven.
     Nothing(Unavailable),
-    /// The requested headers, which are in the trail.
+    /// The requested headers, which are in the header chain.
     Headers,
     /// The entry with its Merkle proof.
     Entry(Box<StateEntry>, StateProof),

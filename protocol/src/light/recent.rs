@@ -11,7 +11,7 @@ use crate::wire::List;
 /// order.
 #[derive(Clone, Debug, Default)]
 pub struct Recent {
-    /// Oldest first, each the parent of the next; at most [`TRAIL`], evicting the oldest.
+    /// Oldest first, each the parent of the next; at most [`MAX_HEADERS`], evicting the oldest.
     headers: VecDeque<Header>,
     /// The last header's finalization; `None` if it was finalized as an ancestor, in which case
     /// its descendant follows.
@@ -36,7 +36,7 @@ impl Recent {
     pub fn above(&self, height: Height) -> Option<HeaderChain> {
         let finalization = self.finalization.clone()?;
         let newest = *self.headers.back()?;
-        // Each epoch has its own signers, so a trail must not span epochs.
+        // Each epoch has its own signers, so a header chain must not span epochs.
         let is_wanted = |it: &&Header| it.height > height && it.epoch == newest.epoch;
         let headers: alloc::vec::Vec<Header> =
             self.headers.iter().filter(is_wanted).copied().collect();

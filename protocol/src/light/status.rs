@@ -56,7 +56,7 @@ pub enum RejectReason {
 }
 
 impl Reason {
-    /// Encodes an objection.
+    /// Encodes a reject reason.
     pub fn of(reject_reason: &RejectReason) -> Self {
         Self(List::new(encode(reject_reason)).expect("every rejection fits"))
     }

@@ -1,4 +1,4 @@
-//! A light node among neighbours, some of which lie.
+//! A light node among neighbours, some of which forge responses.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -27,7 +27,7 @@ fn account(index: u16) -> Query {
     Query::Entry(StateKey::Account(keypair(index).peer()))
 }
 
-/// What an honest full node with this chain answers.
+/// Returns the response of an honest full node with this chain.
 fn answer(net: &Net, request: Request) -> Response {
     let found = match request.subject {
         Query::Receipt { table, round, player } => {
@@ -140,7 +140,7 @@ fn tampered_proof_is_rejected() {
     assert_eq!(unsigned.trail, None);
     let behind = Ok(Verified::Nothing(Unavailable::Behind));
     assert_eq!(follower.verify(&query, Height(0), unsigned), behind);
-    // What was true once, to somebody who knows better.
+    // A stale response, for a node that knows a later height.
     follower.verify(&query, Height(0), honest.clone()).unwrap();
     net.roll();
     assert!(balance(judge(&mut follower, &net, query)).is_some());
@@ -209,14 +209,14 @@ fn lagging_follower_gets_only_the_newest_header() {
     assert_eq!(late.tip(), follower.tip());
 }
 
-/// What a neighbour makes of its answer.
+/// A neighbour's modification of its response.
 type Bend = fn(Response) -> Response;
 
 fn honestly(answer: Response) -> Response {
     answer
 }
 
-/// Says that somebody is rich.
+/// Inflates an account's balance.
 fn enriching(answer: Response) -> Response {
     let found = match answer.found {
         Found::Entry(_, proof) => {
@@ -227,7 +227,7 @@ fn enriching(answer: Response) -> Response {
     Response { found, ..answer }
 }
 
-/// A light node, and full ones that answer every question.
+/// A light node, and full ones that respond to every request.
 struct LightFixture {
     net: Net,
     light: model::LightCluster,
@@ -322,7 +322,7 @@ fn query_fails_without_an_honest_peer() {
     assert_eq!(fixture.ask(account(2)), [Err(QueryError::NoNeighbour)]);
     let mut fixture = LightFixture::new(&[|answer| Response { trail: None, ..answer }]);
     assert_eq!(fixture.ask(account(2)), [Err(QueryError::Lack(Unavailable::Behind))]);
-    // What comes to another question is no answer, and no lie.
+    // A response to another query is ignored, and is not a fault.
     let mut fixture = LightFixture::new(&[|answer| Response { subject: account(1), ..answer }]);
     assert_eq!(fixture.ask(account(2)), [Err(QueryError::TooSlow)]);
 }

@@ -163,7 +163,7 @@ impl MeshCluster {
         self.execute(node);
     }
 
-    /// Carries out an output of a mesh.
+    /// Executes an output of a mesh.
     pub(crate) fn execute(&mut self, node: usize) {
         let mut count = 0;
         while let Some(output) = self.meshes[node].poll() {

@@ -99,7 +99,7 @@ impl Mesh {
         self.links.get_mut(&link).is_some_and(|known| known.spend_digests(now, digests))
     }
 
-    /// Passes an input to the broadcast and carries out its outputs.
+    /// Passes an input to the broadcast and executes its outputs.
     pub(super) fn tell_plumtree(&mut self, now: Time, input: broadcast::Input) {
         self.plumtree.handle(now, input);
         while let Some(output) = self.plumtree.poll() {
@@ -137,7 +137,7 @@ impl Mesh {
         }
     }
 
-    /// Passes an input to the membership and carries out its outputs.
+    /// Passes an input to the membership and executes its outputs.
     pub(super) fn tell_membership(&mut self, now: Time, input: membership::Input) {
         self.membership.handle(now, input);
         while let Some(output) = self.membership.poll() {

@@ -256,7 +256,7 @@ fn a_driver_that_never_sends_loses_the_link() {
     cluster.forget();
     cluster.stuck.insert(near, 0);
     cluster.tell(near, Lane::Votes, Bytes::from("vote"));
-    // The other side goes on being heard, so it is not silence that ends the link.
+    // The other side keeps sending, so the link does not end by a timeout.
     for _ in 0..6 {
         cluster.pass(Duration::from_secs(9));
         cluster.tell(far, Lane::Votes, Bytes::from("still here"));
@@ -374,7 +374,7 @@ fn stale_links_do_not_block_a_restarted_peer() {
         for restarts in [0, 1] {
             let mut cluster = MeshCluster::new(2);
             let (near, far) = cluster.join(old.0, old.1);
-            // The other side never hears of the end of the first life.
+            // The other side does not notice that the first process has ended.
             cluster.opposite.extend([(near, near), (far, far)]);
             cluster.meshes[restarts] = mesh_on(NETWORK, restarts, 1, Config::default());
             cluster.forget();
@@ -396,7 +396,7 @@ fn a_peer_cannot_fill_the_table_with_links_of_its_own() {
     let mut cluster = MeshCluster::new(2);
     let (lower, higher) = if peer(0) < peer(1) { (0, 1) } else { (1, 0) };
     let (near, far) = cluster.join(lower, higher);
-    // The higher key, which would have to close its own links, acts as if it never heard.
+    // The node with the higher key, which would have to close its own links, does not.
     cluster.opposite.insert(near, near);
     let ends: Vec<(End, End)> = (0..10).map(|_| cluster.join(higher, lower)).collect();
     let (_, (_, newest)) = ends[9];

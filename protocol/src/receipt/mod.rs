@@ -66,7 +66,8 @@ pub const MAGIC_4: &[u8] = b"bitcraps receipt 4\n";
 /// Maximum size of the epoch ends, in bytes: a hundred in large networks, thousands in small ones.
 pub const ENDS_BYTES: usize = 8 << 20;
 
-/// Maximum size of the rest, in bytes: the largest table, 512 validators and the longest trail.
+/// Maximum size of the rest, in bytes: the largest table, 512 validators and the longest header
+/// chain.
 pub const RECEIPT_BYTES: usize = 512 * 1024;
 
 /// Maximum number of blocks from a throw's block to the signed block that finalizes it. Normally
@@ -88,7 +89,8 @@ pub struct Receipt {
     pub validators: List<PeerId, { limits::VALIDATORS }>,
     /// The chain of headers after `header`, up to the block that a quorum signed.
     pub trail: List<Header, MAX_HEADERS>,
-    /// The finalization of the trail's last block, or of the throw's block if the trail is empty.
+    /// The finalization of the header chain's last block, or of the throw's block if the header
+    /// chain is empty.
     pub finalization: Finalization,
     /// The table's state after the block: the roll is in progress and all bets are frozen.
     pub table: TableEntry,

@@ -54,7 +54,7 @@ impl Net {
         net.advance();
         for player in [1, 2] {
             net.act(player, Operation::Sit { table: TABLE });
-            // Whose transaction comes first in a block depends on its parent's hash.
+            // The order of senders in a block depends on its parent's hash.
             net.advance();
         }
         net

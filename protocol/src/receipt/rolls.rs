@@ -99,7 +99,7 @@ pub enum BuildReceiptError {
     /// The roll is not settled on the chain yet.
     #[error("the dice of this roll are not settled yet")]
     Unsettled,
-    /// Neither its block nor any of the next [`TRAIL`] blocks has a finalization.
+    /// Neither its block nor any of the next [`MAX_HEADERS`] blocks has a finalization.
     #[error("this node has no finalization certificate at or shortly after this roll")]
     Unsigned,
     /// This player had no bet on it.
@@ -213,7 +213,7 @@ impl Rolls {
         }
     }
 
-    /// Extends the trails of rolls that still lack a finalization with the next block.
+    /// Extends the header chains of rolls that still lack a finalization with the next block.
     fn follow(&mut self, header: &Header, finalization: Option<&Finalization>) {
         let open = self.order.iter().rev().take_while({
             let kept = &self.kept;

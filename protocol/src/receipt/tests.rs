@@ -123,7 +123,7 @@ fn golden_receipts_are_stable_and_verify() {
     }
 }
 
-/// What version 2 adds is written by whole nodes: see `node/tests/epochs.rs`.
+/// Whole nodes write the files of version 2: see `node/tests/epochs.rs`.
 const LATER: [&str; 3] = ["2.genesis", "2.receipt", "2-anybody.receipt"];
 
 #[test]

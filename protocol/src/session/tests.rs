@@ -39,7 +39,7 @@ fn reply(outcomes: &[Outcome]) -> Bytes {
     }
 }
 
-/// What each side's handshake came to, the initiator's first.
+/// Returns the result of each side's handshake, the initiator's first.
 fn shake(
     initiator: &LocalIdentity,
     responder: &LocalIdentity,
@@ -72,7 +72,7 @@ fn pair(mtu: u32, kind: LinkKind) -> (Session, Session) {
     (left, right)
 }
 
-/// What `session` makes of `frames`, all together.
+/// Passes `frames` to `session`, and returns all their results.
 fn take(session: &mut Session, frames: &[Bytes]) -> Result<Vec<Outcome>, Fault> {
     let outcomes: Result<Vec<_>, _> = frames.iter().map(|frame| session.handle(frame)).collect();
     Ok(outcomes?.concat())
@@ -94,7 +94,7 @@ fn the_handshake_fits_the_smallest_frame() {
 #[test]
 fn handshake_rejects_another_network() {
     assert_eq!(shake(&ALICE, &identity(2, Hash([8; 32]))), (Err(Fault::WrongNetwork), None));
-    // The responder shows itself first: for it to see a stranger, the stranger must not look.
+    // The responder authenticates first, so it sees a foreign peer only if that skips its check.
     let elsewhere = identity(3, Hash([8; 32])).initiator;
     let mut wrong = identity(3, NETWORK);
     wrong.initiator = elsewhere;
@@ -280,7 +280,7 @@ proptest! {
     ) {
         let frame = Bytes::from([&[tag][..], &body].concat());
         for (index, (session, _)) in stages(kind).iter().enumerate() {
-            // Any 32 bytes are somebody's ephemeral key.
+            // Any 32 bytes are a valid ephemeral key.
             let greeting = index == 0 && tag == 1 && body.len() == 32;
             match session().handle(&frame) {
                 Ok(outcomes) if kind == LinkKind::Datagram || greeting => {

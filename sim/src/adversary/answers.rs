@@ -156,7 +156,7 @@ impl Forger {
             (_, Found::Receipt(_) | Found::Absent(_)) if rng.below(3) > 0 => {
                 answer.found = mutate(&real.found, rng)?.0;
             }
-            // A light node distrusts a liar, so most lies are saved for its rarer queries.
+            // A light node distrusts a liar, so most forgeries are saved for its rarer queries.
             (Query::Headers, _) if rng.below(4) > 0 => return None,
             _ => answer.trail = Some(self.forged_header_chain(real.trail.as_ref()?, rng)?),
         }

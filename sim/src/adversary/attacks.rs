@@ -1,4 +1,4 @@
-//! Carries out [`Attack`]s: chooses the recipients and the rate of forgeries.
+//! Executes [`Attack`]s: chooses the recipients and the rate of forgeries.
 //!
 //! A neighbour closes the link for every forgery that it can prove. So these go to one neighbour at
 //! a time, with pauses, and the node stays connected well enough to lead its views.

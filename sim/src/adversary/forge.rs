@@ -272,7 +272,7 @@ impl Forger {
         Some(Packet::Consensus(Message::Proposal(Proposal { block, vote })))
     }
 
-    /// Returns a certificate that does not match the gathered votes: it names another block.
+    /// Returns a certificate that does not match the aggregated votes: it names another block.
     fn gathered(&self, aggregate: &Aggregate, history: &[Packet], rng: &mut Rng) -> Option<Packet> {
         let (view, block) =
             (aggregate.quorum.view(), some_block(history, aggregate.quorum.view(), rng));

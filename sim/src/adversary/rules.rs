@@ -39,7 +39,7 @@ pub enum On {
     Attest,
     /// A certificate.
     Certificate,
-    /// A certificate of the votes that it gathered.
+    /// A certificate of the votes that it aggregated.
     Gathered,
     /// Its status: current view and final height.
     Status,

@@ -493,7 +493,7 @@ impl Strategy {
         self.number == 37
     }
 
-    /// Whether it attacks vote gathering, and so has no effect if votes are not gathered.
+    /// Whether it attacks vote aggregation, and so has no effect if votes are not aggregated.
     pub const fn gathers(&self) -> bool {
         self.number == 41
     }

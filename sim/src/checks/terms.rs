@@ -98,7 +98,7 @@ impl Term {
 }
 
 impl Terms {
-    /// Epoch 0, with the nodes of all places. `threshold` shares make a coin.
+    /// Epoch 0, with all nodes. `threshold` shares make a coin.
     pub(super) fn new(
         verifier: Verifier,
         founders: Vec<PeerId>,

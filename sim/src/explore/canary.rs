@@ -37,7 +37,7 @@ struct Setting {
     wipes: u16,
     /// Number of validator changes. There are as many players as validators.
     changes: u16,
-    /// Whether the votes are gathered.
+    /// Whether the votes are aggregated.
     gathers: bool,
     dice_key: DiceKeySource,
 }

@@ -104,7 +104,7 @@ const MORE_STATES: &[&str] = &[
     "lost blocks fetched",
     "newcomer met a lost branch",
     "restored validator accused",
-    // Deferred and gathered votes.
+    // Deferred and aggregated votes.
     "late vote contradicted",
     "deferred vote forged",
     "nullification gathered",

@@ -5,8 +5,8 @@
 //! encoding, never the code that it judges.
 //!
 //! `model` executes a block, with `ledger` for transactions, `tables` and `craps` for tables,
-//! `keygen` for dice keys, `reconfiguration` for validators, `games` for hosted games and `bounds` for the
-//! limits on work and empty accounts; `rules` lists the differences between rule versions.
+//! `keygen` for dice keys, `reconfiguration` for validators, `games` for hosted games and `bounds`
+//! for the limits on work and empty accounts; `rules` lists the differences between rule versions.
 //! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
 //! `clients` checks notices. `crypto` has hashes, signatures and coins.
 

@@ -36,7 +36,7 @@ pub(crate) struct Lobby<'a> {
     pub(crate) tables: Vec<(TableId, PeerId)>,
 }
 
-/// Lets the honest player at `place`, or the owner of a table, act in a game.
+/// Lets the honest player at `node`, or the owner of a table, act in a game.
 pub(super) fn play(world: &mut World, node: usize, rng: &mut Rng) {
     let mut below = |end| rng.below(end);
     let draws = &mut Draws(&mut below);

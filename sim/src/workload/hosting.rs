@@ -16,7 +16,7 @@ use crate::world::World;
 /// The lengths of an absence. The longest is enough to lose the seat at a fast table.
 const ABSENCES_MS: [u64; 3] = [500, 2_000, 15_000];
 
-/// The players who have vanished, by place, with the time at which each comes back.
+/// The players who have vanished, by node, with the time at which each comes back.
 #[derive(Debug, Default)]
 pub(super) struct Absences(BTreeMap<usize, Time>);
 
@@ -26,7 +26,7 @@ impl Absences {
     }
 }
 
-/// Lets the owner or a player of a hosted table that `place` sees act. Returns whether there is one.
+/// Lets the owner or a player of a hosted table that `node` sees act. Returns whether there is one.
 pub(super) fn play(world: &mut World, node: usize, absences: &mut Absences, rng: &mut Rng) -> bool {
     let tables = world.state_seen_by(node).into_iter().flat_map(|state| state.tables());
     // Closing, pausing or leaving a table before its first roll often leaves a run without any.

@@ -24,7 +24,7 @@ const READY_SEATS: usize = 8;
 /// The honest players, and the rounds in which they have acted.
 #[derive(Debug)]
 pub(super) struct Regulars {
-    /// The places of the honest players. The first ones open the tables.
+    /// The node indexes of the honest players. The first ones open the tables.
     nodes: Vec<usize>,
     acted: BTreeMap<usize, (TableId, Round)>,
 }

@@ -25,7 +25,7 @@ pub struct Air {
 type Nanos = u64;
 
 impl Air {
-    /// Creates an idle medium for `places` radios; those with `links` are in range of each other.
+    /// Creates an idle medium for `nodes` radios; those with `links` are in range of each other.
     pub fn new(nodes: usize, links: &Links, channels: u16) -> Self {
         let mut near: Vec<Vec<usize>> = (0..nodes).map(|node| vec![node]).collect();
         for (one, other) in links {

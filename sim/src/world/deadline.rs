@@ -174,7 +174,7 @@ impl World {
         Violation { at: self.now.as_micros(), check, place: node.map(|it| it as u16), message }
     }
 
-    /// Returns the greatest distance between two of `places` that forward gossip, in links.
+    /// Returns the greatest distance between two of `nodes` that forward gossip, in links.
     pub(super) fn diameter(&self, nodes: &BTreeSet<usize>) -> u32 {
         topology::diameter(&self.links, &layout::backbone(&self.config, nodes))
     }

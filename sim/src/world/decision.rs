@@ -124,8 +124,8 @@ pub enum TimedFault {
 }
 
 impl Decision {
-    /// Whether the decision still applies in a network of only `places` nodes. Removes other nodes
-    /// from partitions.
+    /// Whether the decision still applies in a network with only this many `nodes`. Removes other
+    /// nodes from partitions.
     pub fn is_among(&mut self, nodes: u16) -> bool {
         match self {
             Self::Frame { from, to, .. } => *from < nodes && *to < nodes,

@@ -20,7 +20,7 @@ const SNAPSHOT_MICROS: u64 = 60_000;
 /// The running jobs of all nodes.
 #[derive(Debug)]
 pub(super) struct Jobs {
-    /// By number, each with the place and life of its process.
+    /// By number, each with the node and life of its process.
     running: BTreeMap<u64, (usize, u32, Job)>,
     started: u64,
     rng: Rng,

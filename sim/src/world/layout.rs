@@ -1,7 +1,7 @@
 //! The kind of each node, and the links of light nodes and relays.
 //!
-//! A *place* is a node's index. The order is: validators, players with full nodes, players with
-//! light nodes, relays.
+//! Nodes are indexed in this order: validators, players with full nodes, players with light nodes,
+//! relays.
 
 use std::collections::BTreeSet;
 
@@ -109,7 +109,7 @@ fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usiz
     }
 }
 
-/// Returns those of `places` that forward gossip.
+/// Returns those of `nodes` that forward gossip.
 pub(super) fn backbone(config: &Config, nodes: &BTreeSet<usize>) -> BTreeSet<usize> {
     let forwards = |node: &usize| match config.node_kind(*node) {
         NodeKind::Full => true,
@@ -119,7 +119,8 @@ pub(super) fn backbone(config: &Config, nodes: &BTreeSet<usize>) -> BTreeSet<usi
     nodes.iter().copied().filter(forwards).collect()
 }
 
-/// Whether the full nodes among `places` are connected, and each light node is linked to one of them.
+/// Whether the full nodes among `nodes` are connected, and each light node is linked to one of
+/// them.
 pub(super) fn is_connected(config: &Config, links: &Links, nodes: &BTreeSet<usize>) -> bool {
     let mut backbone = backbone(config, nodes);
     let served: BTreeSet<usize> =

@@ -319,7 +319,8 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
     Ok(())
 }
 
-/// Requires that every light node catches up, also by pushes, and answers its commands and questions in time.
+/// Requires that every light node catches up, also by pushes, and answers its commands and queries
+/// in time.
 fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let lights: BTreeSet<usize> =
         core.range(world.config.full_node_count()..world.config.member_count()).copied().collect();

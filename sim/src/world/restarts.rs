@@ -46,7 +46,7 @@ pub(super) struct Trials {
 }
 
 impl Trials {
-    /// Counts a milestone of the node at `place`.
+    /// Counts a milestone of `node`.
     pub(super) fn note(&mut self, node: usize, milestone: Milestone) {
         let count = self.counts.entry(milestone).or_default();
         *count += 1;

@@ -20,7 +20,7 @@ fn caught(world: &mut World) -> Option<(Check, Option<u16>)> {
     world.checks.violation().map(|violation| (violation.check, violation.place))
 }
 
-/// Link names that the node has not heard of, and that lead nowhere.
+/// Events with link ids that the node does not know.
 fn unknown_links() -> impl Iterator<Item = Event> {
     (1_000..).map(|generation| Event::LinkUp {
         link: links::link_id(0, generation),

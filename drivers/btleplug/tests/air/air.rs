@@ -1,4 +1,4 @@
-//! The air between scripted radios: who is connected to whom, and what becomes of frames.
+//! The simulated medium between scripted radios: their connections, and the faults of their frames.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,24 +10,24 @@ use bitcraps_protocol::time::Time;
 /// The only adapter of every station.
 pub(crate) const ADAPTER: &str = "hci0";
 
-/// What can happen to a frame.
+/// The faults that frames suffer.
 #[derive(Clone, Copy)]
 pub(crate) struct Faults {
     pub(crate) lost_percent: u64,
     pub(crate) repeated_percent: u64,
-    /// Of notifications, as BlueZ cuts them short.
+    /// The share of notifications that are truncated, as BlueZ does.
     pub(crate) cut_percent: u64,
-    /// At least and at most; frames overtake one another within.
+    /// The minimum and maximum delay. Frames are reordered within this range.
     pub(crate) delay_ms: (u64, u64),
 }
 
-/// See the module.
+/// The medium and the state of all radios.
 pub(crate) struct Air {
     rng: Rng,
     faults: Faults,
     /// The MTUs of connections, in turn.
     sizes: Vec<u16>,
-    /// Which stations scan, and what those that advertise say.
+    /// The stations that scan, and the data of those that advertise.
     scanning: BTreeSet<usize>,
     advertising: BTreeMap<usize, bytes::Bytes>,
     /// From a central to a peripheral, with the MTU and the frames sent so far.
@@ -35,7 +35,7 @@ pub(crate) struct Air {
     pub(crate) out_of_range: Vec<(usize, usize)>,
     /// Whether peripherals see centrals under another address.
     pub(crate) hides_centrals: bool,
-    /// Stations whose frames get nowhere, hellos apart.
+    /// The stations whose frames are dropped, except for hellos.
     pub(crate) mutes: Vec<usize>,
     pub(crate) connections_made: usize,
     pub(crate) mtus: BTreeSet<u16>,
@@ -48,7 +48,7 @@ pub(crate) struct Air {
     newest_arrival: Time,
 }
 
-/// What a station will hear, and when.
+/// An event for a station, with its delay.
 pub(crate) type Later = (Duration, usize, Event);
 
 pub(crate) fn adapter() -> Adapter {
@@ -96,7 +96,7 @@ impl Air {
         device.0[1..].parse().expect("the air named it")
     }
 
-    /// The connection of a station with a device of which it knows in this role.
+    /// Finds a station's connection with a device that it knows in this role.
     fn connection(&self, station: usize, role: Role, device: &Device) -> (usize, usize) {
         let other = Self::station(device);
         match role {
@@ -105,7 +105,7 @@ impl Air {
         }
     }
 
-    /// What scanning stations hear now.
+    /// Returns the advertisements that scanning stations receive now.
     pub(crate) fn beacons(&mut self) -> Vec<Later> {
         let mut later = Vec::new();
         for &listener in &self.scanning {
@@ -258,7 +258,7 @@ impl Air {
         all.into_iter().flat_map(|it| self.disconnect(it)).collect()
     }
 
-    /// A station's radio falls silent.
+    /// Turns a station's radio off.
     pub(crate) fn silence(&mut self, station: usize) -> Vec<Later> {
         self.scanning.remove(&station);
         self.advertising.remove(&station);

@@ -195,7 +195,7 @@ impl RadioCluster {
         }
     }
 
-    /// Runs until `done`, at most for so long; whether it was.
+    /// Runs until `done`, for at most `span`. Returns whether it is done.
     fn run_until(&mut self, span: Duration, mut done: impl FnMut(&Self) -> bool) -> bool {
         let end = self.net.now + span;
         while !done(self) {
@@ -221,7 +221,7 @@ impl RadioCluster {
         self.run_until(span, |_| false);
     }
 
-    /// Runs for so long, in which nobody is without anybody at any time.
+    /// Runs for `span`, and asserts that the nodes remain a full mesh.
     pub(crate) fn run_linked_for(&mut self, span: Duration) {
         let lacks = |cluster: &Self| cluster.links() < cluster.pairs();
         assert!(!self.run_until(span, lacks), "{} links at {:?}", self.links(), self.net.now);
@@ -240,7 +240,7 @@ impl RadioCluster {
         self.net.node(index).status().peers.len()
     }
 
-    /// Waits until everybody is linked with everybody.
+    /// Waits until the nodes form a full mesh.
     pub(crate) fn gather(&mut self) {
         let all = |cluster: &Self| cluster.links() >= cluster.pairs();
         let gathered = self.run_until(3 * MINUTE, all);
@@ -248,7 +248,7 @@ impl RadioCluster {
         assert!(gathered, "links of each: {links:?}");
     }
 
-    /// Opens a table if there is none, and settles so many rolls, each with a bet.
+    /// Opens a table if there is none, and settles `rolls` rolls, each with a bet.
     pub(crate) fn play(&mut self, rolls: usize) {
         if self.net.node(0).state().table(TABLE).is_none() {
             let name = Text::new("bar").expect("a short name");
@@ -266,7 +266,7 @@ impl RadioCluster {
         }
     }
 
-    /// Rolls until no bet is up: then nothing more happens by itself.
+    /// Rolls until no bet is up, so that the network becomes idle.
     pub(crate) fn finish_the_hand(&mut self) {
         while self.net.table(1).bets().count() > 0 {
             self.roll();

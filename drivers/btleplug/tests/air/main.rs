@@ -1,5 +1,5 @@
-//! Real nodes over a scripted radio, in simulated time: they agree and stay bounded whatever the air
-//! does.
+//! Real nodes over a scripted radio, in simulated time. They agree and use bounded memory under all
+//! faults of the medium.
 
 mod air;
 mod cluster;
@@ -56,14 +56,14 @@ fn reconnect_adopts_the_new_mtu() {
         cluster.gather();
     }
     cluster.assert_agreement();
-    // The air panics at a frame that a connection does not carry.
+    // The medium panics if a frame exceeds its connection's MTU.
     assert!(cluster.air.mtus.len() == 4, "{:?}", cluster.air.mtus);
 }
 
 #[test]
 fn duplicate_links_merge_without_a_gap() {
     let mut cluster = RadioCluster::new(4, CALM, &[517]);
-    // Every device is another one as a central: the two connections do not know of each other.
+    // A device has another address as a central, so its two connections look unrelated.
     cluster.air.hides_centrals = true;
     cluster.gather();
     cluster.play(2);
@@ -79,7 +79,7 @@ fn duplicate_links_merge_without_a_gap() {
 fn unresponsive_peer_is_dropped() {
     let mut cluster = RadioCluster::new(4, CALM, &[517]);
     cluster.gather();
-    // What node 3 sends gets nowhere; what is sent to it arrives.
+    // Node 3 receives frames, but those that it sends are dropped.
     cluster.air.mutes.push(3);
     cluster.play(2);
     cluster.run_for(Duration::from_secs(120));

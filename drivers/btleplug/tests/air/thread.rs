@@ -1,4 +1,4 @@
-//! The driver's own thread, a host's inbox on one side, a scripted radio that dies on the other.
+//! Tests the driver's thread between a host's inbox and a scripted radio that fails.
 
 use std::time::{Duration, Instant};
 
@@ -10,13 +10,13 @@ use bitcraps_protocol::event::{Direction, Endpoint, Event as NodeEvent, LinkKind
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
-/// Whatever takes longer has failed.
+/// The limit of every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const FRIEND: Card = Card { network: *b"netw", node: *b"frie" };
 
-/// A radio that hears one device, which echoes what it is sent.
+/// A radio that discovers one device, which echoes all frames.
 struct Echo {
-    /// How each life ends, once so many frames have come back.
+    /// How each run of the radio ends, and after how many echoed frames.
     ends: Vec<(usize, End)>,
 }
 
@@ -82,7 +82,7 @@ struct Node {
 }
 
 impl Node {
-    /// The next input that is neither an offer to dial nor word of somebody near, who is dialled.
+    /// Returns the next input other than an offer to dial or a discovered peer, which it dials.
     fn next(&mut self) -> Input {
         let end = Instant::now() + TIMEOUT;
         loop {

@@ -86,12 +86,12 @@ impl Handle {
         self.request(Input::SubmitLight(Box::new(command), Box::new(reply)));
     }
 
-    /// Calls `question` with the node. Light nodes only.
+    /// Calls `query` with the node. Light nodes only.
     pub fn query_light(&self, query: impl FnOnce(&LightNode) + Send + 'static) {
         self.request(Input::QueryLight(Box::new(query)));
     }
 
-    /// Calls `question` with the node. Full nodes only.
+    /// Calls `query` with the node. Full nodes only.
     pub fn query(&self, query: impl FnOnce(&Node) + Send + 'static) {
         self.request(Input::Query(Box::new(query)));
     }
@@ -106,7 +106,7 @@ impl Handle {
         self.request(Input::Blocks(from, Box::new(readout)));
     }
 
-    /// Requests a proof of `subject` from peers. A full node drops the request, because it has the
+    /// Requests a proof of `query` from peers. A full node drops the request, because it has the
     /// state itself.
     pub fn prove(
         &self,

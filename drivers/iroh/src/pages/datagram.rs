@@ -1,4 +1,5 @@
-//! The datagrams between a page and a door, which `page/node/relay.js` in the web client mirrors.
+//! The datagrams between a page and a node's page endpoint, which `page/node/relay.js` in the web
+//! client mirrors.
 //!
 //! ```text
 //! datagram = 0 ‖ sequence, u32 LE ‖ frame

@@ -30,7 +30,7 @@ use crate::keys::relay_key;
 
 /// The start of a session's first frame.
 pub(super) const HELLO: &[u8] = b"bitcraps keys 1\n";
-/// The time after which a silent page loses its place at the door.
+/// The time after which a silent page loses its slot at the page endpoint.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The time after which a busy page loses it too. A page that has more requests connects again.
 const LIFETIME: Duration = Duration::from_secs(60);

@@ -176,7 +176,7 @@ impl Strategy {
     /// The table may refuse bets that are not open yet. Placing a bet can enable others, so call
     /// this again until it returns nothing new.
     ///
-    /// This keeps no state: conditions are judged as at the start of a hand, progressions are at
+    /// This keeps no state: conditions are evaluated as at the start of a hand, progressions are at
     /// their first stake, and nothing is taken down. [`Seated`] plays every strategy in full.
     pub fn missing(
         &self,

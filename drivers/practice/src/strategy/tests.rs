@@ -103,7 +103,7 @@ impl Live {
         sight.view(self.last.clone())
     }
 
-    /// Carries out all orders, and returns the bets that are then up.
+    /// Executes all orders, and returns the bets that are then up.
     fn bet(&mut self, seated: &mut Seated<'_>) -> Vec<(Bet, Chips)> {
         loop {
             let view = self.view();

@@ -1,8 +1,8 @@
-//! Backups in a bucket of a real S3-compatible server, which is a process of its own: one that
-//! works, one that fails in mid-upload, and one whose objects somebody changes.
+//! Backups to a real S3-compatible server in its own process: without faults, with a failure during
+//! an upload, and with modified objects.
 //!
-//! `BITCRAPS_S3_SERVER` names the program `s3s-fs`. Where it is not set, this says so and tests
-//! nothing.
+//! `BITCRAPS_S3_SERVER` names the program `s3s-fs`. If it is not set, the tests print a notice and
+//! are skipped.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -224,7 +224,7 @@ fn partial_upload_is_unlisted_and_pruned() {
     assert_eq!((prune(true), prune(false), prune(false)), (2, 2, 0));
     assert_eq!(s3.objects(), before);
 
-    // It goes on where it was.
+    // It continues from its earlier state.
     s3.pay();
     assert_eq!(s3.backup("create")["full"], false);
     assert_eq!(s3.backup("verify")["files"], 2);

@@ -73,7 +73,7 @@ async fn relay_never_sees_direct_message_text() {
     assert_eq!(found, [""; 0]);
 }
 
-/// What the command says in its next line.
+/// Reads the command's next line of output.
 async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> String {
     timeout(cluster::TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap()
 }
@@ -91,7 +91,7 @@ async fn chat_follow_prints_history_and_new_messages() {
     let from = &one.client.status().await.unwrap().peer[..8];
     assert_eq!(next(&mut lines).await, format!("{from}: before"));
     assert_eq!(next(&mut lines).await, "you: hello");
-    // What is said at a table, and by others, is another room's.
+    // Chat at a table, and between other players, belongs to other rooms.
     let table = one.open_table(10_000).await;
     until("it knows the table", async || other.client.table(table).await.ok().map(|_| ())).await;
     answer(&one.data_dir, &["chat", &table.to_string(), "elsewhere"]).await;
@@ -99,7 +99,7 @@ async fn chat_follow_prints_history_and_new_messages() {
         answer(&one.data_dir, &["chat", &last, text]).await;
         assert_eq!(next(&mut lines).await, format!("{from}: {text}"));
     }
-    // It ends when the node does, and says so.
+    // The command ends with a message when the node stops.
     let mut cluster = cluster;
     cluster.kill(2).await;
     let end = timeout(cluster::TIMEOUT, following.wait()).await.unwrap().unwrap();

@@ -1,5 +1,5 @@
-//! Validators as processes of the real program over loopback TCP, made with the real commands.
-//! Whatever any of them says is compared with what the others say at the same height.
+//! Validators as processes of the real program over loopback TCP, set up with the real commands.
+//! The blocks and states that they report are compared at each height.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
@@ -18,11 +18,11 @@ use tokio::time::{sleep, timeout};
 use crate::cli::{BITCRAPS, answer, command_for};
 use crate::process::try_spawn_ready;
 
-/// Names another program that runs the nodes, so that it is put to the same tests.
+/// The variable that selects another node program for the same tests.
 const NODE: &str = "BITCRAPS_TEST_NODE";
 /// The limit of every wait. Only a failing test reaches it, even on a busy machine.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(150);
-/// How often a condition is looked at.
+/// The interval at which conditions are polled.
 pub(crate) const LOOK: Duration = Duration::from_millis(20);
 /// Chips that each validator starts with.
 pub(crate) const CHIPS: u64 = 1_000_000;
@@ -32,7 +32,7 @@ const LOG_LINES: usize = 10;
 pub(crate) struct Cluster {
     pub(crate) members: Vec<Member>,
     pub(crate) agreement: Agreement,
-    /// How many of the members the genesis names, which has chips for them alone.
+    /// The number of members in the genesis. Only they start with chips.
     founders: usize,
     directory: tempfile::TempDir,
 }
@@ -40,7 +40,7 @@ pub(crate) struct Cluster {
 pub(crate) struct Member {
     pub(crate) name: String,
     pub(crate) data_dir: PathBuf,
-    /// Where it listens.
+    /// Its listening address.
     pub(crate) place: String,
     pub(crate) client: Client,
     pub(crate) program: PathBuf,
@@ -50,14 +50,13 @@ pub(crate) struct Member {
 }
 
 impl Cluster {
-    /// A running network of so many validators that all know one another.
+    /// Starts a network of `size` validators that all know each other.
     pub(crate) async fn start(size: usize) -> Self {
         let others = |index| (0..size).filter(|other| *other != index).collect();
         Self::wired(size, others, &[]).await
     }
 
-    /// A running network of so many validators, each of which is told of some others and gets these
-    /// flags.
+    /// Starts a network of validators, each with its own list of peers and with these flags.
     pub(crate) async fn wired(
         size: usize,
         peers: impl Fn(usize) -> Vec<usize>,
@@ -67,7 +66,7 @@ impl Cluster {
         Self::made_of(&vec![program; size], peers, flags).await
     }
 
-    /// Such a network with a node for each of these programs.
+    /// Starts a network with one node for each of these programs.
     pub(crate) async fn made_of(
         programs: &[PathBuf],
         peers: impl Fn(usize) -> Vec<usize>,
@@ -78,7 +77,7 @@ impl Cluster {
         cluster
     }
 
-    /// Such a network, not yet waited for, which is made with these options.
+    /// Starts a network that is created with these options, without waiting for it.
     pub(crate) async fn begun(
         programs: &[PathBuf],
         peers: impl Fn(usize) -> Vec<usize>,
@@ -88,7 +87,7 @@ impl Cluster {
         Self::with_guests(programs, programs.len(), peers, flags, options).await
     }
 
-    /// The same with nodes that the genesis does not name: all but the first `founders`.
+    /// Starts a network in which only the first `founders` nodes are in the genesis.
     pub(crate) async fn with_guests(
         programs: &[PathBuf],
         founders: usize,
@@ -132,7 +131,7 @@ impl Cluster {
         cluster
     }
 
-    /// Waits for the dice key: making it changes the state without anybody's asking.
+    /// Waits for the dice key, whose generation changes the state without any transaction.
     pub(crate) async fn has_dice(&self) {
         let end = Instant::now() + TIMEOUT;
         loop {
@@ -149,12 +148,12 @@ impl Cluster {
         }
     }
 
-    /// A directory for somebody else.
+    /// Returns the path of a further data directory.
     pub(crate) fn home(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
 
-    /// Starts a node that is not running, and follows what it says is final.
+    /// Starts a stopped node, and follows its final blocks.
     pub(crate) async fn restart(&mut self, index: usize) {
         let genesis = self.directory.path().join("node-1/genesis");
         let member = &mut self.members[index];
@@ -172,7 +171,7 @@ impl Cluster {
         self.members.iter().filter(|member| member.process.is_some())
     }
 
-    /// What each running node says of all chips.
+    /// Returns the chip supply that each running node reports.
     pub(crate) async fn supplies(&self) -> Vec<SupplyView> {
         let mut supplies = Vec::new();
         for member in self.running() {
@@ -183,8 +182,7 @@ impl Cluster {
         supplies
     }
 
-    /// Waits until all running nodes have the blocks that any of them has now: what one has called
-    /// final, the others learn a moment later.
+    /// Waits until all running nodes have every block that is now final at any of them.
     pub(crate) async fn spread(&self) {
         let heights = async || self.supplies().await.into_iter().map(|supply| supply.height);
         let goal = heights().await.max();
@@ -192,8 +190,7 @@ impl Cluster {
             .await;
     }
 
-    /// Waits until all running nodes are at the same height, and so, as the agreement asserts, in
-    /// the same state.
+    /// Waits until all running nodes are at the same height, and therefore in the same state.
     pub(crate) async fn level(&self) -> SupplyView {
         until("all nodes are at one height", async || {
             let supplies = self.supplies().await;
@@ -205,7 +202,7 @@ impl Cluster {
 }
 
 impl Drop for Cluster {
-    /// A test that fails shows the end of each node's log, which is about to be deleted.
+    /// If the test failed, prints the end of each node's log before it is deleted.
     fn drop(&mut self) {
         for member in self.members.iter().filter(|_| std::thread::panicking()) {
             let log = std::fs::read_to_string(member.data_dir.join("log")).unwrap_or_default();
@@ -217,8 +214,8 @@ impl Drop for Cluster {
 }
 
 impl Member {
-    /// Starts a node. A process that another test is just starting may hold this node's place for
-    /// an instant, as a copy of what the test that chose it had open.
+    /// Starts a node. Its port may be in use for an instant, because a process that another test is
+    /// spawning inherits the socket with which the port was chosen.
     async fn spawn(&self, genesis: &Path) -> Child {
         for _ in 0..20 {
             match self.try_spawn(genesis).await {
@@ -230,7 +227,7 @@ impl Member {
         panic!("{} finds {} taken", self.name, self.place);
     }
 
-    /// Starts a node; what it said if it ends at once.
+    /// Starts a node. Returns its output as the error if it exits at once.
     async fn try_spawn(&self, genesis: &Path) -> Result<Child, String> {
         let before = std::fs::metadata(self.data_dir.join("log")).map_or(0, |it| it.len());
         let mut appending = std::fs::OpenOptions::new();
@@ -256,9 +253,9 @@ impl Member {
         Err(String::from_utf8_lossy(&log[before as usize..]).into_owned())
     }
 
-    /// Carries out what must succeed. A restarted node may use a nonce that a transaction from
-    /// before still waits with elsewhere: whichever comes later has failed for good, and is tried
-    /// again.
+    /// Executes an operation that must succeed. A restarted node may reuse the nonce of a
+    /// transaction that is still pending elsewhere. If the operation fails for that reason, it is
+    /// retried.
     pub(crate) async fn execute(&self, operation: OperationRequest) -> TransactionView {
         let last_words = Mutex::new(String::new());
         let say = |words: String| *last_words.lock().unwrap() = words;
@@ -277,7 +274,7 @@ impl Member {
         done.unwrap_or_else(|_| panic!("{}: {operation:?}: {last_words:?}", self.name))
     }
 
-    /// Opens a table at which the dice wait for nobody.
+    /// Opens a table at which a roll does not wait for other players.
     pub(crate) async fn open_table(&self, bank: u64) -> u32 {
         self.open_table_with(Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() }, bank)
             .await
@@ -308,7 +305,7 @@ impl Member {
     }
 }
 
-/// What nodes have said: one block and one state at each height.
+/// The block and state that nodes have reported for each height, which must be unique.
 #[derive(Clone, Default)]
 pub(crate) struct Agreement(Arc<Mutex<Said>>);
 
@@ -360,7 +357,7 @@ impl Agreement {
     }
 }
 
-/// Waits until `condition` gives something.
+/// Polls `condition` until it returns a value.
 pub(crate) async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
     let end = Instant::now() + TIMEOUT;
     loop {
@@ -384,8 +381,8 @@ pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T
     }
 }
 
-/// A free port below those that the system gives to connections: nobody takes it while the node
-/// that listens there is dead.
+/// Returns a free port below the ephemeral range, so that no outgoing connection takes it while its
+/// node is down.
 pub(crate) fn free_place() -> String {
     static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {

@@ -1,4 +1,4 @@
-//! What happens to real nodes when the disk is full or rots, and when the identity is sealed.
+//! Real nodes with a full or corrupted disk, and with a sealed identity.
 
 use std::io::Write as _;
 use std::path::Path;

@@ -14,17 +14,17 @@ use crate::cluster::{block_until, free_place};
 use crate::process::Process;
 use crate::support::{dealt_validator, wait_for_startup};
 
-/// A way to break the set-up of a validator, and what the doctor says about it.
+/// A way to break a validator's setup, and the expected diagnosis.
 struct Case {
     name: &'static str,
-    /// Breaks the data directory, and says which variables to set.
+    /// Breaks the data directory, and returns the environment variables to set.
     breaks: fn(&Path, &mut Broken) -> Vec<(&'static str, String)>,
     /// The check that must fail, and what it must name.
     check: &'static str,
     cause: &'static str,
 }
 
-/// What must last as long as the set-up is broken.
+/// Resources that must stay alive while the setup is broken.
 #[derive(Default)]
 struct Broken {
     listener: Option<TcpListener>,

@@ -16,7 +16,7 @@ use crate::kill::seeded;
 /// Names a program of the first release, 0.1.0.
 pub(crate) const RELEASED: &str = "BITCRAPS_RELEASED";
 
-/// Somebody who plays on whatever happens to the validators.
+/// A player that keeps playing through validator changes.
 struct Bot {
     rolls: Arc<AtomicU64>,
     goes_on: Arc<AtomicBool>,
@@ -255,7 +255,7 @@ async fn nodes_of_the_first_release_are_exchanged_one_by_one_and_one_is_left_beh
     .await;
     left_behind.kill().await.unwrap();
     cluster.comes_to(1).await;
-    // The new program goes on from its journal.
+    // The new program resumes from the same journal.
     cluster.members[3].program.clone_from(&new);
     cluster.restart(3).await;
     cluster.comes_to(1).await;

@@ -1,5 +1,5 @@
-//! The stream of events of a node that plays: whoever loses the connection goes on after the last event
-//! it has seen, as if nothing had happened.
+//! A node's event stream during play. A client that reconnects resumes after its last event,
+//! without gaps or duplicates.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::api::Node;
 use crate::cluster::{Cluster, LOOK, TIMEOUT, until};
 
-/// How often a stream is cut.
+/// The number of times that a stream is disconnected.
 const CUTS: usize = 100;
 
 /// Reads until nothing has come for a while after `is_last`, or until the time for this connection is
@@ -54,7 +54,7 @@ async fn try_roll(client: &Client, table: u32) -> Result<u64, ClientError> {
     Ok(round)
 }
 
-/// Does so even if somebody else was stopped in the middle of it.
+/// Completes a roll, even if an earlier attempt was interrupted.
 async fn roll(client: &Client, table: u32) -> u64 {
     let end = Instant::now() + TIMEOUT;
     loop {
@@ -200,7 +200,7 @@ async fn a_stream_begins_with_a_snapshot_and_browsers_read_it() {
     let id = snapshot["event_id"].as_str().unwrap();
     assert!(answer.contains(&format!("id: {id}\n")), "{answer}");
 
-    // What the snapshot has is not told again, and nothing after it is missing.
+    // The stream repeats nothing in the snapshot, and omits nothing after it.
     let height = snapshot["status"]["height"].as_u64().unwrap();
     node.execute(OperationRequest::Sit { table }).await;
     let seen = format!("Accept: text/event-stream\r\nLast-Event-ID: {id}\r\n");

@@ -17,7 +17,7 @@ use crate::cluster::{CHIPS, Cluster, Member, until};
 const BANK: u64 = 3000;
 const ROLLS: u64 = 14;
 
-/// What `bitcraps` prints, given this input.
+/// Runs `bitcraps` with this input, and returns its output.
 async fn bitcraps(data_dir: &Path, arguments: &[&str], input: &str) -> String {
     let mut command = command(data_dir, arguments);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -133,7 +133,7 @@ async fn an_exported_hand_is_settled_as_it_was_on_the_chain() {
     assert_eq!(exported, bitcraps(&bert.data_dir, &["hand", "export", &argument], "").await);
     let answers = bitcraps(&bert.data_dir, &["hand", "play", "-"], &exported).await;
 
-    // What every player has won over all hands: each begins with a fresh bankroll.
+    // Sum each player's winnings over all hands, because each hand starts with a new bankroll.
     let (mut won, mut purses) = (BTreeMap::<String, i128>::new(), BTreeMap::new());
     let mut count = |purses: &mut BTreeMap<String, i128>| {
         for (player, purse) in std::mem::take(purses) {

@@ -1,4 +1,4 @@
-//! The first minute of somebody who has just installed the program.
+//! A new user's first minute after installing the program.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Output, Stdio};

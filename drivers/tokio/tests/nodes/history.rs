@@ -1,4 +1,4 @@
-//! What `history` and `receipt` say of yesterday's play, as people and programs ask for it.
+//! The text and JSON output of `history` and `receipt` for past play.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use crate::cluster::until;
 
 const ROLLS: u64 = 12;
 
-/// What a command prints on standard output, or else on standard error, and its exit code.
+/// Returns a command's standard output, or else its standard error, and its exit code.
 fn ask(data_dir: &Path, arguments: &[&str]) -> (String, i32) {
     let output = command(data_dir, arguments).env("TZ", "UTC").output().unwrap();
     let said = if output.stdout.is_empty() { output.stderr } else { output.stdout };

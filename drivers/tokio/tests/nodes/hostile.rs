@@ -1,5 +1,5 @@
-//! What strangers and admitted cheats can do to nodes over real sockets: lose their link. The
-//! node lives, its memory stays bounded, and no chip moves.
+//! Attacks on nodes over real sockets, before and after the handshake. The attacker loses its link,
+//! the node survives with bounded memory, and no chips move.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -42,12 +42,12 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use crate::cluster::{Cluster, Member, TIMEOUT, until};
 use crate::support::has_loopback_aliases;
 
-/// Bytes by which a node's resident memory may have grown after everything.
+/// The maximum growth of a node's resident memory during a test, in bytes.
 const GROWTH: u64 = 48 * 1024 * 1024;
 /// The longest frame of a TCP link.
 const FRAME_BYTES: u32 = 65_535;
 const LINK: LinkId = LinkId(1);
-/// The epoch in which a new network plays: it begins by going on to the newest rules.
+/// The epoch in which a new network plays, after its initial upgrade to the newest rules.
 const EPOCH: Epoch = Epoch(1);
 
 /// Connects from 127.0.0.`host`.
@@ -80,7 +80,7 @@ async fn read_frame(stream: &mut TcpStream) -> Vec<u8> {
     frame
 }
 
-/// The next misdeed that a node tells of.
+/// Returns the next fault that a node reports.
 async fn blamed(events: &mut Events) -> String {
     let next = async {
         loop {
@@ -100,7 +100,7 @@ fn resident_bytes(member: &Member) -> u64 {
     crate::support::resident_kilobytes(member.process.as_ref().and_then(Child::id).unwrap()) * 1024
 }
 
-/// What a newcomer says to a network that is not private; it does not matter who that is.
+/// A newcomer's introduction to a public network, for which its identity is irrelevant.
 fn introduction() -> Introduction {
     let keypair = Keypair::from_seed([0; 32]);
     Introduction::new(Hash::default(), None, &keypair, keypair.peer())
@@ -110,7 +110,7 @@ fn genesis_request() -> Bytes {
     introduction().request()
 }
 
-/// Who is in the handshake, in the author's own words.
+/// The handshake's credentials, redefined here so that invalid ones can be built.
 #[derive(Serialize)]
 
 struct Credentials {
@@ -128,8 +128,8 @@ fn address(keypair: &Keypair) -> Address {
     Address { peer, proof: ProofOfWork::mine(peer, ProofOfWork::DEFAULT_BITS) }
 }
 
-/// A handshake by another hand: whatever `credentials` makes of the static key, sealed as it should
-/// be.
+/// Performs a handshake with an independent implementation. It sends whatever `credentials` returns
+/// for the static key, correctly encrypted.
 async fn handshake(member: &Member, credentials: impl FnOnce(&[u8]) -> Vec<u8>) -> TcpStream {
     let mut stream = connect(member).await;
     let prologue = [&b"bitcraps/session/"[..], &VERSION.to_le_bytes()].concat();
@@ -149,7 +149,7 @@ async fn handshake(member: &Member, credentials: impl FnOnce(&[u8]) -> Vec<u8>) 
     stream
 }
 
-/// Snow's own cryptography, whose build leaves it to its user to bring randomness.
+/// Snow's default cryptography, with the source of randomness that its build omits.
 struct Entropy;
 
 impl Random for Entropy {
@@ -181,7 +181,7 @@ fn session_signature(keypair: &Keypair, network: NetworkId, static_key: &[u8]) -
     keypair.sign(Domain::Session, &context, &[static_key, &[0]].concat())
 }
 
-/// What a node says to another, as a cheat would write it down.
+/// A node's packets, redefined here so that invalid ones can be built.
 #[derive(Debug, Serialize)]
 #[expect(clippy::large_enum_variant, reason = "the shape of the original")]
 enum Packet {
@@ -201,12 +201,12 @@ enum Packet {
     Genesis(Bytes),
 }
 
-/// A message of consensus in the form that later epochs than 0 have.
+/// Encodes a consensus message in the format of epoch 1 and later.
 fn in_epoch(message: &Message) -> Bytes {
     Bytes::from(encode(&(22u8, EPOCH, 0u8, message)))
 }
 
-/// Somebody with an honest handshake, who understands what concerns later epochs than 0.
+/// A peer with a valid handshake, which understands the packets of epoch 1 and later.
 struct Guest {
     mesh: Mesh,
     clock: Clock,
@@ -217,7 +217,7 @@ struct Guest {
 }
 
 impl Guest {
-    /// Everybody comes from an address of their own: one with many faults is kept out as a whole.
+    /// Connects from an address that depends on the key, because one with many faults is banned.
     async fn enter(member: &Member, keypair: &Keypair) -> Self {
         let stream = connect_from(10 + keypair.peer().0[0] % 200, member).await;
         let proof = address(keypair).proof;
@@ -237,7 +237,7 @@ impl Guest {
         let (received, delivered) = (BytesMut::new(), Vec::new());
         let mut guest = Self { mesh, clock, stream, received, is_up: false, delivered };
         while !guest.is_up {
-            // Whoever is refused learns of it after its own handshake is through.
+            // A peer learns that it is refused only after its side of the handshake is complete.
             assert!(guest.exchange().await || guest.is_up, "the node does not admit us");
         }
         let greeting = Request::Notarization { at_least: View(u64::MAX - 1) };
@@ -245,7 +245,7 @@ impl Guest {
         guest
     }
 
-    /// Sends what there is to send, then takes what comes; false if the connection has ended.
+    /// Sends the queued frames, then receives. Returns false if the connection has ended.
     async fn exchange(&mut self) -> bool {
         self.flush().await && self.take().await
     }
@@ -286,7 +286,7 @@ impl Guest {
         true
     }
 
-    /// Does for some time what an honest peer does; false if the connection has ended.
+    /// Behaves like an honest peer for `time`. Returns false if the connection has ended.
     async fn live_for(&mut self, time: Duration) -> bool {
         let end = Instant::now() + time;
         while self.flush().await {
@@ -299,7 +299,7 @@ impl Guest {
         false
     }
 
-    /// Says it to everybody; false if the connection has ended.
+    /// Broadcasts a message. Returns false if the connection has ended.
     async fn broadcast(&mut self, message: Bytes, attempt: u8) -> bool {
         let (lane, attempt) = (Lane::Votes, Attempt(attempt));
         let input =
@@ -308,14 +308,14 @@ impl Guest {
         self.flush().await
     }
 
-    /// Says it to the node; false if the connection has ended.
+    /// Sends a message to the node. Returns false if the connection has ended.
     async fn say(&mut self, message: Bytes) -> bool {
         let input = Input::Unicast { link: LINK, lane: Lane::Control, message };
         self.mesh.handle(self.clock.now(), input);
         self.flush().await
     }
 
-    /// Waits until the node has read all that was said: it answers what is asked now.
+    /// Waits until the node has read all earlier messages, by awaiting the response to a request.
     async fn was_heard(&mut self) {
         assert!(self.say(genesis_request()).await);
         while self
@@ -334,13 +334,13 @@ impl Guest {
     }
 }
 
-/// That every chip is where it was; empty blocks may have passed.
+/// Asserts that no chips have moved. Empty blocks may have been finalized.
 async fn nothing_moved(cluster: &Cluster, before: &SupplyView) {
     let after = cluster.level().await;
     assert_eq!(SupplyView { height: before.height, ..after }, *before);
 }
 
-/// That `member` lives, finalizes what is honest, and has not grown.
+/// Asserts that `member` is running, finalizes honest transactions, and has bounded memory.
 async fn is_well(cluster: &Cluster, member: &Member, before: u64) {
     let to = member.address().await;
     member.pay(&to).await;
@@ -363,7 +363,7 @@ async fn malformed_input_closes_the_connection() {
     let before = (cluster.level().await, resident_bytes(member));
     let mut events = member.client.events().await.unwrap();
 
-    // Lengths that no frame has end the connection before anything is read.
+    // An invalid length ends the connection before the frame is read.
     for bad in [0, FRAME_BYTES + 1, u32::MAX, u32::from_be_bytes(*b"GET ")] {
         let mut stream = connect(member).await;
         stream.write_all(&bad.to_be_bytes()).await.unwrap();
@@ -382,7 +382,7 @@ async fn malformed_input_closes_the_connection() {
         assert_eq!(blamed(&mut events).await, fault);
         ended(&mut stream).await;
     }
-    // A truncated frame and a hang-up: nobody's fault.
+    // A truncated frame followed by a disconnect is not a fault.
     let mut stream = connect(member).await;
     stream.write_all(&[0, 0, 1, 0, 1, 2, 3]).await.unwrap();
     drop(stream);
@@ -427,7 +427,7 @@ async fn invalid_handshake_reports_a_specific_fault() {
     let cases: [(MakeCredentials<'_>, &str); 6] = [
         (&|key| credentials(elsewhere, honest, signed_elsewhere(key)), "WrongNetwork"),
         (&|key| credentials(network, unworthy, signed(key)), "TooLittleWork"),
-        // Signed by somebody else, for another key, for another network, for the other role.
+        // Signed by another identity, or for another key, network or role.
         (&|key| credentials(network, honest, signed_by_other(key)), "WrongIdentity"),
         (&|_| credentials(network, honest, signed(&[5; 32])), "WrongIdentity"),
         (&|key| credentials(network, honest, signed_elsewhere(key)), "WrongIdentity"),
@@ -439,7 +439,7 @@ async fn invalid_handshake_reports_a_specific_fault() {
         ended(&mut stream).await;
     }
     nothing_moved(&cluster, &before.0).await;
-    // The same hand, honest for once.
+    // The same implementation is admitted with valid credentials.
     let _admitted = handshake(member, |key| credentials(network, honest, signed(key))).await;
     until("the honest handshake is admitted", async || {
         let peers = member.client.status().await.unwrap().peers;
@@ -509,7 +509,7 @@ async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
         let mut last = connect_from(8, member).await;
         let _ = last.write_all(&[0; 4]).await;
         ended(&mut last).await;
-        // Somebody is always let in, and nobody more than there are seats.
+        // At least one connection is admitted, and no more than the limit.
         let mut open = 0;
         for stream in &mut streams {
             let read = timeout(Duration::from_millis(1), stream.read(&mut [0; 16])).await;
@@ -536,7 +536,7 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
     let cheat = keypair(1);
     let network = network(member).await;
     let before = (cluster.level().await, resident_bytes(member));
-    // What is said of a view that is over is not looked at, and blocks may still follow.
+    // Messages for a past view are ignored, and further blocks may still follow.
     let view = View(member.client.status().await.unwrap().view + 3);
     let mut events = member.client.events().await.unwrap();
 
@@ -569,7 +569,7 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
         (vote(1, Statement::Nullify { view, highest: View(0) }), "BadSignature"),
         (vote(2, Statement::Finalize { view, block }), "BadSignature"),
         (vote(9, Statement::Finalize { view, block }), "NotAValidator"),
-        // Whoever needs one asks a neighbour.
+        // Certificates are not gossiped: a node requests them from a neighbour.
         (certificate(Certificate::Notarization(notarization.clone())), "Unsolicited"),
         (other(Packet::Share { view, key, index: ValidatorIndex(0), share }), "BadShare"),
         (other(Packet::Share { view, key, index: ValidatorIndex(9), share }), "NotAValidator"),
@@ -577,7 +577,7 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
         (other(Packet::Transaction(no_transaction)), "Malformed"),
         (other(Packet::AskGenesis), "Unsolicited"),
     ];
-    // A new face each time: the same one would be kept out after the second.
+    // Use a new identity each time, because one is banned after its second fault.
     let mut faces = (100..).map(keypair);
     let mut face = || faces.next().unwrap();
     for (message, fault) in cases {
@@ -650,11 +650,11 @@ async fn denied_and_banned_peers_are_refused_and_listed() {
     assert!((1..=60).contains(&status.bans[0].seconds));
     assert_eq!(status.deny, ["address:127.0.0.6".to_owned(), denied]);
     assert_eq!(status.allow, ["address:127.0.0.1"]);
-    // Others are let in as ever.
+    // Other peers are still admitted.
     Guest::enter(member, &keypair(2)).await.was_heard().await;
 }
 
-/// The value whose encoding is that of `parts`: how a cheat makes what only honest code can make.
+/// Decodes a value from the encoding of `parts`, which bypasses its private constructor.
 fn same_bytes<T: Serialize + for<'a> Deserialize<'a>>(parts: &impl Serialize) -> T {
     decode(&encode(parts), 1 << 16).unwrap()
 }
@@ -669,7 +669,7 @@ async fn node_stays_healthy_under_a_message_flood() {
     let before = (cluster.level().await, resident_bytes(member));
     let status = Status { view: View(0), finalized: Height(0) };
     let status = Bytes::from(encode(&Packet::Consensus(Message::Status(status))));
-    // What takes the node the most work for the least of ours.
+    // The requests that cost the node the most work per byte.
     for message in [status, genesis_request()] {
         let mut guest = Guest::enter(member, &keypair(1)).await;
         let flood = async {
@@ -679,13 +679,13 @@ async fn node_stays_healthy_under_a_message_flood() {
                 }
             }
         };
-        // If the node takes no more while its answers are not read, that is as good.
+        // The node may also stop reading while its responses are unread.
         let _ = timeout(Duration::from_secs(5), flood).await;
         is_well(&cluster, member, before.1).await;
     }
 }
 
-/// How many payments become final one after the other in some time.
+/// Counts the consecutive payments that become final within `time`.
 async fn payments(member: &Member, to: &str, time: Duration) -> u32 {
     let end = Instant::now() + time;
     let mut count = 0;
@@ -722,8 +722,8 @@ async fn flood(
     }
 }
 
-/// The least share of payments that become final in the time, with three floods at once. Most of
-/// what is lost is lost to those who flood: they compute on the same machine.
+/// The minimum throughput of payments during three simultaneous floods, relative to none. Most of
+/// the loss is CPU time that the flooders use on the same machine.
 const HONEST_SHARE_PERCENT: u32 = 10;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -740,7 +740,7 @@ async fn honest_traffic_keeps_its_share_through_floods() {
     let status = Bytes::from(encode(&Packet::Consensus(Message::Status(status))));
     let context = Context { network: network(member).await, epoch: EPOCH };
     let junk = keypair(1).sign(Domain::Vote, &context, b"junk");
-    // Of a view long past, so that it is decoded and judged each time, and nobody is to blame.
+    // For a view long past, so that it is decoded and checked each time without causing a fault.
     let vote = |number: u32| {
         let statement = Statement::Finalize { view: View(1), block: Hash::of("junk", &number) };
         let vote = Vote { voter: ValidatorIndex(0), statement, signature: junk };
@@ -800,8 +800,8 @@ async fn a_replayed_transaction_moves_its_chips_once() {
     assert!(guest.broadcast(once.clone(), 0).await);
     until("the payment is final", async || (balance().await == 90).then_some(())).await;
     let before = cluster.level().await;
-    // Again at once, on another link, at another node, and for another network; more than there
-    // is; with the same nonce; with one that is far ahead; too late.
+    // Replays: at once, on another link, at another node, and for another network. Then an
+    // overdraft, a reused nonce, a nonce far ahead, and an expired transaction.
     for attempt in 1..=20 {
         assert!(guest.broadcast(once.clone(), attempt).await);
     }
@@ -824,8 +824,8 @@ async fn a_replayed_transaction_moves_its_chips_once() {
     guest.was_heard().await;
     nothing_moved(&cluster, &before).await;
     assert_eq!(balance().await, 90);
-    // The others with this nonce give way at every node that it reaches; until it has reached the
-    // leader, it is told again.
+    // It replaces the others with this nonce at every node that it reaches. It is sent again until
+    // it has reached the leader.
     let (rest, mut attempt) = (sealed(pay(2, 90)), 0);
     until("all the rest is paid", async || {
         assert!(guest.broadcast(rest.clone(), attempt).await);

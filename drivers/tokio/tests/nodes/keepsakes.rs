@@ -1,5 +1,5 @@
-//! What people keep serves for years: a ticket, a receipt and a backup of a network's first epoch in
-//! epoch 5. That is epoch 0 where a program of the first release is at hand, and epoch 1 elsewhere.
+//! A ticket, a receipt and a backup from a network's first epoch still work in epoch 5. The first
+//! epoch is 0 if a program of the first release is available, and otherwise 1.
 
 use std::path::{Path, PathBuf};
 
@@ -51,7 +51,7 @@ impl Cluster {
     }
 }
 
-/// Joins with a ticket; what it says until it is ready.
+/// Joins with a ticket, and collects the node's output until it is ready.
 async fn join(home: &Path, ticket: &str, flags: &[&str]) -> (Child, Vec<String>) {
     let arguments = [&["join", ticket, "--listen", "127.0.0.1:0"], flags].concat();
     spawn_ready(command(home, &arguments)).await
@@ -71,7 +71,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
     let table = cluster.members[3].open_table(100_000).await;
     cluster.members[3].execute(OperationRequest::Sit { table }).await;
 
-    // What the first epoch leaves: two tickets, a receipt, and a backup of a validator that stays.
+    // From the first epoch: two tickets, a receipt, and a backup of a validator that stays.
     let round = cluster.rolls(3, table).await;
     let receipt = cluster.receipt(3, round, "old.receipt").await;
     let old = cluster.says(3, &["invite", "--chips", "100"]).await;
@@ -118,7 +118,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
         until("the newcomer is in epoch 5", is_there).await;
         node.kill().await.unwrap();
     }
-    // One that is made now says how epoch 5 began.
+    // A new ticket names the beginning of epoch 5.
     let new = cluster.says(3, &["invite", "--chips", "30"]).await;
     assert!(new.starts_with("ticket2"), "{new}");
     let erin = cluster.home("erin");

@@ -12,13 +12,13 @@ use tokio::time::sleep;
 
 use crate::cluster::{Cluster, until};
 
-/// How often the table is looked at by a player.
+/// The interval at which a player polls the table.
 const GLANCE: Duration = Duration::from_millis(10);
-/// How long nothing may become final to count as nothing.
+/// The time without a final block after which the network counts as stalled.
 const STANDSTILL: Duration = Duration::from_secs(1);
 const BANK: u64 = 500_000;
 
-/// A player at one node, who goes on as soon as the node is back.
+/// A player at one node, which resumes as soon as the node has restarted.
 struct Player {
     client: Client,
     table: u32,
@@ -31,7 +31,7 @@ impl Player {
             match self.turn().await {
                 Ok(()) => sleep(GLANCE).await,
                 Err(error) if is_gone(&error) => sleep(GLANCE).await,
-                // What is refused is part of the game.
+                // Refusals are expected during play.
                 Err(ClientError::Refused(_)) => sleep(GLANCE).await,
                 Err(error) => panic!("{error}"),
             }
@@ -99,7 +99,7 @@ impl Game {
         table.map_or(0, |table| table.round)
     }
 
-    /// Goes on until dice were thrown that nobody had thrown before.
+    /// Waits for a new roll.
     async fn rolls(&self, index: usize) {
         let before = self.round(index).await;
         let what = format!("another roll is settled on node-{}", index + 1);
@@ -141,7 +141,7 @@ async fn randomly_killed_validator_recovers_the_same_state() {
         println!("kill {time}: node-{} at height {height}", victim + 1);
         game.cluster.kill(victim).await;
         let (one, other) = ((victim + 1) % 4, (victim + 2) % 4);
-        // Whoever is shooter now: the house throws if the shooter is dead.
+        // The shooter does not matter: if its node is down, the house rolls.
         game.cluster.members[one].pay(&game.addresses[other]).await;
         game.rolls(other).await;
         game.random_moment(Duration::from_millis(100)).await;

@@ -8,7 +8,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::lan::look_around;
 use bitcraps_tokio::runtime::Running;
 
-/// Whether this machine has an interface over which it hears its own multicast.
+/// Whether this machine has an interface on which it receives its own multicast.
 fn multicast_works() -> bool {
     const GROUP: Ipv4Addr = Ipv4Addr::new(239, 255, 77, 11);
     let heard = || {

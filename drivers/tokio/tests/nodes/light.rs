@@ -11,7 +11,7 @@ use bitcraps_tokio::client::Client;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-/// A light node that is ready, and what it said last.
+/// Starts a light node and waits until it is ready. Also returns its last output.
 async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {
     let mut command = command(data_dir, &["node", "--light", "--log", "warn", "--peers", peers]);
     command.arg("--genesis").arg(genesis);
@@ -25,8 +25,8 @@ async fn terminate(mut process: Child) {
     timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
 }
 
-/// Somebody redeems a ticket with a light node of this program, which `join` has prepared, plays,
-/// is paid, and starts again in between.
+/// Redeems a ticket with a light node of this program, which `join` has prepared. The node plays
+/// and is paid, with a restart in between.
 pub(crate) async fn plays(program: &Path) {
     let cluster = Cluster::start(4).await;
     let first = &cluster.members[0];
@@ -146,7 +146,7 @@ async fn light_node_serves_only_verified_data() {
     };
     assert!(after.state_root != before.state_root);
 
-    // Balances: of a validator, of somebody who exists since just now, and of nobody.
+    // The balances of a validator, of a new account, and of an unknown address.
     let to = answer(&data_dir, &["--json", "status"]).await;
     let own: StatusView = serde_json::from_str(&to).unwrap();
     assert_eq!(answer(&data_dir, &["balance"]).await.split(',').next(), Some("0 chips"));

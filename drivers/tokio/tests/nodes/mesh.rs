@@ -1,4 +1,4 @@
-//! Networks of real processes over loopback TCP in which not everybody is linked with everybody.
+//! Networks of real processes over loopback TCP that are not a full mesh.
 
 use crate::cluster::{self, Cluster, until};
 use bitcraps_host::api::Path;
@@ -15,7 +15,7 @@ async fn links(cluster: &Cluster) -> Vec<(String, Vec<String>)> {
     links
 }
 
-/// How many members the first one reaches over links between members.
+/// Counts the members that are reachable from the first over links between members.
 fn reached(links: &[(String, Vec<String>)]) -> usize {
     let mut near = vec![links[0].0.clone()];
     let mut next = 0;
@@ -55,7 +55,8 @@ async fn line_of_five_plays_without_peer_exchange() {
     assert_eq!(most_links(&cluster).await, 2);
 }
 
-/// How many frames a node has relayed, and in how many microseconds 95 % of them.
+/// Returns the number of frames that a node has relayed, and the 95th percentile of the time per
+/// frame in microseconds.
 async fn relayed(member: &cluster::Member) -> (u64, f64) {
     let mut lines = member.client.metrics().await.unwrap();
     let mut buckets = Vec::new();

@@ -1,4 +1,4 @@
-//! What people are told while others are missing, and what a restart remembers.
+//! The messages that users get while validators are missing, and the state that survives a restart.
 
 use std::process::Stdio;
 
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use crate::cli::{BITCRAPS, answer, command};
 use crate::cluster::{Cluster, TIMEOUT, free_place, until};
 
-/// Whoever stops waiting learns that the payment may still count, and can take it back.
+/// A user who stops waiting learns that the payment may still execute, and can cancel it.
 #[tokio::test]
 async fn pending_payment_names_missing_validator_and_can_be_cancelled() {
     let mut cluster = Cluster::start(2).await;

@@ -1,5 +1,5 @@
-//! What operators rely on: a node says what it does, stops in time, keeps to its limits, and founds a
-//! network with others by itself.
+//! Operations: a node reports its activity, stops in time, respects its limits, and founds a
+//! network with others unattended.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
@@ -17,7 +17,7 @@ use crate::http::blocking_get;
 use crate::process::Process;
 use crate::support::{dealt_validator, wait_for_startup};
 
-/// How long supervisors wait before they kill.
+/// The time after which supervisors kill a process.
 const DRAIN: Duration = Duration::from_secs(8);
 
 /// Sends SIGTERM, and checks that the node exits cleanly within [`DRAIN`].

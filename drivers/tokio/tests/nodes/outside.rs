@@ -1,4 +1,4 @@
-//! What the machine around a node does to it: logs that nobody reads, long paths, odd permissions.
+//! A node in an awkward environment: unread logs, long paths and unusual permissions.
 
 use std::net::TcpStream;
 use std::process::Stdio;

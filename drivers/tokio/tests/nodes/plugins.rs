@@ -198,7 +198,7 @@ async fn plugin_is_limited_by_its_rights_and_budget() {
     }
     println!("{refused} bets refused");
 
-    // Who is started again has not got a new budget.
+    // A restart does not renew the budget.
     let left = plugin(&node, "player").await.left.unwrap();
     let node = with_plugins(&mut cluster, 0, plugins).await;
     let seat = player.seat(table, None).await.unwrap();
@@ -235,7 +235,7 @@ async fn ledger_plugin_is_complete_and_escapes_formulas() {
         is_whole(&node).await.filter(|rows| rows.iter().any(|row| row[4] == "'=1+1"))
     })
     .await;
-    // What happened while it was away is there, and nothing twice.
+    // It receives the events that it missed, and none twice.
     let node = with_plugins(&mut cluster, 0, "").await;
     cluster.members[0].execute(OperationRequest::Fund { table: 1, amount: 7 }).await;
     drop(node);

@@ -13,7 +13,7 @@ use bitcraps_tokio::client::Client;
 use bitcraps_tokio::ticket::Ticket;
 use tokio::process::Child;
 
-/// Starts a process of the real program, and waits until it says that it is ready.
+/// Starts a process of the real program, and waits until it reports that it is ready.
 async fn start(data_dir: &Path, arguments: &[&str]) -> Child {
     spawn_ready(command(data_dir, arguments)).await.0
 }
@@ -40,7 +40,7 @@ async fn members_play_through_a_relay_and_change_the_key() {
     let programs = vec![PathBuf::from(BITCRAPS); 4];
     let middle = free_place();
     let flags = ["--exchange", "off", "--peers", &middle];
-    // Nobody of one half is told of the other half.
+    // Neither half knows the addresses of the other.
     let cluster = Cluster::begun(&programs, |_| vec![], &flags, &["--private"]).await;
     let (first, last) = (&cluster.members[0], &cluster.members[3]);
     let ticket = answer(&first.data_dir, &["invite", "--relay"]).await;
@@ -60,7 +60,7 @@ async fn members_play_through_a_relay_and_change_the_key() {
         assert_eq!(status.private.unwrap().strangers, 1, "the relay");
     }
 
-    // Whoever has no key, or is not let in as a member, gets nothing.
+    // A node without the key, or that is not admitted as a member, receives nothing.
     let ticket = answer(&first.data_dir, &["invite"]).await;
     let player = cluster.home("player");
     let player_flags = ["join", &ticket, "--exchange", "off", "--listen", "127.0.0.1:0"];

@@ -1,8 +1,8 @@
 //! Receipts of a network of four processes, checked offline: by this program, by its library, and
-//! by the verifier in Python that lies beside the library.
+//! by the Python verifier beside the library.
 //!
-//! The Python that has `blake3` and `pynacl` is named by `BITCRAPS_PYTHON`, as CI does; without that
-//! it is `python3`, and where that lacks them its part is left out, loudly.
+//! `BITCRAPS_PYTHON` names a Python with `blake3` and `pynacl`, as in CI. The default is `python3`.
+//! If it lacks these packages, its part is skipped with a notice.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ fn bitcraps(arguments: &[&str]) -> Output {
     Command::new(BITCRAPS).env_clear().args(arguments).output().unwrap()
 }
 
-/// What a command prints, and its exit code.
+/// Returns a command's output and exit code.
 fn stdout_and_code(arguments: &[&str]) -> (String, Option<i32>) {
     let output = bitcraps(arguments);
     (String::from_utf8(output.stdout).unwrap(), output.status.code())
@@ -174,7 +174,7 @@ fn a_restarted_node_still_has_them(home: &Path, genesis: &str, directory: &Path)
     assert_eq!(stdout_and_code(&["verify", out, "--header", header.trim()]).1, Some(0));
     assert_eq!(ask(&["receipt", "1:99"]).1, Some(1));
 
-    // Whoever bet on some roll has a receipt of it, and only they.
+    // Exactly the players who bet on a roll have a receipt for it.
     let status: Value = serde_json::from_str(&ask(&["status", "--json"]).0).unwrap();
     let own = status["peer"].as_str().unwrap();
     let mut mine = 0;

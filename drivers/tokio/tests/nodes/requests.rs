@@ -1,4 +1,4 @@
-//! Requests that make no sense, and what every node says to them.
+//! Invalid requests, and every node's responses to them.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! What a player is told at a table, and that a bet right after a roll is taken.
+//! The messages that a player gets at a table, and bets that directly follow a roll.
 
 use bitcraps_host::api::{OperationRequest, PlayerView};
 use serde_json::{Value, json};

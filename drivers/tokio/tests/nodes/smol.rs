@@ -59,7 +59,7 @@ fn usual() -> PathBuf {
     BITCRAPS.into()
 }
 
-/// Two nodes of each program play; everybody sees the same.
+/// Two nodes of each program play, and all see the same results.
 async fn play(rolls: u64) {
     let programs = [usual(), light().await, usual(), light().await];
     let others = |index| (0..4).filter(|other| *other != index).collect();
@@ -109,7 +109,7 @@ async fn play(rolls: u64) {
     }
 }
 
-/// What the system says of the memory that a node has resident.
+/// Returns a node's resident memory, as the system reports it.
 fn resident(member: &Member) -> String {
     let process = member.process.as_ref().unwrap().id().unwrap();
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
@@ -154,7 +154,7 @@ fn socket(member: &Member) -> PathBuf {
     member.data_dir.join("api.sock")
 }
 
-/// Sends SIGTERM, and tells how the node ended.
+/// Sends SIGTERM, and returns the exit status.
 async fn terminate(cluster: &mut Cluster) -> ExitStatus {
     let process = cluster.members[0].process.as_mut().unwrap();
     let id = process.id().unwrap().to_string();

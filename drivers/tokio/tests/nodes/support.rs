@@ -19,7 +19,7 @@ use crate::cluster::block_until;
 /// Work that identities of tests cost.
 const BITS: u8 = 4;
 
-/// Whether this machine has a program; if not, that is said.
+/// Whether this machine has a program. If not, prints a notice.
 pub(crate) fn has(program: &str, what: &str) -> bool {
     let found = Command::new(program).arg("-V").output().is_ok();
     if !found {

@@ -44,7 +44,7 @@ impl Terminal {
         self.tmux(&[&["send-keys"], keys].concat()).await;
     }
 
-    /// What the terminal shows.
+    /// Returns the contents of the terminal.
     pub(crate) async fn picture(&self) -> String {
         self.tmux(&["capture-pane", "-p"]).await
     }

@@ -103,7 +103,7 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
 
     assert_eq!(dave_node.stop(Signal::INT).code(), Some(0));
     assert_eq!(carol_node.stop(Signal::TERM).code(), Some(0));
-    // Whoever starts with the same ticket every day is told so, also by a node that has no note of it.
+    // Starting with a used ticket gives a notice, even on a node that has no record of it.
     for day in 0..2 {
         let carol_node = start_node(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
         let received = "you have already received this ticket's 500 chips".to_owned();

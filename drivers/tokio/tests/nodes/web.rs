@@ -434,7 +434,7 @@ async fn a_page_behind_the_proxy_of_the_manual_is_linked() {
         }
     };
     let mut socket = timeout(TIMEOUT, linked).await.unwrap();
-    // What is no frame ends the link, so it has come through.
+    // A message that is not a frame ends the link, which shows that it arrived.
     socket.send(Message::text("hello")).await.unwrap();
     let ended = async { while let Some(Ok(_)) = socket.next().await {} };
     timeout(TIMEOUT, ended).await.unwrap();

@@ -16,7 +16,7 @@ use crate::walkthrough::start_node;
 /// The exit code of wrong usage.
 const USAGE: Option<i32> = Some(2);
 
-/// What a command that is typed wrong says.
+/// Returns the error message of a mistyped command.
 fn error(data_dir: &Path, arguments: &[&str]) -> String {
     let output = run(data_dir, arguments);
     let told = text(&output.stderr);

@@ -9,7 +9,7 @@
 import { ROOT, findServer } from '../node/origin.js';
 import { post, retry, sleep } from '../node/server.js';
 import { sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { lasting } from '../ui/stored.js';
 import { arrival, parseLink, tidyAddress } from './address.js';
@@ -21,7 +21,7 @@ import { describe } from './keys.js';
 const POLL_MS = 250;
 const PROBE_RETRIES = 3;
 
-const words = doorText.code;
+const words = joinText.code;
 
 /** Asks a visitor who has neither a link nor an account for the code. */
 export class CodeEntry {
@@ -73,7 +73,7 @@ export class CodeEntry {
     });
     input.value = arrival.code?.toUpperCase() ?? '';
     const button = h('button', { id: 'join-code-go', class: 'primary' }, words.go);
-    screen.describe({ lead: offer?.private ? doorText.join.privateTitle : words.lead, title });
+    screen.describe({ lead: offer?.private ? joinText.join.privateTitle : words.lead, title });
     screen.error(this.#refusal);
     await new Promise((resolve) => {
       const submit = async (/** @type {Event} */ event) => {
@@ -90,13 +90,13 @@ export class CodeEntry {
       };
       const form = h('form', { class: 'stack code-form', novalidate: true, onsubmit: submit },
         h('div', { class: 'field' }, h('label', { for: input.id }, words.label), input), button);
-      const watch = !offer?.private && h('button', { id: 'join-watch', type: 'button', class: 'bare', onclick: resolve }, doorText.join.watch);
+      const watch = !offer?.private && h('button', { id: 'join-watch', type: 'button', class: 'bare', onclick: resolve }, joinText.join.watch);
       screen.show({ others: [form, watch], notes: [h('p', {}, words.where)] });
       input.focus();
     });
     this.isDeclined = !arrival.ticket;
     screen.error('');
-    screen.show({ button: doorText.join.connecting, notes: [] });
+    screen.show({ button: joinText.join.connecting, notes: [] });
   }
 }
 

@@ -13,7 +13,7 @@ import { temporaryStore } from '../node/profile.js';
 import { hasCode, retry, sleep } from '../node/server.js';
 import { findPresent } from '../social/members.js';
 import { chips, say, sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { checkName, execute } from '../ui/forms.js';
 import { later, setReload } from '../ui/later.js';
@@ -43,7 +43,7 @@ const OF_PLAYER = /\.(key|proof|claims)$/;
 /** The user agents of Android's and iOS's web views, and of apps that name themselves. */
 const EMBEDDED = /; wv\)|\bFB(AN|AV|_IAB)|Instagram|MicroMessenger|Snapchat|musical_ly|LinkedInApp|\bLine\/|(iPhone|iPad)(?!.*Safari\/)/;
 
-const words = doorText.join;
+const words = joinText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
 /** Whether a newcomer can type their name while the node loads. */
 const asksNameEarly = !hadKey && !arrival.seed && Boolean(arrival.ticket || arrival.code || arrival.host) && !wantsTv();
@@ -134,7 +134,7 @@ export async function enter(isSpectator) {
     const shown = table ?? (await onlyTable(node));
     // With the table in the address, a spectator's reload asks for no code.
     if (code.isDeclined) tidyAddress(/^code=/i, shown);
-    return { node, lacksSpareKey, table: shown, greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
+    return { node, lacksSpareKey, table: shown, greeting: isStale ? joinText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
   } catch (error) {
     if (node && isGameRestored(node)) screen.close();
     else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
@@ -240,7 +240,7 @@ class Entrance {
     const { node } = this;
     if (arrival.seed !== null) await this.#useReturnLink(arrival.seed);
     undecidedSeed = null;
-    if (!node.invitation) return { table: arrival.table, greeting: node.key.isKept ? '' : doorText.key.notKept };
+    if (!node.invitation) return { table: arrival.table, greeting: node.key.isKept ? '' : joinText.key.notKept };
     for (;;) {
       const entry = await this.#step();
       if (entry) return { ...entry, table: arrival.table ?? entry.table };
@@ -254,8 +254,8 @@ class Entrance {
     if (peer === node.key.peer) return;
     const [{ name, balance }, notice] = await Promise.all([describe(node, peer), switchNotice(node, peer)]);
     screen.describe({ lead: words.welcomeBack, title: node.condition.name });
-    const button = say(doorText.recovery.playAs, { name, n: chips(balance) });
-    const status = `${doorText.recovery.linkWarning} ${notice}`.trim();
+    const button = say(joinText.recovery.playAs, { name, n: chips(balance) });
+    const status = `${joinText.recovery.linkWarning} ${notice}`.trim();
     if ((await this.#ask({ status, button, others: [this.#other('skip', words.notMe)] })) !== 'go') return;
     await switchKey(node, seed);
     this.#isRestored = true;

@@ -17,7 +17,7 @@ import { Refused } from '../node/node.js';
 import { hasCode, post, retry, sleep } from '../node/server.js';
 import { visible } from '../social/names.js';
 import { chips, say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { lasting, ofGame } from '../ui/stored.js';
 import { pageUrl } from './address.js';
 
@@ -46,7 +46,7 @@ const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byt
  * @param {string | null | undefined} host From a ticket or a proof. Without one, the choice stays.
  */
 export function chooseHost(node, host) {
-  if (node.isStandalone && host && host !== session?.host) session = new KeySession(node.condition.network, host, () => node.doorsOf(host));
+  if (node.isStandalone && host && host !== session?.host) session = new KeySession(node.condition.network, host, () => node.endpointsOf(host));
 }
 
 /** @param {object} body */
@@ -122,7 +122,7 @@ export async function setCopy(node, isWanted) {
   setConsent(node, isWanted ? 'wanted' : 'unwanted');
   await retry(async () => {
     // The host may have changed since the last attempt.
-    if (!isKeeper(node)) throw new Refused('failed', doorText.key.otherHost);
+    if (!isKeeper(node)) throw new Refused('failed', joinText.key.otherHost);
     const state = await fetchTerms(node.key.peer);
     if (state.is_stored === isWanted) return;
     const { to, challenge } = state;
@@ -153,7 +153,7 @@ export async function requestKey(node, player, show, isWanted) {
     if (!answer || !isWanted()) continue;
     if (answer.state === 'approved') {
       const seed = node.tool({ tool: 'open', secret, message: answer.message });
-      if (peerOf(node, seed) !== player) throw new Refused('failed', doorText.recovery.wrongKey);
+      if (peerOf(node, seed) !== player) throw new Refused('failed', joinText.recovery.wrongKey);
       return seed;
     }
     ({ since, token } = answer);
@@ -196,14 +196,14 @@ export function otherKeys(node) {
 export async function describe(node, peer) {
   const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
   const name = visible(chosen);
-  return { exists, balance, isNamed: Boolean(name), name: name || say(doorText.recovery.unnamed, { id: peer.slice(0, 6) }) };
+  return { exists, balance, isNamed: Boolean(name), name: name || say(joinText.recovery.unnamed, { id: peer.slice(0, 6) }) };
 }
 
 /** Says what becomes of the current key if it is replaced by that of `peer`; empty if it has no account. @param {PageNode} node @param {string} peer */
 export async function switchNotice(node, peer) {
   const own = await describe(node, node.key.peer);
   if (!own.exists || peer === node.key.peer) return '';
-  return say(doorText.recovery[node.key.isKept ? 'setAside' : 'discarded'], { name: own.name, n: chips(own.balance) });
+  return say(joinText.recovery[node.key.isKept ? 'setAside' : 'discarded'], { name: own.name, n: chips(own.balance) });
 }
 
 /**
@@ -214,11 +214,11 @@ export async function switchNotice(node, peer) {
  * @param {string} seed
  */
 export async function switchKey(node, seed) {
-  if (node.condition.halted) throw new Refused('halted', doorText.recovery.halted);
+  if (node.condition.halted) throw new Refused('halted', joinText.recovery.halted);
   const [current, { words }] = [seedOf(node), node.tool({ tool: 'key', seed })];
   if (seed === current) return;
   const former = [...new Set([...formerKeys(), current, ofGame.get('key') ?? current])];
-  if (!ofGame.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', doorText.recovery.storageFull);
+  if (!ofGame.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', joinText.recovery.storageFull);
   await node.key.restore(words);
   if (node.key.isKept) ofGame.set('former', former.filter((other) => other !== seed).join(' '));
   askToPersist();

@@ -9,7 +9,7 @@
 import { Refused } from '../node/node.js';
 import { hasCode } from '../node/server.js';
 import { chips, say, sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { h, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
@@ -19,7 +19,7 @@ import { describe, findHolders, inheritConsent, peerOf, requestKey, setConsent, 
 /** @typedef {import('./keys.js').Holder} Holder */
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 
-const words = doorText.recovery;
+const words = joinText.recovery;
 
 export class Recovery {
   /** @type {Recovery | undefined} */

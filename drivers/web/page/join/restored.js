@@ -5,7 +5,7 @@
  * @module
  */
 
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { h } from '../ui/dom.js';
 import { later } from '../ui/later.js';
 import { Sheet } from '../ui/sheet.js';
@@ -15,7 +15,7 @@ import { reloadWithKey } from './keys.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 
-const words = doorText.restored;
+const words = joinText.restored;
 
 /** Whether the node has halted because the host no longer has its latest block. @param {PageNode} node */
 export const isGameRestored = (node) => node.condition.restored === true;

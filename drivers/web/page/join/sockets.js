@@ -9,7 +9,7 @@
 import { ROOT, findServer, servedVersion } from '../node/origin.js';
 import { sleep } from '../node/server.js';
 import { text } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { hideBar, showBar } from '../ui/bar.js';
 import { ofGame } from '../ui/stored.js';
 
@@ -39,7 +39,7 @@ export async function watchSockets(node, reload) {
     // A first visit takes one WebSocket for the genesis and one to play. Once that is stored, a reload needs only one.
     // A page that has been online had both, and would only lose its pending bets.
     if (probes === RELOAD_PROBES && !wasOnline && ofGame.get('genesis') !== genesis) return reload();
-    if (probes === ADVICE_PROBES) showBar(node, doorText.join.noSocket, [text.again, reload]);
+    if (probes === ADVICE_PROBES) showBar(node, joinText.join.noSocket, [text.again, reload]);
   }
   hideBar(node);
 }

@@ -6,7 +6,7 @@
  */
 
 import { say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { avatar } from '../ui/avatar.js';
 import { h, put, tell } from '../ui/dom.js';
 import { later } from '../ui/later.js';
@@ -17,7 +17,7 @@ import { pair } from '../ui/pieces.js';
 /** The number of players that fit in a row. */
 const SHOWN_PLAYERS = 6;
 
-const words = doorText.join;
+const words = joinText.join;
 
 export class Welcome {
   #lead = h('p', { class: 'welcome-lead' });
@@ -37,7 +37,7 @@ export class Welcome {
   #hint = h('p', { id: 'join-hint', 'aria-live': 'polite' });
   /** The names of the host and the players. @type {string[]} */
   #names = [];
-  #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, doorText.name.label), this.name, this.#hint);
+  #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, joinText.name.label), this.name, this.#hint);
   #button = h('button', { id: 'join-go', class: 'primary' });
   #form = h('form', { class: 'stack', novalidate: true }, this.#nameField, this.#button);
   #others = h('div', { class: 'welcome-others' });
@@ -70,7 +70,7 @@ export class Welcome {
   }
 
   #checkName() {
-    tell(this.#hint, this.#names.includes(this.name.value.trim().toLowerCase()) ? doorText.name.taken : '');
+    tell(this.#hint, this.#names.includes(this.name.value.trim().toLowerCase()) ? joinText.name.taken : '');
   }
 
   /**

@@ -10,7 +10,7 @@ import { isLoopback, pageUrl } from '../join/address.js';
 import { groupLink } from '../join/group-link.js';
 import { ticketFor } from '../join/keys.js';
 import { post, retry } from '../node/server.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { menuText } from '../text/menu.js';
 import { copyable } from '../ui/device.js';
 import { h, put, s } from '../ui/dom.js';
@@ -37,7 +37,7 @@ export async function joinCode(node) {
 /** Returns a paragraph that shows the group link's short code, once the server has told it. @param {string} link */
 export function shortCode(link) {
   const paragraph = h('p', { class: 'short-code', hidden: true });
-  const [open, type] = doorText.code.spoken;
+  const [open, type] = joinText.code.spoken;
   post('code', { type: 'show', ticket: link }).then(({ address, code }) => {
     put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
     paragraph.hidden = false;

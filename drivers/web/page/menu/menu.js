@@ -8,7 +8,7 @@
 
 import { HostTools } from '../host/host.js';
 import { chips, say } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { menuText } from '../text/menu.js';
 import { byId, h, put, redraw } from '../ui/dom.js';
 import { action, checkName, execute, field, form } from '../ui/forms.js';
@@ -77,15 +77,15 @@ export class Menu {
     const play = [
       ...further('top'),
       host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : menuText.host.title, open: () => host.open() },
-      rebuy.isPossible && (rebuy.isPending ? { label: doorText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: doorText.rebuy.ask, open: () => rebuy.request() }),
-      game.balance === 0 && !rebuy.isPossible && { label: doorText.join.returning, open: () => this.#key.restore() },
+      rebuy.isPossible && (rebuy.isPending ? { label: joinText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: joinText.rebuy.ask, open: () => rebuy.request() }),
+      game.balance === 0 && !rebuy.isPossible && { label: joinText.join.returning, open: () => this.#key.restore() },
       { label: menuText.pay.title, open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members) },
       { label: menuText.invite.entry, open: async () => this.#show(menuText.invite.title, ...(await invitation(game.node, game.id))) },
       ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
     const more = [
-      { label: doorText.name.label, open: () => this.#rename() },
+      { label: joinText.name.label, open: () => this.#rename() },
       { label: menuText.key.title, open: () => this.#key.open() },
       ...further('more'),
       { label: menuText.owned.title, open: () => this.#owned.open() },
@@ -123,7 +123,7 @@ export class Menu {
 
   async #rename() {
     const { node } = this.game;
-    const { name: text } = doorText;
+    const { name: text } = joinText;
     const [current, { exists }] = await Promise.all([node.nameOf(node.key.peer), node.account(node.key.peer)]);
     const send = async (/** @type {Record<string, string>} */ values) => {
       const name = checkName(values['own-name'] ?? '');

@@ -6,13 +6,13 @@
  */
 
 import { sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { execute } from '../ui/forms.js';
 
 /** A player is short of chips with at most this share of a buy-in. */
 const SHORT = 0.1;
 
-const words = doorText.rebuy;
+const words = joinText.rebuy;
 
 export class Rebuy extends EventTarget {
   /** @type {import('../../types.js').Membership | null} */

@@ -2,13 +2,13 @@
 /**
  * Requests about spare keys, to a host's node through a gateway. `drivers/iroh/src/pages/keys.rs` defines the session.
  *
- * The node signs the handshake with the host's key, so it does not matter who named the door, or who runs the gateway.
+ * The node signs the handshake with the host's key, so it does not matter who named the endpoint, or who runs the gateway.
  * Gateways and static hosts use HTTPS, so the browser's cryptography is available.
  *
  * @module
  */
 
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { Refused, encode, unhex } from './core.js';
 
 /** @typedef {import('./relay.js').Connection} Connection */
@@ -19,16 +19,16 @@ const DOMAIN = encode('bitcraps/1/key-requests\0');
 const [PAGE, NODE] = [0, 1];
 /** The timeout for connecting, and for each response. */
 const TIMEOUT_MS = 10_000;
-/** The time after which an unused connection gives up its place at the door. */
+/** The time after which an unused connection gives up its slot at the page endpoint. */
 const IDLE_MS = 5000;
 
-const unsupported = () => new Refused('unsupported', doorText.noKeySession);
-const unreachable = (code = 'unreachable') => new Refused(code, doorText.unreachableRelayed);
+const unsupported = () => new Refused('unsupported', joinText.noKeySession);
+const unreachable = (code = 'unreachable') => new Refused(code, joinText.unreachableRelayed);
 
 /** @param {Uint8Array[]} parts */
 const concat = (...parts) => Uint8Array.from(parts.flatMap((part) => [...part]));
 
-/** One connection to a door, on which each frame gets one frame in response. */
+/** One connection to a page endpoint, on which each frame gets one frame in response. */
 class Channel {
   #connection;
   /** @type {{resolve: (frame: Uint8Array) => void, reject: (why: Refused) => void} | null} */
@@ -91,7 +91,7 @@ function cipherFor(sender, number) {
 
 export class KeySession {
   #network;
-  #doors;
+  #endpoints;
   /** @type {{channel: Channel, key: CryptoKey, requests: number} | null} */
   #open = null;
   /** Settles after the latest request. @type {Promise<unknown>} */
@@ -99,11 +99,11 @@ export class KeySession {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #idle;
 
-  /** @param {string} network @param {string} host The host's key. @param {() => Dial[]} doors Lists the doors where its node may be. */
-  constructor(network, host, doors) {
+  /** @param {string} network @param {string} host The host's key. @param {() => Dial[]} endpoints Lists the endpoints where its node may be. */
+  constructor(network, host, endpoints) {
     this.#network = network;
     this.host = host;
-    this.#doors = doors;
+    this.#endpoints = endpoints;
   }
 
   /**
@@ -138,9 +138,9 @@ export class KeySession {
     }
   }
 
-  /** Tries all doors at once, and keeps the first at which the host proves its key. */
+  /** Tries all endpoints at once, and keeps the first at which the host proves its key. */
   async #connect() {
-    const channels = this.#doors().flatMap((dial) => {
+    const channels = this.#endpoints().flatMap((dial) => {
       try {
         return [new Channel(dial)];
       } catch {

@@ -168,7 +168,7 @@ export class Links {
     const up = links.filter(({ isUp }) => isUp);
     const active = links.filter(({ isUp, since }) => isUp || now < since + HEAD_START_MS);
     const { server } = this.#routes;
-    // The server first gets time to name its own door, which would only duplicate the link.
+    // The server first gets time to name its own page endpoint, which would only duplicate the link.
     const awaitsServer = links.some(({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route));
     const isWanted = (/** @type {Route} */ route) => active.length < (route === server || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
     const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));

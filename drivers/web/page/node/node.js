@@ -7,7 +7,7 @@
  * @module
  */
 
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { Core, Refused, encode, load, random, unhex } from './core.js';
 import { Links } from './links.js';
 import { ROOT, findServer } from './origin.js';
@@ -69,7 +69,7 @@ export class PageNode extends EventTarget {
 
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
 
-  #questions = 0;
+  #requests = 0;
   /** `since` is `Infinity` unless the request submits a transaction. @type {Map<number, {resolve: (answer: any) => void, reject: (why: Refused) => void, since: number}>} */
   #waiting = new Map();
   /** Until something happens again. @type {Condition | null} */ #condition = null;
@@ -124,12 +124,12 @@ export class PageNode extends EventTarget {
     const core = await Core.of(module);
     const named = ticket ? core.tool({ tool: 'routes', text: ticket }) : null;
     const server = served ?? named?.server ?? profile.earlier(network);
-    if (!server) throw new Refused('no_game', doorText.join.noGame);
+    if (!server) throw new Refused('no_game', joinText.join.noGame);
     profile.select(server.network, Boolean(served));
     const routes = new Routes(profile, served ? here : null);
     // The core refuses a ticket for another network than the server's.
     if (named?.server.network === server.network) routes.addTicket(named);
-    if (routes.isEmpty) throw new Refused('no_route', doorText.join.noRoute);
+    if (routes.isEmpty) throw new Refused('no_route', joinText.join.noRoute);
     const known = !served && profile.read('genesis') ? profile.earlier(server.network) : null;
     const node = new PageNode({ profile, routes, module, core, setup: { ticket: ticket || undefined, server: known?.network === server.network ? known : server } });
     node.hasNewKey = profile.read('key') === null;
@@ -183,10 +183,10 @@ export class PageNode extends EventTarget {
     return this.#links.areFull;
   }
 
-  /** Returns a way to connect to each door at which a node may be. @param {string} peer @returns {import('./key-session.js').Dial[]} */
-  doorsOf(peer) {
+  /** Returns a way to connect to each page endpoint at which a node may be. @param {string} peer @returns {import('./key-session.js').Dial[]} */
+  endpointsOf(peer) {
     const prove = (/** @type {string} */ seed, /** @type {string} */ challenge) => this.tool({ tool: 'relay_proof', seed, challenge });
-    return this.#routes.doorsOf(peer).map((route) => (listener) => connectByRelay({ url: route.url, door: route.door ?? '', token: this.#routes.tokenFor(route) }, prove, listener));
+    return this.#routes.endpointsOf(peer).map((route) => (listener) => connectByRelay({ url: route.url, door: route.door ?? '', token: this.#routes.tokenFor(route) }, prove, listener));
   }
 
   /** The page's key. @returns {Key} */
@@ -240,7 +240,7 @@ export class PageNode extends EventTarget {
     return this.#ask({ ask: 'tables' });
   }
 
-  #scenes = new Scenes(this, async (question) => this.#ask(question));
+  #scenes = new Scenes(this, async (request) => this.#ask(request));
 
   /** Everything on the table screen. @param {number} id */
   scene(id) {
@@ -304,7 +304,7 @@ export class PageNode extends EventTarget {
    */
   submit(operation) {
     const outcome = this.#ask({ ask: 'submit', operation });
-    return { id: String(this.#questions), outcome };
+    return { id: String(this.#requests), outcome };
   }
 
   /**
@@ -412,14 +412,14 @@ export class PageNode extends EventTarget {
     this.#halt('the page was closed');
   }
 
-  /** @param {{ask: string} & Record<string, unknown>} question @returns {Promise<any>} */
-  #ask(question) {
+  /** @param {{ask: string} & Record<string, unknown>} request @returns {Promise<any>} */
+  #ask(request) {
     if (this.#halted) throw new Refused('halted', this.#halted);
-    const number = ++this.#questions;
-    const since = SUBMITTING.includes(question.ask) ? performance.now() : Infinity;
+    const number = ++this.#requests;
+    const since = SUBMITTING.includes(request.ask) ? performance.now() : Infinity;
     const asked = new Promise((resolve, reject) => this.#waiting.set(number, { resolve, reject, since }));
     try {
-      const input = encode(JSON.stringify(question));
+      const input = encode(JSON.stringify(request));
       this.#core.call('ask', [performance.now(), number], input);
     } catch (error) {
       this.#waiting.delete(number);

@@ -24,7 +24,7 @@ import { hex, random, unhex } from './core.js';
 const [DIRECT_MTU, RELAYED_MTU] = [65_535, 16_384];
 /** The relay's frame types. */
 const [CHALLENGE, PROOF, ADMITTED, DENIED, SEND, RECEIVED, GONE, PING, PONG] = [0, 1, 2, 3, 4, 6, 8, 9, 10];
-/** The door's datagram type for a frame. The only other one closes the link. */
+/** The page endpoint's datagram type for a frame. The only other one closes the link. */
 const FRAME = 0;
 /** The offset of a datagram in a relay's frame: after the type, a key and the congestion bits. */
 const DATAGRAM_AT = 34;
@@ -70,9 +70,9 @@ function refusalIn(body) {
 export const connectDirectly = (url, listener) => openSocket(`${url}link`, [], listener);
 
 /**
- * Connects to a node's door, with a throwaway key. The gateway tells the node when that key has gone.
+ * Connects to a node's page endpoint, with a throwaway key. The gateway tells the node when that key has gone.
  *
- * @param {{url: string, token: string | null, door: string}} place
+ * @param {{url: string, token: string | null, door: string}} endpoint
  * @param {(seed: string, challenge: string) => string} prove Answers the gateway's challenge.
  * @param {Listener} listener
  * @returns {Connection}

@@ -1,9 +1,9 @@
 // @ts-check
 /**
- * The known ways to the network's nodes: the node that serves the page, doors at gateways, and other nodes on the
- * local network. They come from tickets and from peers, and are stored for the next visit.
+ * The known ways to the network's nodes: the node that serves the page, page endpoints at gateways, and other nodes on
+ * the local network. They come from tickets and from peers, and are stored for the next visit.
  *
- * A peer cannot send the page elsewhere. Its doors count only at gateways that a ticket has named, and its
+ * A peer cannot send the page elsewhere. Its endpoints count only at gateways that a ticket has named, and its
  * addresses only on the local network from which the page itself came.
  *
  * @module
@@ -12,7 +12,7 @@
 /**
  * @typedef {object} Route
  * @property {string} url The base URL of the node or gateway.
- * @property {string} [door] The node's door key at that gateway.
+ * @property {string} [door] The node's page key at that gateway.
  * @property {string} [link] Its key for installed nodes, if a ticket has named it.
  * @property {string} [peer] The node that is said to be there.
  * @property {boolean} [isProved] Whether a handshake has shown `peer` there.
@@ -23,8 +23,8 @@
 /** The limits of a ticket. */
 const [MAX_GATEWAYS, TICKET_NODES] = [4, 3];
 const MAX_ROUTES = 48;
-/** The number of doors at which one node is looked for. */
-const MAX_DOORS = 6;
+/** The number of page endpoints at which one node is looked for. */
+const MAX_ENDPOINTS = 6;
 /** The number of routes that are safe from eviction by hearsay, of each kind: proved ones, and those of tickets. */
 const PROTECTED_ROUTES = 16;
 
@@ -37,7 +37,7 @@ function scopeOf({ hostname }) {
   return isPrivate.test(hostname) || /^[^.[]+$|\.(local|home\.arpa|internal|lan)$/.test(hostname) ? LOCAL : PUBLIC;
 }
 
-/** Whether two routes are known to lead to one node. A node has one door key, whatever a peer says. @param {Route} one @param {Route} other */
+/** Whether two routes are known to lead to one node. A node has one page key, whatever a peer says. @param {Route} one @param {Route} other */
 export function isSameNode(one, other) {
   return one.door && other.door ? one.door === other.door : one === other || (Boolean(one.peer) && one.peer === other.peer);
 }
@@ -113,20 +113,20 @@ export class Routes {
     this.#save();
   }
 
-  /** The doors at which a node may be, most likely first. Hearsay cannot displace those of a ticket. @param {string} peer */
-  doorsOf(peer) {
+  /** The page endpoints at which a node may be, most likely first. Hearsay cannot displace those of a ticket. @param {string} peer */
+  endpointsOf(peer) {
     const known = (/** @type {Route} */ { door }) => this.#others.find((route) => route.door === door && route.isProved)?.peer;
-    const doors = this.#others.filter((route) => route.door && (known(route) ?? peer) === peer);
-    const ranked = [...doors.filter(known), ...doors.filter(({ link }) => link), ...doors.filter((route) => route.peer === peer)];
-    return [...new Set(ranked)].slice(0, MAX_DOORS);
+    const endpoints = this.#others.filter((route) => route.door && (known(route) ?? peer) === peer);
+    const ranked = [...endpoints.filter(known), ...endpoints.filter(({ link }) => link), ...endpoints.filter((route) => route.peer === peer)];
+    return [...new Set(ranked)].slice(0, MAX_ENDPOINTS);
   }
 
   /** The arguments of the core's `ticket` tool. */
   forTicket() {
-    const doors = this.#others.filter(({ door }) => door);
-    // A ticket's nodes may have gone since. A peer does not name link keys, so the door key stands in; only pages can use it.
-    const ranked = [...doors.filter(({ link }) => link).slice(0, 1), ...doors.filter(({ isProved }) => isProved), ...doors.filter(({ link }) => link)];
-    const nodes = new Map(ranked.map(({ door }) => [door, doors.find((other) => other.door === door && other.link)?.link ?? door]));
+    const endpoints = this.#others.filter(({ door }) => door);
+    // A ticket's nodes may have gone since. A peer does not name link keys, so the page key stands in; only pages can use it.
+    const ranked = [...endpoints.filter(({ link }) => link).slice(0, 1), ...endpoints.filter(({ isProved }) => isProved), ...endpoints.filter(({ link }) => link)];
+    const nodes = new Map(ranked.map(({ door }) => [door, endpoints.find((other) => other.door === door && other.link)?.link ?? door]));
     const gateways = new Set([...this.#gateways.filter(({ isProved }) => isProved), ...this.#gateways]);
     return {
       gateways: [...gateways].slice(0, MAX_GATEWAYS).map(({ url, token }) => (token ? `${url}?token=${token}` : url)),

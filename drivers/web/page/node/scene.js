@@ -43,7 +43,7 @@ export class Scenes {
   /** The final standings, while the closing screen is shown. @type {import('../../types.js').GameView | null} */
   ended = null;
 
-  /** @param {import('./node.js').PageNode} node @param {(question: {ask: string} & Record<string, unknown>) => Promise<any>} ask */
+  /** @param {import('./node.js').PageNode} node @param {(request: {ask: string} & Record<string, unknown>) => Promise<any>} ask */
   constructor(node, ask) {
     this.#node = node;
     this.#ask = ask;

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { Refused } from './node.js';
 import { ROOT, findServer } from './origin.js';
 
@@ -33,8 +33,8 @@ export const causeOf = (error) => (error instanceof Refused ? error.cause : null
  */
 export async function post(path, body, secret) {
   // A gateway or a static host must not be sent a host link's secret.
-  const server = await findServer(ROOT).catch(() => Promise.reject(new Refused('unreachable', doorText.unreachable)));
-  if (!server) throw new Refused('unsupported', doorText.standalone);
+  const server = await findServer(ROOT).catch(() => Promise.reject(new Refused('unreachable', joinText.unreachable)));
+  if (!server) throw new Refused('unsupported', joinText.standalone);
   const headers = { 'content-type': 'application/json', ...(secret && { authorization: `Bearer ${secret}` }) };
   // Under the page's own referrer policy, browsers may send `Origin: null`, which the server refuses.
   const request = fetch(new URL(path, ROOT), {
@@ -42,10 +42,10 @@ export async function post(path, body, secret) {
   });
   const response = await request.catch(() => null);
   if (response && [404, 405].includes(response.status) && response.headers.get('content-type') !== 'application/json') {
-    throw new Refused('unsupported', doorText.unsupported);
+    throw new Refused('unsupported', joinText.unsupported);
   }
   const answer = await response?.json().catch(() => undefined);
-  if (!response || answer === undefined) throw new Refused('unreachable', doorText.unreachable);
+  if (!response || answer === undefined) throw new Refused('unreachable', joinText.unreachable);
   if (!response.ok) throw new Refused(answer.error?.code, answer.error?.message);
   return answer;
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-export const doorText = {
+export const joinText = {
   copy: 'Copy',
   copied: 'Copied',
   copyByHand: 'Selected: copy it now',

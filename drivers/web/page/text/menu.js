@@ -5,11 +5,11 @@
  * @module
  */
 
-import { doorText } from './join.js';
+import { joinText } from './join.js';
 
 export const menuText = {
   key: {
-    ...doorText.key,
+    ...joinText.key,
     title: 'Key and recovery',
     what: 'Your chips belong to a key in this browser, which may forget it when a private window closes, or after a week away. Use it in one place at a time.',
     advice: 'Your chips exist only in this browser. Protect them in the menu, under More › Key and recovery.',
@@ -61,7 +61,7 @@ export const menuText = {
   },
 
   host: {
-    ...doorText.host,
+    ...joinText.host,
     title: 'Host tools',
     requests: 'Requests',
     noRequests: 'Nobody is waiting.',

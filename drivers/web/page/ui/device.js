@@ -5,7 +5,7 @@
  * @module
  */
 
-import { doorText as text } from '../text/join.js';
+import { joinText as text } from '../text/join.js';
 import { h, tell } from './dom.js';
 
 /**

@@ -8,7 +8,7 @@
 import { Refused } from '../node/node.js';
 import { visible } from '../social/names.js';
 import { sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { h } from './dom.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -66,8 +66,8 @@ export function form(alerts, label, send, ...fields) {
 /** Returns a name as it will be shown, or throws. @param {string} typed */
 export function checkName(typed) {
   const name = visible(typed);
-  if (!name) throw new Refused('bad_request', doorText.name.missing);
-  if (new TextEncoder().encode(name).length > NAME_BYTES) throw new Refused('bad_request', doorText.name.long);
+  if (!name) throw new Refused('bad_request', joinText.name.missing);
+  if (new TextEncoder().encode(name).length > NAME_BYTES) throw new Refused('bad_request', joinText.name.long);
   return name;
 }
 

@@ -60,7 +60,7 @@ impl PageFixture {
         self.reported.iter().filter(|event| event["type"] == "settled").cloned().collect()
     }
 
-    /// Asks a question that must be answered at once and without traffic.
+    /// Sends a request that must be answered at once and without traffic.
     fn ask_locally(&mut self, request: Value) -> Value {
         self.page.ask(self.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
         let outputs: Vec<_> = std::iter::from_fn(|| self.page.poll()).collect();

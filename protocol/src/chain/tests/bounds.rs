@@ -8,7 +8,8 @@ use crate::craps::Bet;
 use crate::hooks::AccountLimits;
 use crate::wire::limits;
 
-/// A chain with a dealt dice key and a council. Players 0 and 1 are funded, and so is validator 0.
+/// A chain with a dealt dice key and reconfiguration. Players 0 and 1 are funded, and so is
+/// validator 0.
 struct Bounded {
     net: TestChain,
 }

@@ -90,7 +90,7 @@ impl Making {
         CoinProof { view, shares: List::new(shares).unwrap() }
     }
 
-    /// A block of these records alone, as it would be judged.
+    /// A block of these records alone, as it would be validated.
     fn check(&mut self, records: &[&VerifiedRecord]) -> Result<(), BlockError> {
         let records = records.iter().map(|record| record.signed().clone()).collect();
         let body = Body { key_generation: List::new(records).unwrap(), ..empty_body() };

@@ -16,16 +16,16 @@ mod changes;
 mod governance;
 mod tables;
 
-/// Everybody in these worlds: the first four validate in epoch 0.
+/// The number of identities. The first four are the validators of epoch 0.
 const PEOPLE: usize = 7;
 const FOUNDERS: u8 = 4;
 
-/// A chain, and everybody's part in its dice keys.
+/// A chain, with each identity's participation in key generation.
 struct Epochs {
     net: TestChain,
     view: View,
     parts: BTreeMap<(Epoch, usize), Participant>,
-    /// Who has ever broken the rules.
+    /// The identities that have ever broken the rules.
     guilty: BTreeSet<PeerId>,
     /// The members of every run of the key generation.
     runs: BTreeMap<(Epoch, u32), Vec<PeerId>>,
@@ -33,7 +33,7 @@ struct Epochs {
     opened_by: Option<(BlockHash, Decided)>,
 }
 
-/// What somebody does.
+/// An action of one identity.
 #[derive(Clone, Debug)]
 enum Deed {
     /// Proposes that some leave and others join.
@@ -158,7 +158,7 @@ impl Epochs {
         self.check();
     }
 
-    /// What holds after every block.
+    /// Checks the invariants after a block.
     fn check(&mut self) {
         let state = self.net.state();
         assert!(state.conserved());
@@ -190,7 +190,7 @@ impl Epochs {
         }
     }
 
-    /// Everybody who is awake does their part in the dice keys.
+    /// Lets all identities that are online take part in key generation.
     fn work(&mut self, asleep: &[usize], cheats: &[usize]) {
         for who in (0..PEOPLE).filter(|who| !asleep.contains(who)) {
             while let Some(signed) = self.step(who) {
@@ -200,7 +200,7 @@ impl Epochs {
         }
     }
 
-    /// What somebody has to say next about a dice key.
+    /// Returns an identity's next key generation record.
     fn step(&mut self, who: usize) -> Option<SignedRecord> {
         let (state, key) = (self.net.state(), &self.net.players[who]);
         for generation in [state.generation(), state.next_generation()].into_iter().flatten() {
@@ -259,7 +259,7 @@ impl Epochs {
         Accusation::Votes { epoch: context.epoch, votes }
     }
 
-    /// What somebody deals in a run among four.
+    /// Returns an identity's deal for a run with four members.
     fn deal(&self, who: usize, version: u32) -> Record {
         let key = &self.net.players[who];
         let (epoch, author) = (self.epoch(), ValidatorIndex(2));

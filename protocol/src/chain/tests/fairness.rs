@@ -1,4 +1,4 @@
-//! How the mempool and blocks are shared when senders want more than there is.
+//! Fair sharing of the mempool and of blocks under overload.
 
 use alloc::string::ToString;
 

@@ -1,4 +1,4 @@
-//! What a newcomer saves by taking a state instead of executing blocks.
+//! The cost of state sync for a new node, compared with executing all blocks.
 
 use super::*;
 use crate::wire::encode;

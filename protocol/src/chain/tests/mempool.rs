@@ -139,7 +139,7 @@ fn has_content_only_with_executable_transactions() {
     net.chain.submit(net.transfer(1, 1, 0, 1)).unwrap();
     assert!(net.has_content());
     net.advance(1000);
-    // Whose turn came first in that block depends on its parent's hash.
+    // The order of senders in that block depends on its parent's hash.
     let waits = net.chain.mempool_len() == 1;
     assert_eq!(net.has_content(), waits, "now it can be paid");
     net.advance(1000);
@@ -187,7 +187,7 @@ fn outline_is_filled_from_the_mempool() {
     assert_eq!(other.fill(&outline), None);
     other.submit(one.clone()).unwrap();
     assert_eq!(other.fill(&outline), Some(body.clone()));
-    // What is voted for may come again in another block, until it is final.
+    // Until its block is final, a transaction may be included in another one.
     assert_eq!(other.check(&header, &body), Ok(()));
     assert_eq!(other.fill(&outline), Some(body));
     other.finalize(&header.hash());

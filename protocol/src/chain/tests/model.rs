@@ -57,7 +57,7 @@ proptest! {
         }
         model.finalize(0);
 
-        // What one proves, the other believes.
+        // One chain's proofs verify against the other's root.
         let proofs = model.leader.state().accounts().all(|(peer, _)| {
             let key = StateKey::Account(peer);
             let (entry, proof) = model.leader.state().prove(&key).unwrap();

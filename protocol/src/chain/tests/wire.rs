@@ -1,4 +1,4 @@
-//! Golden bytes: whoever changes one of these changes the protocol's version.
+//! Golden encodings. Changing one requires a new protocol version.
 
 use alloc::string::String;
 

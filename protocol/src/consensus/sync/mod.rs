@@ -64,7 +64,7 @@ pub(super) struct Sync {
     last_status: Option<(Status, Time)>,
     /// The earliest time of the next request to all neighbours.
     next_ask: Time,
-    /// The neighbour that was last sent this node's vote holdings.
+    /// The neighbour that was last sent this node's vote summary.
     last_vote_summary: Option<LinkId>,
 }
 
@@ -172,7 +172,7 @@ impl Sync {
         }
     }
 
-    /// The next neighbour, in round-robin order, to be sent this node's vote holdings.
+    /// The next neighbour, in round-robin order, to be sent this node's vote summary.
     pub(super) fn next_to_ask(&mut self) -> Option<LinkId> {
         let after = self.last_vote_summary.map_or(Bound::Unbounded, Bound::Excluded);
         let next = self.links.range((after, Bound::Unbounded)).next();
@@ -400,7 +400,8 @@ impl Consensus {
     }
 
     /// Sends this node's status to its neighbours. Large validator sets are served in rotating
-    /// groups, since all-to-all statuses would outnumber gathered votes. The groups are symmetric.
+    /// groups, since all-to-all statuses would outnumber aggregated votes. The groups are
+    /// symmetric.
     pub(super) fn spread_status(&mut self) {
         self.sync.status_at = self.now + self.config.status_interval;
         self.sync.last_status = Some((self.status(), self.now));

@@ -40,7 +40,7 @@ const fn is_finalize(message: &Message) -> bool {
     matches!(message, Message::Vote(Vote { statement: Statement::Finalize { .. }, .. }))
 }
 
-/// Runs until somebody has this block.
+/// Runs until some node has the block at `height`.
 fn come_to(cluster: &mut ConsensusCluster<'_>, height: u64) {
     while cluster.greatest_height() < height {
         cluster.run(Duration::from_millis(2));
@@ -118,7 +118,7 @@ fn node_offline_for_five_epochs_catches_up() {
 fn lagging_node_accepts_end_with_several_closing_blocks() {
     let mut cluster = cluster(4);
     come_to(&mut cluster, BLOCKS - 2);
-    // Nobody hears a finalize vote for a while, and node 2 hears nothing at all.
+    // For a while, all finalize votes are dropped, and node 2 receives nothing.
     cluster.network = Box::new(move |from, to, message, _| {
         (from != 2 && to != 2 && !is_finalize(message)).then_some(HOP)
     });
@@ -152,8 +152,8 @@ fn journal_loss_during_epoch_change_causes_no_equivocation() {
     }
 }
 
-/// Node 5 alone hears that an epoch is over. It votes in the next one, loses its journal, and finds the
-/// others still in the old epoch, which goes on with closing blocks.
+/// Only node 5 learns that an epoch has ended. It votes in the next one, loses its journal, and
+/// finds the others still in the old epoch, which continues with closing blocks.
 #[cfg(feature = "simulation")]
 fn forget_the_next_epoch(flaws: Flaws) {
     let sets = vec![(0..7).collect()];

@@ -97,7 +97,7 @@ fn barred_validator_recovers_on_notarization_above_the_bar() {
     let third = child(&second, me);
     let view_request = view_request(leader(1));
 
-    // It does not answer the inquiry, and does not relay an immediate repetition.
+    // It does not answer the view request, and does not relay an immediate repetition.
     for (block, relayed) in [(&first, vec![Output::Relay]), (&second, vec![])] {
         assert_eq!(votes(&receive(&mut node, proposed(block))), vec![]);
         assert_eq!(votes(&receive(&mut node, certified(block, me))), vec![]);
@@ -122,7 +122,7 @@ fn barred_validator_recovers_on_notarization_above_the_bar() {
     assert!(vouches(&receive(&mut node, view_request)));
 }
 
-/// The inquiry of a validator that has just lost its journal.
+/// The view request of a validator that has just lost its journal.
 fn view_request(index: usize) -> Message {
     let mut node = machine(4, index, Time::ZERO);
     node.resume(Time::ZERO, 0, JournalState::Lost);
@@ -309,7 +309,7 @@ fn view_response_is_unicast_and_broadcast_only_on_retry() {
     assert!(!vouches(&at(&mut node, 400, &request)), "not each time");
     let again = at(&mut node, 500, &request);
     assert!(told(&again, LINK) == 1 && vouches_aloud(&again));
-    // Another validator that repeats its question waits for the pause of all validators.
+    // Another validator that repeats its request waits for the pause of all validators.
     let other = (0..4).find(|it| ![requester, follower(1)].contains(it)).unwrap();
     let another = view_request(other);
     at(&mut node, 500, &another);
@@ -356,7 +356,7 @@ fn view_response_follows_reverse_path_once_per_request() {
         assert_eq!(receive(&mut node, aloud.clone()), vec![Output::Relay]);
         assert_eq!(receive(&mut node, aloud.clone()), vec![]);
     }
-    // Replayed questions use up the relay limit, but not a validator's own answers.
+    // Replayed requests use up the relay limit, but not a validator's own answers.
     for _ in 0..10 {
         receive(&mut node, request.clone());
         receive(&mut node, answer.clone());

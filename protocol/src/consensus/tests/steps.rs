@@ -328,7 +328,7 @@ fn known_block_with_new_vote_is_verified_before_relay() {
     let again = receive(&mut node, Message::Proposal(first.clone()));
     assert_eq!(again, vec![Output::Relay]);
 
-    // Whoever relayed this would be blamed for it.
+    // A node that relayed this would be blamed for it.
     let signature = Signature([1; 64]);
     let forged = Proposal { vote: Vote { signature, ..first.vote }, ..first.clone() };
     let outputs = receive(&mut node, Message::Proposal(forged));

@@ -13,7 +13,7 @@ use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::{List, decode, encode};
 
-/// The holdings of a neighbour that has these votes of view 1.
+/// The vote summary of a neighbour that has these votes of view 1.
 fn vote_summary(votes: &[Vote]) -> Message {
     let mut node = ready(follower(1));
     votes.iter().for_each(|vote| drop(receive(&mut node, Message::Vote(*vote))));

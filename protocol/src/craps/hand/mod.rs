@@ -165,7 +165,7 @@ pub struct Done {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// It was carried out.
+    /// It was executed.
     Accepted(What),
     /// It was refused and had no effect.
     Refused(RefusalReason),

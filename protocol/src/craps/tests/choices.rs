@@ -1,4 +1,4 @@
-//! What a player is offered is what the table takes.
+//! The table accepts exactly the bets that it offers.
 
 use std::collections::BTreeMap;
 use std::string::{String, ToString};

@@ -93,7 +93,8 @@ impl Game {
         self.table.settle(dice(first, second), at)
     }
 
-    /// What a roll decides, as lines: bet, result, credit, and whether it stays up.
+    /// Returns a line for each bet that a roll decides: bet, result, credit, and whether it stays
+    /// up.
     fn throw(&mut self, first: u8, second: u8) -> Vec<String> {
         self.settle(first, second).resolved.iter().map(line).collect()
     }

@@ -31,7 +31,7 @@ struct Trial {
     rng: Rng,
 }
 
-/// What came of a bet.
+/// The results of a bet.
 struct Played {
     worth: u64,
     won: bool,

@@ -1,4 +1,4 @@
-//! What a roll is called, and who won what.
+//! The call of a roll, and each player's winnings.
 
 use std::format;
 use std::string::{String, ToString};

@@ -1,5 +1,5 @@
-//! A light node, and neighbours that are nothing but a mesh and say what they are told to: what the
-//! tests of light nodes and the fuzz target `light` drive.
+//! A light node with scripted neighbours, each of which is only a mesh. The tests of light nodes
+//! and the fuzz target `light` share it.
 
 #![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
 
@@ -24,12 +24,12 @@ use crate::session::LocalIdentity;
 use crate::testing::WORK_BITS;
 use crate::time::Time;
 
-/// Actions that one event may give rise to.
+/// The maximum number of actions that one event may cause.
 const ACTIONS_PER_EVENT: usize = 1_000;
 const MTU: u32 = 1 << 20;
 
-/// What an honest full node with this state answers about an entry of it, or to who asks for
-/// nothing but headers.
+/// Returns the result that an honest full node with this state gives for a query of an entry or of
+/// headers.
 pub(crate) fn found(state: &State, query: &Query) -> Option<Found> {
     match query {
         Query::Headers => Some(Found::Headers),
@@ -41,7 +41,7 @@ pub(crate) fn found(state: &State, query: &Query) -> Option<Found> {
     }
 }
 
-/// What a full node of this network keeps of its newest blocks.
+/// Returns the recent headers that a full node of this network keeps.
 pub(crate) fn recent(net: &Net) -> Recent {
     let mut recent = Recent::default();
     for (header, finalization) in &net.headers[net.headers.len().saturating_sub(MAX_HEADERS)..] {
@@ -50,7 +50,7 @@ pub(crate) fn recent(net: &Net) -> Recent {
     recent
 }
 
-/// The whole answer, if this is what was found.
+/// Builds the complete response with this result.
 pub(crate) fn answer(recent: &Recent, request: Request, found: Found) -> Response {
     Response { subject: request.subject, trail: recent.above(request.above), found }
 }
@@ -62,13 +62,13 @@ pub(crate) struct LightCluster {
     pub(crate) light: LightNode,
     pub(crate) neighbours: BTreeMap<LinkId, Mesh>,
     links: u64,
-    /// What it has asked, oldest first.
+    /// The requests that it has sent, oldest first.
     pub(crate) asked: VecDeque<(LinkId, Request)>,
     /// The latest subscription at each neighbour, and the number of pushes for it.
     pub(crate) subscriptions: BTreeMap<LinkId, (Subscription, u64)>,
     /// The neighbours from which it has requested the network key.
     pub(crate) key_requests: Vec<LinkId>,
-    /// What it did but to send, since somebody looked.
+    /// Its outputs other than frames, until the caller takes them.
     pub(crate) said: Vec<LightOutput>,
 }
 
@@ -81,7 +81,7 @@ impl LightCluster {
         Self { now, genesis, light, neighbours, links: 0, asked, subscriptions, key_requests, said }
     }
 
-    /// Another process begins, which remembers this.
+    /// Restarts the light node with this saved state.
     pub(crate) fn restart(&mut self, kept: Option<Bytes>) {
         self.light = light_node(self.genesis.clone(), kept, self.now);
         self.neighbours.clear();
@@ -89,7 +89,7 @@ impl LightCluster {
         self.subscriptions.clear();
     }
 
-    /// Somebody comes who was never there before.
+    /// Connects a new neighbour.
     pub(crate) fn link(&mut self) -> LinkId {
         self.links += 1;
         let link = LinkId(self.links);
@@ -110,21 +110,21 @@ impl LightCluster {
         link
     }
 
-    /// A neighbour goes.
+    /// Disconnects a neighbour.
     pub(crate) fn unlink(&mut self, link: LinkId) {
         self.neighbours.remove(&link);
         self.give(Event::LinkDown { link });
         self.carry();
     }
 
-    /// A neighbour says something.
+    /// Sends a message from a neighbour.
     pub(crate) fn tell(&mut self, link: LinkId, message: Bytes) {
         let Some(mesh) = self.neighbours.get_mut(&link) else { return };
         mesh.handle(self.now, mesh::Input::Unicast { link, lane: Lane::Sync, message });
         self.carry();
     }
 
-    /// The owner asks something.
+    /// Starts a query, as the light node's owner would.
     pub(crate) fn ask(
         &mut self,
         query: Query,
@@ -134,7 +134,8 @@ impl LightCluster {
         asked
     }
 
-    /// Goes to the light node's next deadline, unless that lies after `end`. Whether it did.
+    /// Advances to the light node's next deadline, unless that is after `end`. Returns whether it
+    /// did.
     pub(crate) fn tick(&mut self, end: Time) -> bool {
         let next = self.light.deadline().filter(|next| *next <= end);
         self.now = next.unwrap_or(end);
@@ -158,7 +159,7 @@ impl LightCluster {
         assert!(deadline.is_none_or(|deadline| deadline > self.now), "deadlines lie ahead");
     }
 
-    /// Carries frames until nobody has anything to say.
+    /// Delivers frames until none is left.
     pub(crate) fn carry(&mut self) {
         loop {
             let is_quiet = !self.execute() & !self.carry_in();

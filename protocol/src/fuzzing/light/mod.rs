@@ -1,4 +1,4 @@
-//! A light node among neighbours that lie.
+//! The fuzz target `light`: a light node whose neighbours forge responses.
 
 pub(crate) mod cluster;
 mod pushes;
@@ -33,13 +33,13 @@ pub(super) use pushes::sample_push;
 
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 64;
-/// Neighbours at one time.
+/// The maximum number of neighbours at a time.
 const NEIGHBOURS: usize = 4;
-/// How long a question may take.
+/// The time within which a query must complete.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
-/// Bytes that a light node holds because of what its neighbours said, but for headers.
+/// The maximum bytes, apart from headers, that neighbours can make a light node hold.
 const HELD: usize = 4 << 20;
-/// Of four validators, two sign anything: more than may, and still no quorum.
+/// The number of validators that sign anything. Two of four is more than f, but not a quorum.
 const HOSTILE: u16 = 2;
 
 /// The four validators and a stranger. Cached, because deriving a public key is slow.
@@ -54,7 +54,7 @@ struct Moment {
     receipts: BTreeMap<(Round, Option<PeerId>), Result<Box<Receipt>, Unavailable>>,
 }
 
-/// Two chains on one genesis: the first is the one that a quorum signs.
+/// Two chains with the same genesis. A quorum has signed only the first.
 struct History {
     net: Net,
     true_and_false: [Vec<Moment>; 2],
@@ -71,8 +71,8 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
     History { net, true_and_false: [moments, forgeries], headers, receipts }
 });
 
-/// Two rolls, then more blocks than one answer shows, then another roll. What is false has the
-/// signatures of those who sign anything.
+/// Builds a chain of two rolls, more blocks than fit in one response, and another roll. Only the
+/// hostile validators sign the false chain.
 fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
     let mut net = Net::new(4, "light");
     let signers = if is_false { HOSTILE } else { net.ledger.genesis.dice_threshold() };
@@ -135,15 +135,15 @@ impl Moment {
     }
 }
 
-/// The bytes say who is linked with a light node, what it is asked, what an honest neighbour has
-/// answered by when, and how the others bend what they answer: headers and proofs of other times,
-/// of other keys and of another chain on the same genesis; certificates of two validators, of one
-/// twice, and of votes for something else; and bytes that are no answer at all.
+/// Fuzzes a light node. The input chooses its neighbours, its queries, the timing of honest
+/// responses, and how the other neighbours forge theirs: with headers and proofs for other heights,
+/// for other keys or from another chain with the same genesis; with certificates of two validators,
+/// with a repeated voter or with votes for something else; or with malformed bytes.
 ///
-/// What it believes is so: every header is the quorum's, every entry and receipt what the honest
-/// state held after a block that is not older than what it knew when it was asked. It never goes
-/// back, never holds much, and never blames who is honest; a question has one answer, in time; and
-/// when only an honest neighbour is left it proves what is so.
+/// The node accepts only headers that the quorum signed. Every entry and receipt that it accepts is
+/// from the honest state at or above the height that it knew when the query began. Its height never
+/// decreases, its memory is bounded, and it blames no honest neighbour. Each query completes once
+/// and in time, and succeeds if only an honest neighbour is left.
 pub fn light(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let mut play = Play::new();
@@ -159,12 +159,12 @@ pub fn light(bytes: &[u8]) {
 
 struct Play {
     cluster: LightCluster,
-    /// The moment at which the honest network is.
+    /// The index of the honest network's current state.
     newest: usize,
     honest: BTreeSet<LinkId>,
-    /// What waits for an answer, with the height that was known, and until when.
+    /// The pending queries, each with the height that was known at its start, and its deadline.
     waiting: BTreeMap<RequestId, (Query, Height, crate::time::Time)>,
-    /// The greatest height that was known.
+    /// The highest height that the light node has known.
     height: Height,
     /// The height of the newest pushed entries.
     pushed: Height,
@@ -230,7 +230,7 @@ impl Play {
         }
     }
 
-    /// The oldest question has its answer.
+    /// Responds to the oldest request.
     fn reply(&mut self, choices: &mut Choices<'_>) {
         let Some((link, request)) = self.cluster.asked.pop_front() else {
             return self.babble(choices);
@@ -252,7 +252,7 @@ impl Play {
         self.cluster.tell(link, message);
     }
 
-    /// Somebody says what nobody asked.
+    /// Sends an unsolicited message.
     fn babble(&mut self, choices: &mut Choices<'_>) {
         let hostile = self.cluster.neighbours.keys().filter(|link| !self.honest.contains(link));
         let hostile: Vec<LinkId> = hostile.copied().collect();
@@ -298,7 +298,7 @@ impl Play {
         }
     }
 
-    /// Everything that was said is so.
+    /// Checks the light node's outputs against the honest chain.
     fn check(&mut self) {
         self.check_pushes();
         for output in core::mem::take(&mut self.cluster.said) {
@@ -363,7 +363,7 @@ impl Play {
         self.proven.push(proven);
     }
 
-    /// Only one neighbour is left, which is honest: what it is asked is proved.
+    /// Leaves only one honest neighbour, and checks that queries then succeed.
     fn end(&mut self) {
         for link in self.cluster.neighbours.keys().copied().collect::<Vec<_>>() {
             self.cluster.unlink(link);
@@ -421,7 +421,7 @@ fn query(choices: &mut Choices<'_>) -> Query {
     }
 }
 
-/// Makes an answer another one.
+/// Modifies a response.
 fn bend(answer: &mut Response, request: Request, choices: &mut Choices<'_>) {
     match choices.below(10) {
         0 => answer.trail = None,
@@ -468,8 +468,8 @@ fn bend(answer: &mut Response, request: Request, choices: &mut Choices<'_>) {
     }
 }
 
-/// What looks like a quorum's signatures: genuine ones under something, and any of those who sign
-/// anything, each perhaps many times.
+/// Forges a finalization from genuine votes for any block and from votes of the hostile validators.
+/// Voters may repeat.
 fn forged(header: &Header, choices: &mut Choices<'_>) -> Finalization {
     let net = &HISTORY.net;
     let genuine = any_moment(choices).recent.above(Height(u64::MAX)).map(|it| it.finalization);
@@ -502,7 +502,7 @@ fn reorder(header_chain: &mut HeaderChain, choices: &mut Choices<'_>) {
     header_chain.headers = List::new(headers).expect("no more than there were");
 }
 
-/// Changes a header, and what is above it so that each stands on the one before.
+/// Modifies a header, and relinks the later ones so that they still form a chain.
 fn rewrite(header_chain: &mut HeaderChain, choices: &mut Choices<'_>) {
     let mut headers = header_chain.headers.to_vec();
     if headers.is_empty() {
@@ -532,7 +532,7 @@ fn rewrite(header_chain: &mut HeaderChain, choices: &mut Choices<'_>) {
     header_chain.headers = List::new(headers).expect("as many as there were");
 }
 
-/// Says that an account holds something else, or that a roll paid something else.
+/// Modifies an account's balance or a roll's payout.
 fn enrich(found: &mut Found, choices: &mut Choices<'_>) {
     let chips = Chips(choices.below(1 << 20));
     match found {
@@ -563,7 +563,7 @@ fn changed(bytes: &Bytes, choices: &mut Choices<'_>) -> Bytes {
     Bytes::from(bytes)
 }
 
-/// Neighbours that answer as they should, and one that bends in each way.
+/// Inputs with honest neighbours, and with each kind of forgery.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for bent in 0..11 {

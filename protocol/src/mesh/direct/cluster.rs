@@ -17,7 +17,7 @@ pub(crate) struct DirectCluster {
     /// The two nodes, and the link's id at both ends.
     pub(crate) links: BTreeMap<(usize, usize), (LinkId, LinkId)>,
     queue: EventQueue<(usize, Input)>,
-    /// All relayed parcels, with their sender and receiver.
+    /// All relayed direct messages, with their sender and receiver.
     pub(crate) carried: Vec<(usize, usize, DirectMessage)>,
     /// Nodes that relay nothing.
     pub(crate) black_holes: BTreeSet<usize>,

@@ -5,7 +5,7 @@ use super::envelope::HopsLeft;
 use super::*;
 use crate::identity::ProofOfWork;
 
-/// What the identities of the world cost.
+/// The proof of work of the test identities.
 const BITS: u8 = crate::testing::WORK_BITS;
 const MINUTE: Duration = Duration::from_secs(60);
 

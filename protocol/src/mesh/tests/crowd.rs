@@ -20,7 +20,7 @@ use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
 
-/// What a relay does with messages that it should relay.
+/// A node's treatment of the messages that it should relay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Conduct {
     Honest,
@@ -60,7 +60,7 @@ pub(super) struct Crowd {
     pub(super) bytes: u64,
     /// All dials.
     pub(super) dials: u64,
-    /// Whether nodes cannot hear one another.
+    /// Whether two nodes are partitioned from each other.
     pub(super) is_cut: fn(usize, usize) -> bool,
     keys: Vec<Keypair>,
     config: Config,
@@ -277,7 +277,7 @@ impl Crowd {
                 }
             }
             Conduct::Poison => {
-                // Same author, same length, not what the author said: honest nodes drop it.
+                // Same author and length, but other content: honest nodes drop it.
                 let mut forged = message.to_vec();
                 forged.extend_from_slice(b"forged");
                 let body = Bytes::from(forged);
@@ -358,7 +358,7 @@ impl Crowd {
         }
     }
 
-    /// Tells a node where it can be reached and where another one is.
+    /// Gives a node its own address and that of another.
     pub(super) fn introduce(&mut self, node: usize, other: usize) {
         self.input(node, Input::Reachable { endpoint: place(node) });
         self.input(node, Input::Discovered { endpoint: place(other) });
@@ -374,7 +374,8 @@ pub(super) fn place(node: usize) -> Endpoint {
     Endpoint { transport: 0, bytes: Bytes::from(std::format!("node {node}")) }
 }
 
-/// Radios on a square that hear at least `degree` others on average; who hears whom.
+/// Places radios on a square, with at least `degree` others in range on average. Returns the radios
+/// in range of each.
 pub(super) fn radio(nodes: usize, degree: u64, rng: &mut Rng) -> Vec<BTreeSet<usize>> {
     let places: Vec<_> = (0..nodes).map(|_| (rng.below(1_000), rng.below(1_000))).collect();
     let mut radius = 60;
@@ -440,7 +441,7 @@ fn read(frame: &[u8]) -> Option<(PeerId, usize)> {
     }
 }
 
-/// What an honest node's author said; nothing else is.
+/// Parses a genuine message; `None` for any other.
 fn parts(message: &[u8]) -> Option<(PeerId, usize)> {
     if message.len() != 150 {
         return None;

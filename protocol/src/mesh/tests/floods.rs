@@ -340,7 +340,7 @@ fn fake_neighbour_flood_causes_a_ban() {
     assert!(siege.bans() > 0);
 }
 
-/// What a second of `packet`s at their budget's rate costs the victim, in thousandths of a core.
+/// Returns the victim's CPU load from `packet`s at their budget's rate, in thousandths of a core.
 #[expect(clippy::print_stderr, reason = "figures, for whoever asks with --nocapture")]
 fn cost(what: &str, rate: u64, mut packet: impl FnMut(u32) -> Packet) -> u32 {
     let mut siege = Siege::new(LinkKind::Stream);

@@ -46,7 +46,7 @@ impl Listener {
         closed
     }
 
-    /// Somebody says what is no handshake.
+    /// Sends an invalid handshake from `host`.
     fn babble(&mut self, host: &str) -> Vec<CloseReason> {
         let (link, closed) = self.knock(host);
         if !closed.is_empty() {

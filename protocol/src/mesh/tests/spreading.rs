@@ -1,4 +1,4 @@
-//! Broadcast among 300 radios, each linked to five to seven of those it hears.
+//! Broadcast among 300 radios, each linked to five to seven of those in range.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -14,12 +14,12 @@ const NODES: usize = 300;
 
 struct Bar {
     crowd: Crowd,
-    /// Who hears whom.
+    /// The radios in range of each.
     near: Vec<BTreeSet<usize>>,
 }
 
 impl Bar {
-    /// Radios that hear 20 others on average and have five to seven links each.
+    /// Creates radios with 20 others in range on average, and five to seven links each.
     fn new(seed: u8, conduct: impl Fn(usize) -> Conduct) -> Self {
         Self::with_links(seed, conduct, LinkKind::Stream, 0)
     }
@@ -76,7 +76,7 @@ impl Bar {
         self.crowd.conduct[node] == Conduct::Honest && self.crowd.meshes[node].is_some()
     }
 
-    /// Lets so many honest nodes say something, a few each second; returns the messages.
+    /// Lets honest nodes broadcast `messages` messages, a few each second, and returns them.
     fn talk(&mut self, messages: usize, mut meanwhile: impl FnMut(&mut Self)) -> Vec<usize> {
         let mut said = Vec::new();
         while said.len() < messages {
@@ -91,7 +91,7 @@ impl Bar {
         said
     }
 
-    /// How many honest nodes, connected over honest ones with whoever spoke, have missed something.
+    /// Counts the honest nodes that missed a message despite an honest path from its author.
     fn missed(&self, said: &[usize]) -> usize {
         let neighbours = self.crowd.neighbours();
         let missed = said.iter().map(|message| {
@@ -199,7 +199,7 @@ fn gossip_crosses_a_healed_partition() {
     bar.link_up();
     let said = bar.talk(50, |_| {});
     bar.near = near;
-    // Whoever has no room left makes some.
+    // A node without a free link closes one.
     for node in 0..40 {
         let other = *bar.near[node].iter().find(|it| is_left(**it) != is_left(node)).unwrap();
         bar.crowd.connect(node, other);

@@ -193,8 +193,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Returns a [`CommandError`] and changes nothing if the command would fail after the transactions
-    /// that are already pending.
+    /// Returns a [`CommandError`] and changes nothing if the command would fail after the
+    /// transactions that are already pending.
     pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, CommandError> {
         let result = self.run_command(now, command);
         #[cfg(feature = "simulation")]

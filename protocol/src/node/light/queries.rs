@@ -63,7 +63,7 @@ pub(super) struct Peer {
 #[derive(Debug)]
 pub(super) struct PendingQuery {
     query: Query,
-    /// The subject of the last request; see [`request_for`].
+    /// The query in the last request; see [`request_for`].
     asked: Query,
     deadline: Time,
     /// The outstanding request: its link, this node's height when it was sent, and its timeout.
@@ -472,7 +472,7 @@ const fn is_end(query: &Query) -> bool {
     matches!(query, Query::Entry(StateKey::End(_)))
 }
 
-/// The subject to request for a query. A key of later rules is never sent, because a peer on an
+/// The query to send for a caller's query. A key of later rules is never sent, because a peer on an
 /// older release would ban this node for it; a header of the current epoch proves its absence.
 /// An epoch's end is the exception: it is how this node learns of later rules.
 fn request_for(query: Query, follower: &Follower) -> Query {

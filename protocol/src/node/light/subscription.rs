@@ -40,7 +40,7 @@ const ROUNDS: usize = 2 * Table::HISTORY;
 /// The entries of a push, by key; `None` for an absent one.
 type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
 
-/// The subscribed subjects, and their state at each peer.
+/// The subscribed queries, and their state at each peer.
 #[derive(Debug, Default)]
 pub(super) struct Subscriber {
     keys: Vec<StateKey>,

@@ -235,7 +235,7 @@ fn transactions_of_a_voted_block_stay_available_for_the_next_proposal() {
     let leader = leader(&net);
     let operation = transfer(&net);
     net.submit(leader, operation).unwrap();
-    // Before anything is final, everybody has the transaction and has voted for its block.
+    // Before anything is final, all nodes have the transaction and have voted for its block.
     let voted = |net: &Network| {
         net.running().all(|node| node.chain.mempool_len() == 1 && node.status().view > before.view)
     };

@@ -458,8 +458,8 @@ fn a_newcomer_halts_if_the_chain_contradicts_its_milestone() {
 }
 
 /// Regenerates the golden receipts and journal records of a network whose validators change between
-/// rolls. After a format change, run `cargo test -p bitcraps-protocol write_golden_records_of_later_epochs
-/// -- --ignored`.
+/// rolls. After a format change, run
+/// `cargo test -p bitcraps-protocol write_golden_records_of_later_epochs -- --ignored`.
 #[test]
 #[ignore = "writes into the sources"]
 fn write_golden_records_of_later_epochs() {

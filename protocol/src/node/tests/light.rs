@@ -83,7 +83,7 @@ impl Network {
         self.done(LIGHT, id).unwrap()
     }
 
-    /// Waits until a command is done, and returns the table that it is said to have opened.
+    /// Waits until a command is done, and returns the table that its result names.
     fn opened(&mut self, id: CommandId) -> Option<TableId> {
         self.end(id);
         self.hosts[LIGHT].notices.iter().find_map(|notice| match notice {

@@ -196,7 +196,7 @@ fn light_nodes_do_not_count_against_the_link_limit() {
     (2..8).for_each(|index| net.start_light(index, [7; 32]));
     net.run_for(SECOND);
     net.start(8);
-    // The world panics if a link is closed.
+    // The test network panics if a link is closed.
     net.run_for(10 * SECOND);
     assert_eq!((net.node(0).status().peers.len(), net.node(0).standing().light_clients), (8, 6));
 }

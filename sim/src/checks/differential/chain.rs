@@ -192,7 +192,7 @@ impl<'a> ChainPair<'a> {
     fn submit(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
         let signed = self.transaction(draws);
         let transaction = signed.transaction();
-        // The core tries it after its sender's pending ones; then only the block is judged.
+        // The core tries it after its sender's pending ones; then only the block is compared.
         let is_first = self.chain.waiting_of(&transaction.sender.peer).next().is_none();
         if is_first {
             let actual = self.chain.trial(&self.chain.finalized().0, self.slot.time, &signed);

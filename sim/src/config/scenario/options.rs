@@ -22,8 +22,8 @@ use crate::verdict::Requested;
 /// and a message must be encrypted again for each link.
 const SEALED_NODES: usize = 64;
 
-/// Smallest network whose votes are gathered by default. A real one of this size gathers them from its
-/// first seconds on, whereas a simulated one may stay in epoch 0.
+/// Smallest network whose votes are aggregated by default. A real one of this size aggregates them
+/// from its first seconds on, whereas a simulated one may stay in epoch 0.
 const GATHERING_NODES: u16 = 64;
 
 /// Largest network with the default duration of faults. The cost of a simulated second grows with

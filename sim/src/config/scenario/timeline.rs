@@ -67,7 +67,8 @@ impl Timeline {
         Ok(())
     }
 
-    /// Returns the faults for a network of `places` nodes, sorted by their times in microseconds.
+    /// Returns the faults for a network with this number of `nodes`, sorted by their times in
+    /// microseconds.
     pub fn compile(&self, nodes: u16) -> anyhow::Result<Vec<(u64, TimedFault)>> {
         let mut statements: Vec<&Statement> = self.statements.iter().collect();
         statements.sort_by_key(|statement| statement.at_us);

@@ -18,7 +18,7 @@ use super::harness::{Harness, LONGEST_VIEW, Outputs, link_to, own_vote};
 use super::{Outcome, epochs, expect, require};
 use crate::plan::shuffle;
 
-/// The signed part of an inquiry or a response.
+/// The signed part of a view request or a response.
 #[derive(Serialize)]
 enum Payload {
     Inquiry(ValidatorIndex, Hash),
@@ -174,7 +174,7 @@ fn barred_view(it: &mut Harness, maximum: View, rng: &mut Rng) -> Outcome {
     }
 }
 
-/// Checks its response to another validator's inquiry, and that it forwards those of others.
+/// Checks its response to another validator's view request, and that it forwards those of others.
 fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
     // Its view is now above that of its highest notarization plus one.
     it.skip()?;
@@ -210,7 +210,7 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
     Ok(())
 }
 
-/// Returns the nonce of the newest inquiry.
+/// Returns the nonce of the newest view request.
 fn nonce(outputs: &Outputs) -> Outcome<Hash> {
     let view_request = outputs.0.iter().rev().find_map(|output| match output {
         Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),

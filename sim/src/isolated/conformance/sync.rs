@@ -1,5 +1,5 @@
 //! Tests how a validator gets and serves what gossip has lost (`protocol/docs/consensus.md`, "Vote
-//! sync and catch-up"), and where it sends gathered votes.
+//! sync and catch-up"), and where it sends votes for aggregation.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -74,7 +74,7 @@ fn rotate(world: &mut World, members: &BTreeSet<usize>) -> Result<(), Violation>
     wait_for(world, |world| rotation.advance(world).is_none()).map(drop)
 }
 
-/// Returns the sound nodes among `places` that are running.
+/// Returns those of `nodes` that are sound and running.
 fn running(world: &World, nodes: impl Iterator<Item = usize>) -> BTreeSet<usize> {
     nodes.filter(|node| world.is_sound(*node) && world.node(*node).is_some()).collect()
 }

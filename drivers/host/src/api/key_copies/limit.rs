@@ -15,8 +15,8 @@ const WINDOW_SECONDS: u64 = 5;
 const PER_SOURCE: u32 = 20;
 /// The number of guesses per window after which each source gets only one.
 const OVERALL: u32 = 100;
-/// The number of sources that are counted per window. It exceeds the new links that the doors at
-/// four gateways admit in that time.
+/// The number of sources that are counted per window. It exceeds the new links that the page
+/// endpoints at four gateways admit in that time.
 const MAX_SOURCES: usize = 1024;
 
 /// The sender of a request.

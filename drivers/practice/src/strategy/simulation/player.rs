@@ -161,7 +161,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Carries out the orders of a strategy with state.
+    /// Executes the orders of a strategy with state.
     fn follow(&mut self, bettor: &mut Bettor<'_>, hand: &mut Hand) -> Result<(), BadLine> {
         let point = hand.table().point();
         loop {

@@ -75,7 +75,7 @@ fn marked_validators_leave_without_approval() {
         epochs.execute(&Deed::Cheat { who, how });
         assert_eq!(epochs.reconfiguration().mark(&epochs.peer(who)), Some(how));
     }
-    // Who joins has to be approved all the same.
+    // A joining validator still needs approval.
     epochs.execute(&Deed::Propose { who: 0, leave: vec![1], join: vec![5] });
     assert_eq!(epochs.reconfiguration().preparing, None);
     epochs.execute(&Deed::Propose { who: 0, leave: vec![1], join: vec![] });
@@ -83,7 +83,7 @@ fn marked_validators_leave_without_approval() {
     let left = |epochs: &Epochs| epochs.reconfiguration().peers().collect::<Vec<_>>();
     assert_eq!(left(&epochs), [epochs.peer(0), epochs.peer(3)]);
     assert!(epochs.reconfiguration().marks.is_empty());
-    // Somebody who left comes back, innocent: what was long ago counts no more.
+    // A validator that left rejoins unmarked, and old evidence no longer counts.
     epochs.execute(&Deed::Propose { who: 0, leave: vec![], join: vec![1] });
     epochs.execute(&Deed::Approve { who: 3, proposer: 0 });
     epochs.execute(&Deed::Approve { who: 1, proposer: 0 });

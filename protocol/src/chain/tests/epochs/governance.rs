@@ -1,4 +1,4 @@
-//! The first change, and the council under rules 3.
+//! The first change, and reconfiguration under rules 3.
 
 use super::*;
 

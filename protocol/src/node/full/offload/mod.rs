@@ -3,8 +3,8 @@
 //! A received transaction that needs a check is parked. Once the verdict is in the chain's memo, it
 //! goes through the same handler as without offloading, in the order of its link. This module
 //! predicts whether that handler will need the signature; a wrong prediction only costs time. As
-//! without offloading, congestion is judged before the check, so no finished check is wasted on it.
-//! A block with unknown signatures is validated once they are checked, in `steps`.
+//! without offloading, congestion is measured before the check, so no finished check is wasted on
+//! it. A block with unknown signatures is validated once they are checked, in `steps`.
 //!
 //! The first parked transaction of a link always has an unfinished check, so a result will move it.
 

@@ -17,7 +17,7 @@ use crate::node::full::Node;
 use crate::time::Time;
 use crate::wire::List;
 
-/// The maximum number of endpoints of one node: its address, and a door at each gateway.
+/// The maximum number of endpoints of one node: its address, and a page endpoint at each gateway.
 const NODE_ENDPOINTS: usize = 5;
 /// The minimum interval between updates, so that a neighbour cannot flood the pages.
 const UPDATE_INTERVAL: Duration = Duration::from_secs(1);

@@ -117,7 +117,7 @@ impl Effects {
         }
     }
 
-    /// Returns the subjects to query, given the height of the newest header.
+    /// Returns the queries to send, given the height of the newest header.
     pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = Query> {
         let openings = self.openings.iter().filter_map(|it| match it.search {
             Search::Starting => Some(StateKey::Meta),
