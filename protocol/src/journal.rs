@@ -113,6 +113,8 @@ impl Entry {
     #[must_use]
     pub fn without_votes(self) -> Self {
         match self {
+            // E10: with `remembers`, the validator would take this journal for a complete record of
+            // the epoch's votes, and skip amnesia recovery.
             Self::Ended(mut ended) => {
                 ended.remembers = false;
                 Self::Ended(ended)
@@ -177,6 +179,7 @@ impl From<consensus::Entry> for Record {
 /// Whether only releases with epoch support can read the record: it ends an epoch, or is a
 /// checkpoint in epoch 1 or later.
 pub fn needs_epochs(record: &Record) -> bool {
+    // The first byte is the index of the variant, and that of `Entry::Ended` is 10.
     record.bytes.first().is_some_and(|variant| *variant >= 10)
 }
 
@@ -199,7 +202,10 @@ impl Beginnings {
             }
             Label::Whole(height) => {
                 if let Some(at) = self.open.iter().position(|(_, of)| *of == height) {
+                    // Replay starts at the checkpoint, because votes are interleaved with the
+                    // snapshot's parts (S5).
                     self.newest = Some(self.open[at].0);
+                    // An older snapshot that completes late must not move the start back.
                     self.open.drain(..=at);
                 }
             }

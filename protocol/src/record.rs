@@ -70,6 +70,8 @@ impl Journal {
     /// Marks all records up to `position` as durable. Panics if `position` was never assigned.
     pub fn persisted(&mut self, position: Position) {
         assert!(position.0 < self.next, "the position was never appended");
+        // Records become durable in order, so a vote's position also covers the block and the
+        // certificates that it depends on (S5).
         self.durable = self.durable.max(position.0 + 1);
     }
 

@@ -156,7 +156,9 @@ impl Consensus {
         if matches!(self.memory, Memory::Asking { .. }) {
             return;
         }
+        // Votes that still wait for the disk may contradict forgotten ones, so they are not sent.
         self.parked.clear();
+        // A replayed response to an earlier request could report a view below the forgotten votes.
         let nonce = Hash(self.rng.bytes32());
         let (answers, ask_at) = (BTreeMap::new(), self.now);
         self.memory = Memory::Asking { nonce, answers, ask_at, attempt: 0 };
@@ -168,6 +170,7 @@ impl Consensus {
         match self.memory {
             Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
+            // The responses only show the view before the last forgotten vote, hence the extra one.
             Memory::Barred { maximum } => view > maximum.next(),
         }
     }
@@ -177,6 +180,8 @@ impl Consensus {
         match self.memory {
             Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
+            // A nullify vote covers every view above the highest notarization (S2), and that range
+            // must not include a forgotten finalize vote.
             Memory::Barred { maximum } => self.highest_view() > maximum.next(),
         }
     }
@@ -312,6 +317,8 @@ impl Consensus {
     /// Sets the views in which it may vote, once it has reached the views of enough responses.
     fn try_to_recover(&mut self) {
         let Memory::Asking { answers, .. } = &self.memory else { return };
+        // 2f responders share at least f validators with the other signers of the last certificate
+        // by which this one entered a view. It is faulty itself, so one of those is honest.
         let enough = self.validators.len() - self.validators.quorum() + self.validators.faults();
         let reached = answers.values().filter(|view| **view <= self.view);
         if self.validators.faults() == 0 || reached.clone().count() < enough {
@@ -319,6 +326,7 @@ impl Consensus {
         }
         let maximum = reached.max().copied().unwrap_or_default();
         self.memory = Memory::Barred { maximum };
+        // This record precedes every new vote, so no restart finds such a vote without the bar.
         self.persist(Entry::Barred { maximum });
     }
 

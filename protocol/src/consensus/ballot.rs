@@ -46,6 +46,7 @@ impl Ballot {
     pub(super) fn may_nullify(&self, view: View, highest: View) -> bool {
         self.cast.nullified.is_none_or(|(last, _)| last < view)
             && self.cast.notarized.is_none_or(|(last, _)| last <= view)
+            // S2: a lower h would let the next block skip a view that this node has finalized.
             && (self.cast.finalized.is_none_or(|(last, _)| last <= highest)
                 || self.hooks.has(Flaw::NullifyAfterFinalize))
             && highest < view
@@ -54,7 +55,11 @@ impl Ballot {
     /// Whether S1 and S3 allow `finalize(view, block)`: not twice, not against a promise, and not
     /// after notarizing another block of that view.
     pub(super) fn may_finalize(&self, view: View, block: BlockHash) -> bool {
+        // S2: this node's nullify vote may already justify a block that skips `view` (S4).
+        // Finalizing that view as well could fork the chain.
         let promised_not_to = self.cast.promises.range(..view).any(|(_, last)| view <= *last);
+        // S3: one validator must not count both towards the notarization of one block and towards
+        // the lock on another.
         let other = self.cast.notarized.is_some_and(|(of, voted)| of == view && voted != block)
             && !self.hooks.has(Flaw::FinalizeOther);
         self.cast.finalized.is_none_or(|(last, _)| last < view) && !promised_not_to && !other
@@ -77,6 +82,8 @@ impl Ballot {
                 if self.hooks.has(Flaw::PromiseReplaced) {
                     self.cast.promises.clear();
                 }
+                // S2: promises accumulate. An earlier vote with a lower h stays valid in
+                // certificates, so a later one must not release its range.
                 let last = self.cast.promises.entry(highest).or_insert(view);
                 *last = view.max(*last);
             }

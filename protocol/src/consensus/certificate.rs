@@ -270,6 +270,7 @@ fn verify(
     known: impl Fn(&Vote) -> bool,
 ) -> Result<(), CertificateError> {
     let mut votes: Vec<Vote> = votes.collect();
+    // Strictly ascending voters are distinct, so one validator cannot fill a quorum alone.
     let ascending = votes.windows(2).all(|pair| pair[0].voter < pair[1].voter)
         || validators.hooks().has(Flaw::VotersRepeated);
     if votes.len() != validators.quorum() || !ascending {

@@ -69,6 +69,8 @@ impl Consensus {
             None => Entry::Base { header, follows },
             Some(ended) => Entry::BaseInEpoch { header, follows, ended },
         });
+        // S5: replay may start at this checkpoint, and earlier records may be pruned. The bodies
+        // that this validator has voted for must survive that.
         for block in blocks {
             self.persist(Entry::Block((*block).clone()));
         }
@@ -76,6 +78,8 @@ impl Consensus {
     }
 
     fn promises_above(&self, view: View) -> Option<Promises> {
+        // S5: parked votes precede the checkpoint, so they are sent once it is durable. A replay
+        // that starts there has no other record of them.
         let parked = self.parked.iter().map(|(_, vote)| *vote);
         let me = self.index();
         let counted = self.rounds.values().flat_map(|round| {
@@ -95,6 +99,7 @@ impl Consensus {
             highest: self.highest.clone(),
             barred: match self.memory {
                 Memory::Barred { maximum } => Some(maximum),
+                // A restart from this checkpoint must start the recovery again.
                 Memory::Asking { .. } => Some(UNKNOWN),
                 Memory::Intact => None,
             },
@@ -129,6 +134,7 @@ impl Consensus {
             self.jump.require(Doubt::Loss);
         }
         self.is_unsure &= !overridden;
+        // The votes alone would miss the promises of views that are no longer retained (S2).
         self.ballot.resume(cast);
         self.overridden = overridden;
         match barred {

@@ -80,6 +80,7 @@ impl Consensus {
         let votes: Vec<Vote> = deferred.iter().map(|(_, vote)| *vote).collect();
         match Verified::all(votes, &self.validators, &self.context) {
             Some(verified) => verified.for_each(|vote| self.accept_deferred(vote)),
+            // A failed batch does not show which vote is forged, and the others must still count.
             None => deferred.into_iter().for_each(|(link, vote)| self.verify_one(link, vote)),
         }
         self.tally(view);

@@ -56,6 +56,7 @@ impl Decided {
     /// The closing contents if this block ends an epoch, otherwise `None`. Does not verify votes.
     pub fn as_end(&self) -> Option<Closing> {
         let finalization = self.finalization.as_ref()?;
+        // E3: a closing block that is only notarized can still be skipped.
         let is_own =
             (finalization.view, finalization.block) == (self.block.header.view, self.block.hash());
         self.block.closing().filter(|_| is_own)
@@ -132,8 +133,12 @@ impl Consensus {
         };
         let remembers = remembers || self.has(Flaw::LossForgiven);
         let ended = Ended { end, remembers };
+        // E4: the next epoch's votes follow this record, so none is sent before the end is durable.
+        // A restart could otherwise return to the old epoch and forget them.
         self.persist(Entry::Ended(Box::new(ended.clone())));
         self.outputs.push_back(Output::Ended(Box::new(ended.end.clone())));
+        // E5: an epoch can have several ends, but all name the same last ordinary block. Only that
+        // block gives every node the same root.
         let root = match self.has(Flaw::OpeningOnClosing) {
             true => ended.end.block.header,
             false => *self.tree.root(),
@@ -172,6 +177,7 @@ impl Consensus {
         let rng = Rng::new(self.rng.bytes32());
         let key = self.key.clone();
         let hash = if root.height == Height(0) { context.network } else { root.hash() };
+        // E5: nodes may hold ends from different views, so views do not count from the end.
         let base = match self.has(Flaw::ViewsFromClosing) || self.has(Flaw::OpeningOnClosing) {
             true => Parent { view: ended.end.block.header.view, hash },
             false => closing.last,
@@ -179,6 +185,7 @@ impl Consensus {
         let root = (root, hash);
         let next = Self::above(context, validators, key, base, root, self.config, self.now, rng);
         let before = core::mem::replace(self, next);
+        // Parked votes are deliberately left behind: voting in the old epoch has stopped (E4).
         self.journal = before.journal;
         self.outputs = before.outputs;
         self.clock = before.clock;
@@ -199,6 +206,7 @@ impl Consensus {
             self.jump.require(Doubt::Restart);
         }
         self.is_unsure = !ended.remembers;
+        // E10: the lost journal may have held votes of this epoch, so recovery starts over.
         if self.is_unsure && self.signer.is_some() {
             self.memory = Memory::Barred { maximum: UNKNOWN };
         }

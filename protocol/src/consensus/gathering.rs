@@ -76,6 +76,7 @@ impl Consensus {
     fn gatherers(&self, view: View) -> impl Iterator<Item = ValidatorIndex> {
         let later = (1..=self.validators.len() as u64).map(move |turn| View(view.0 + turn));
         let leaders = later.map(|view| (view, self.validators.leader(view)));
+        // Each vote that goes only to an absent leader is lost until its retransmission.
         let present = move |(_, leader): &(View, ValidatorIndex)| {
             self.index() == Some(*leader) || is_active(self.seen[usize::from(leader.0)], view)
         };

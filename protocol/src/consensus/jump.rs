@@ -181,6 +181,7 @@ impl Consensus {
         let Statement::Nullify { view, highest } = vote.statement else { return true };
         let is_ahead = view > self.view
             && is_jump(highest, view)
+            // No clock selects a higher view, and an unbounded one could exhaust the view numbers.
             && view.0 <= self.view.0.max(MAX_TARGET) + MIN_JUMP + SPREAD
             && self.index().is_some_and(|own| own != vote.voter);
         // Otherwise one faulty validator could lure this one away from the quorum for good.

@@ -71,6 +71,8 @@ impl Pacemaker {
                 }
             }
             Ending::Nullified => {
+                // Liveness needs a timeout above the real delay, which a failed view does not
+                // reveal.
                 self.failures = (self.failures + 1).min(MAX_DOUBLINGS);
                 self.successes = 0;
             }

@@ -40,6 +40,8 @@ impl Consensus {
         let Statement::Notarize { view: voted_view, block: voted, .. } = vote.statement else {
             return self.blame(link, Fault::Malformed);
         };
+        // The leader signs only the header. Without this check, a relay could replace the body or
+        // the justification, and make an honest leader's block fail.
         let is_intact = justification.hash() == header.justification
             && body.as_ref().is_none_or(|body| is_body_of(&header, body));
         if voted != hash || voted_view != view || !is_intact {
@@ -79,6 +81,8 @@ impl Consensus {
         } else {
             return self.blame(link, Fault::BadSignature);
         };
+        // S4. The certificates also bring a lagging node into this view, so that it can vote
+        // without requesting them.
         if !is_known && !self.take_justification(&justification) {
             return self.blame(link, Fault::BadBlock);
         }
@@ -168,6 +172,8 @@ impl Consensus {
         let skipped = if self.tip().view.next() == self.view {
             None
         } else {
+            // One nullification justifies any number of skipped views, because each of its votes
+            // covers the whole range (S2).
             match &self.entered_by {
                 Some(Certificate::Nullification(nullification, _)) => Some(nullification.clone()),
                 Some(Certificate::Notarization(_)) | None => {
@@ -180,6 +186,8 @@ impl Consensus {
 
     /// Builds this node's block for the view from the body that the caller returned.
     pub(super) fn on_built(&mut self, parent: BlockHash, body: Bytes, commitments: Commitments) {
+        // The view or the tip may have changed since the request, and the commitments hold only for
+        // the position that was requested.
         if !self.building || parent != self.tip().hash {
             return;
         }
@@ -200,6 +208,8 @@ impl Consensus {
             justification: justification.hash(),
         };
         let block = Arc::new(Block { header, body, justification });
+        // Not signed yet: the block is first validated like any other, so that a bug in building it
+        // cannot make the leader propose an invalid block.
         self.tree.insert(block.clone());
         self.candidate = Some(block);
     }
@@ -235,6 +245,8 @@ impl Consensus {
         }
         self.candidate = None;
         self.rounds.entry(self.view).or_default().proposal = Some(hash);
+        // S5: if this block is notarized, the next leader needs its body. Its voters must be able
+        // to serve it even if they all crash.
         if !self.has(Flaw::BodyNotDurable) {
             self.persist(Entry::Block((*block).clone()));
         }
@@ -268,6 +280,8 @@ impl Consensus {
         }
         let Some(block) = self.block_of_view() else { return false };
         let parent = block.header.parent;
+        // A block on such a parent would fork the finalized chain, so the view is nullified without
+        // waiting for the parent or the timeout.
         let forks_off = parent.view < self.tree.root().view
             || (parent.view == self.tree.root().view && parent.hash != self.tree.root_hash());
         let parent_is_known = self.tree.header(&parent.hash).is_some();
@@ -309,6 +323,8 @@ impl Consensus {
             self.request_block(proposed, Duration::ZERO);
         }
         let base = self.base.view;
+        // Only a certified parent is known to exist. A faulty leader could otherwise make all nodes
+        // request an invented hash.
         let may_stand = |block: &Arc<Block>| {
             let Block { header, justification, .. } = &**block;
             justification.allows_above(base, header.view, &header.parent)
@@ -373,6 +389,7 @@ impl Consensus {
 
     /// Applies a finalization once its block and all ancestors are present and executed.
     fn apply_finalization(&mut self, finalization: Finalization) {
+        // A final block is journaled with its notarization, which its child has to carry (S4).
         let Some(notarization) = self.notarization_of(finalization.view, &finalization.block)
         else {
             return self.ask_all(Request::Notarization { at_least: finalization.view });
@@ -393,6 +410,8 @@ impl Consensus {
         }
         let path = self.tree.path(&hash).unwrap_or_default();
         let Some(notarizations) = self.notarizations_on(&path) else { return };
+        // Closing blocks are not part of the chain (E2). Finalizing one finalizes the ordinary
+        // blocks below it, and ends the epoch (E3).
         let is_ordinary =
             |hash: &&BlockHash| self.tree.block(hash).is_some_and(|it| !it.is_closing());
         let ordinary = path.iter().take_while(is_ordinary).count();
@@ -406,6 +425,8 @@ impl Consensus {
                 .filter(|it| it.block == *hash);
             let own = finalization.clone();
             let decided = Decided { block: (*block).clone(), notarization, finalization };
+            // The block is reported without waiting for this record. Its finality rests on the
+            // quorum's votes, which are already durable (S5).
             self.persist(Entry::Decided(decided));
             self.write_checkpoint_if_due(&block.header, &path[at..ordinary]);
             self.outputs.push_back(Output::Decide(block, own));

@@ -107,10 +107,12 @@ impl Consensus {
     /// Ends replay of a journal with `records` records, and re-sends this validator's latest votes.
     pub fn resume(&mut self, now: Time, records: u64, journal_state: JournalState) {
         self.now = now;
+        // A snapshot of a later epoch that a crash interrupted never took effect.
         self.skips = None;
         self.journal = Journal::holding(records);
         self.pacemaker = Pacemaker::new(self.config, now);
         if records > 0 {
+            // An old copy looks like the real journal, so any restart may have gone back in time.
             self.jump.require(Doubt::Restart);
         }
         self.apply_past(journal_state);
@@ -123,6 +125,8 @@ impl Consensus {
             self.tally(view);
         }
         if records > 0 {
+            // S5: a crash may have come between the sync of a vote and its transmission. S1 forbids
+            // casting it anew.
             self.resend();
         }
         self.advance();

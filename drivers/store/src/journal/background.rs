@@ -52,6 +52,8 @@ impl Background {
     /// Appends a record, which is durable after the next batch.
     pub fn append(&mut self, position: Position, record: Record) -> Result<(), JournalError> {
         if self.stage == Stage::Syncing {
+            // S5: `end_sync` takes every appended record for durable, but the running sync might
+            // miss this one.
             self.queued.push((position, record));
             return Ok(());
         }

@@ -234,6 +234,7 @@ impl Prefix {
         let length = u32::from_le_bytes(fields.take()) as usize;
         let position = Position(u64::from_le_bytes(fields.take()));
         let height = Height(u64::from_le_bytes(fields.take()));
+        // The length determines an allocation before the checksum can be verified.
         (length <= RECORD_BYTES).then(|| Self {
             kind,
             is_in_pieces: first & IN_PIECES != 0,
@@ -353,6 +354,8 @@ impl Reader {
         self.seek(self.offset)?;
         let mut rest = Vec::new();
         self.file.read_to_end(&mut rest).map_err(self.io())?;
+        // The damage may include a length, so every offset is tried. An intact record would prove
+        // nothing: the pages of an unsynced batch can reach the disk in any order.
         Ok(rest.windows(ENTRY_BYTES).any(|window| self.is_later_mark(window, position)))
     }
 

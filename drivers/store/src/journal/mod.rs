@@ -329,6 +329,7 @@ fn segments(directory: &Path) -> io::Result<Vec<Position>> {
 impl Batch {
     /// Blocks until the batch is durable. After an error the state on disk is unknown.
     fn sync(&self) -> Result<(), JournalError> {
+        // S5: syncing a deleted file succeeds, but no restart would find the votes in it.
         let synced = self.disk.sync().and_then(|()| self.disk.check_in_place());
         synced.map_err(JournalError::io(&self.disk.path, "sync"))
     }
@@ -355,6 +356,8 @@ impl Journal {
             self.header.version < format::WITH_EPOCHS && journal::needs_epochs(record);
         let is_base = matches!(record.label, Label::Base { .. });
         if is_first_of_epochs || is_base && self.length > format::HEADER_BYTES as u64 {
+            // Recovery accepts a torn record only in the last segment, so this one must be durable
+            // before its successor exists.
             self.sync()?;
             if is_first_of_epochs {
                 self.header.version = format::WITH_EPOCHS;
@@ -407,6 +410,8 @@ impl Journal {
     /// Records that the batch is durable.
     fn end_sync(&mut self) -> Result<(), JournalError> {
         self.durable = self.next;
+        // Only after the sync: a watermark ahead of the disk would make a torn write look like
+        // damage.
         self.write_watermark()?;
         if self.length >= self.segment_bytes {
             self.begin_segment()?
@@ -531,6 +536,7 @@ impl Journal {
         }
         self.disk = create_segment(&self.directory, &header)?;
         self.key = header.key();
+        // References must not cross segments, because older ones may be pruned.
         self.dedup = Dedup::default();
         self.header = header;
         self.length = format::HEADER_BYTES as u64;

@@ -76,6 +76,8 @@ impl Recovery {
         let watermark = watermark::read(directory, origin).map_err(reading())?;
         let firsts = segments(directory).map_err(reading())?;
         let was_prepared = is_prepared_for(directory, origin.peer).map_err(reading())?;
+        // A missing journal counts as lost unless the marker shows that the key is unused. A
+        // validator that simply started again could contradict its earlier votes (S1).
         let fresh = firsts.is_empty() && was_prepared;
         let mut opened = Opened { fresh, journal_lost: firsts.is_empty() && !fresh };
         let outlines = checkpoints::outline(directory, &firsts);
@@ -165,6 +167,8 @@ impl Recovery {
         let mut journal = self.into_journal(last.header, disk, last.offset)?;
         journal.write_watermark()?;
         journal.clean_up(oldest)?;
+        // The node takes the replayed records for durable, and sends their votes (S5). Later damage
+        // to them must not pass for a torn write.
         if !is_marked {
             journal.mark()?;
         }
@@ -181,10 +185,12 @@ impl Recovery {
         let header = Header {
             version: VERSION,
             origin: self.origin,
+            // The new journal looks complete, so only this flag tells the next start of the loss.
             after_loss: self.opened.journal_lost,
             first: Position(0),
             salt: random_salt()?,
         };
+        // The watermark of a lost journal would make the new one look truncated.
         watermark::forget(&self.directory).map_err(creating())?;
         let disk = create_segment(&self.directory, &header)?;
         files::sync_directory(self.directory.parent().unwrap_or(Path::new(".")))
@@ -240,11 +246,14 @@ impl Recovery {
                     self.is_marked = true;
                     self.mark = location.offset;
                 }
+                // A torn write cannot produce an intact entry with the wrong position.
                 Found::Entry(_) => return Err(self.damage_at(location)),
                 Found::End if !self.waiting.is_empty() => self.current = None,
                 Found::End if self.next < self.watermark => return Err(self.damage_at(location)),
                 Found::End => return Ok(None),
                 Found::Damage => {
+                    // S5: a record may be dropped only if it was never reported as durable, because
+                    // a vote in it may otherwise have been sent.
                     let is_torn = self.waiting.is_empty()
                         && self.next >= self.watermark
                         && !reader.was_durable(self.next)?;
@@ -323,6 +332,8 @@ impl Journal {
     /// Removes leftovers of interrupted starts and removals.
     fn clean_up(&self, oldest: Position) -> Result<(), JournalError> {
         let removing = || JournalError::io(&self.directory, "clean up");
+        // The marker must be gone before the first vote. A later loss of the segments would
+        // otherwise pass for an unused key.
         files::ignore_missing(files::remove_file(self.directory.join(UNUSED)))
             .map_err(removing())?;
         for entry in fs::read_dir(&self.directory).map_err(removing())? {

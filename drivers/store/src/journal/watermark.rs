@@ -49,6 +49,7 @@ pub(super) fn read(directory: &Path, origin: Origin) -> io::Result<Position> {
         bytes => bytes?,
     };
     let position = bytes.first_chunk().map(|first| Position(u64::from_le_bytes(*first)));
+    // A crash can tear this file, and 0 is always a valid lower bound.
     Ok(position.filter(|it| encode(origin, *it)[..] == bytes).unwrap_or_default())
 }
 

@@ -209,6 +209,7 @@ impl Deal {
         let sealed = self.sealed.get(usize::from(receiver.0));
         sealed
             .and_then(|sealed| secret.open(self.one_time, &context, sealed).ok())
+            // A value off the committed polynomial would invalidate all this member's coin shares.
             .filter(|share| self.fits(hooks, receiver, share))
             .ok_or_else(|| {
                 let (revealed, proof) = secret.reveal(self.one_time);
@@ -249,6 +250,7 @@ impl Complaint {
     ) -> bool {
         let Some(revealed) = Element::decode(&self.revealed) else { return false };
         let (receives, deals) = (key.element(), deal.one_time.element());
+        // Any wrong secret fails to decrypt the share, and would convict an honest dealer.
         if !self.proof.proves(reveals(&receives, &deals, &revealed)) {
             return false;
         }

@@ -315,6 +315,7 @@ impl Generation {
                 return Err(InclusionError::NoSuchDeal(dealer));
             }
             let deal = deals(self.version, dealer).expect("every deal of the run is stored");
+            // Unproved complaints would let one faulty member exclude all honest dealers.
             if !complaint.holds(&self.run(network), deal, *author, member.sealing) {
                 return Err(InclusionError::FalseComplaint(dealer));
             }
@@ -355,6 +356,8 @@ impl Generation {
             Stage::Dealing { until } => {
                 let able = self.members.len() - self.excluded.len();
                 let count = self.deals.len();
+                // The deadline alone is not enough: K deals include an honest one, which keeps the
+                // key secret. It counts blocks, so that all nodes end the stage together.
                 if count < able && (height < until || count < enough) {
                     return Advance::Nothing;
                 }
@@ -366,12 +369,15 @@ impl Generation {
                     return self.restart(height);
                 }
                 let count = self.attested.len();
+                // A key of which fewer than K members hold a share could never produce a coin.
                 if count < self.members.len() && (height < until || count < enough) {
                     return Advance::Nothing;
                 }
                 self.close(height, sum)
             }
             Stage::Active => {
+                // A late complaint shows that a member has no valid share. The key is retired
+                // rather than changed, because pending rolls are bound to it (F1).
                 if self.counted.is_disjoint(&self.excluded) {
                     return Advance::Nothing;
                 }
@@ -411,6 +417,8 @@ impl Generation {
     }
 
     fn next_run(&mut self, height: Height) {
+        // Deals derive their secrets from the version (P2). Reusing it would deal the same secrets
+        // again, including the shares that complaints have revealed.
         self.version += 1;
         self.begin(height);
     }

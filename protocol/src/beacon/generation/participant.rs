@@ -91,6 +91,7 @@ impl Participant {
         {
             return Step::Say(self.deal(generation));
         }
+        // All deals are opened first: a member attests only once, and cannot complain afterwards.
         if let Some((version, dealer, deal)) = self.unopened(generation, deals) {
             let run = generation.run_of(self.network, version);
             let opened = deal.open_by(&self.hooks, &run, dealer, self.index, &self.sealing);

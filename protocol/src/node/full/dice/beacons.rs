@@ -174,6 +174,7 @@ impl Beacons {
         block: &BlockHash,
     ) -> Option<(DiceKeyId, CoinShare)> {
         let (key, hash) = chain.roll_key(block)?;
+        // The block is not final, so on its fork this ID may name another key than the beacon's.
         if chain.state().dice_key(key.epoch, key.version)?.hash() != hash {
             return None;
         }
@@ -204,6 +205,8 @@ impl Beacons {
         let mut notices = Vec::new();
         let meta = state.meta();
         self.withheld.retain(|table, (roll, dice)| {
+            // A roll from an earlier epoch was redrawn (F3, F4). Its first dice are void, even if
+            // the new ones happen to match.
             if roll.epoch == meta.epoch && settled.contains(&(*table, roll.round, *dice)) {
                 notices.push(notice(roll, *dice));
             }

@@ -63,6 +63,8 @@ impl KeyGenerator {
         if chain.work_ahead() {
             return Step::Opened;
         }
+        // Only the final state is used: an attestation to the deals of an abandoned fork would be
+        // rejected.
         let state = chain.state();
         let mut steps = generations(state).filter_map(|generation| {
             let participant = self.participants.get_mut(&generation.epoch)?;

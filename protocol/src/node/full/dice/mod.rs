@@ -175,10 +175,14 @@ impl Node {
         {
             self.broadcast_share(view, key, share);
         }
+        // Never with a notarize vote: a notarized block can still be skipped, so validators that
+        // disliked its dice could drop it.
         if let Message::Vote(vote) = &message
             && let Statement::Finalize { view, block } = vote.statement
             && let Some(header) = self.consensus.header(&block).filter(has_rolls)
         {
+            // The coin belongs to the view. A height is used again after a failed view, when shares
+            // of its coin may already be known.
             let view =
                 if self.hooks.has(Flaw::CoinByHeight) { View(header.height.0) } else { view };
             let share = self.dice.beacons.vote_for_rolls(self.now, &self.chain, view, &block);
@@ -231,6 +235,7 @@ impl Node {
         if !self.verify_share(key, link, view, vote.voter, share)
             && let Some(gossip) = &mut self.gossip
         {
+            // The vote is still relayed, but the next node would blame this one for a bad share.
             let without_share = Agreement::Consensus(Message::Vote(vote));
             gossip.replace(&Packet::of_agreement(self.consensus.epoch(), without_share));
             // Anyone can vary the share, so the mesh cannot recognise the vote as a duplicate.

@@ -47,6 +47,8 @@ impl Node {
             })?;
             let misplaced =
                 |misplaced| StartError(format!("record {next} of the journal {misplaced}"));
+            // Only the first record can set the root. At a later checkpoint, replay has already
+            // built the chain below it.
             if Position(next) == begins {
                 match &entry {
                     Entry::Base { header, .. } => {
@@ -68,6 +70,7 @@ impl Node {
             next += 1;
         }
         self.execute_recovered(&mut recovered, 0)?;
+        // Replay skipped the blocks before the checkpoint, so only its snapshot gives their state.
         if recovered.checkpoint.is_some() {
             return Err(no_snapshot());
         }
@@ -76,6 +79,8 @@ impl Node {
         }
         if let Some(end) = self.consensus.ended().map(|ended| ended.end.clone()) {
             let closing = end.as_end().expect("consensus stores only valid ends");
+            // E6: the state enters an epoch only with the opening block, which has to carry the
+            // end.
             if self.chain.state().meta().epoch < closing.epoch {
                 self.chain.end_epoch(end);
             }
@@ -143,6 +148,7 @@ impl Node {
             return Ok(());
         }
         let is_complete = recovered.parts_of == header.hash();
+        // Checksums protect single records. Only the state root shows that no part is missing.
         let state = State::of_parts(parts)
             .filter(|state| is_complete && state.root() == header.commitments.state);
         let state = state.ok_or_else(|| {
