@@ -1,6 +1,7 @@
 //! Latency against offered load, for BitCraps transfers and etcd writes.
 //!
-//! A closed loop finds each system's peak, and open loops then offer fractions of it.
+//! A closed loop finds each system's peak, and open loops then offer fractions of it. Each step
+//! lasts a third of a phase, so the peak can differ from the rate that `saturation` measures.
 
 use std::fmt::Write as _;
 use std::fs;

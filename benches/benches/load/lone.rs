@@ -18,8 +18,8 @@ use crate::operations::{bet, open_tables, rules_without_rolls, sit, table_id};
 use crate::report::Section;
 use crate::tally::Pacing;
 
-/// The regression bound for the median time to final. On two cores it is 81 to 93 % of that of
-/// 0.2.0; the rest is a margin for noise.
+/// The regression bound for the median time to final, with 0.2.0 as the baseline. On two cores,
+/// it leaves a margin of at least 7 % for noise.
 const MAX_PERCENT_OF_BASELINE: f64 = 100.0;
 const BETS_PER_ROUND: usize = 20;
 const PLAYER: usize = 0;
@@ -77,7 +77,7 @@ impl<'a> Contender<'a> {
             Pacing::Lone,
             Duration::MAX,
         )?);
-        // Older releases keep producing blocks while a bet is up, which would disturb the other.
+        // A baseline may keep producing blocks while a bet is up, and disturb the other network.
         let (table, round, bet) = (table_id(0), Round(1), Bet::Pass);
         let take_down = Operation::TakeDown { table, round, bet, amount: None };
         client.set_up("taking the bet down", iter::once((PLAYER, take_down)))
