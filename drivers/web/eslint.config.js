@@ -14,7 +14,10 @@ export default [
       'no-var': 'error',
       'prefer-const': 'error',
       // What players write must not become markup.
-      'no-restricted-properties': ['error', ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({ property }))],
+      'no-restricted-properties': [
+        'error',
+        ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({ property })),
+      ],
     },
   },
   { files: ['tests/**', '*.js'], languageOptions: { globals: globals.node } },

@@ -24,7 +24,8 @@ const SEATS = 32;
 /** @param {number[]} times @param {number} part */
 const quantile = (times, part) => times.toSorted((a, b) => a - b)[Math.ceil(times.length * part) - 1] ?? NaN;
 /** @param {number[]} times In milliseconds. */
-const spread = (times) => `${(quantile(times, 0.5) / 1000).toFixed(2)} s, at most ${(Math.max(...times) / 1000).toFixed(2)} s`;
+const spread = (times) =>
+  `${(quantile(times, 0.5) / 1000).toFixed(2)} s, at most ${(Math.max(...times) / 1000).toFixed(2)} s`;
 
 /** Puts a chip on the pass line, and waits until it is final. @param {import('playwright-core').Page} page */
 async function bet(page) {
@@ -42,10 +43,12 @@ const system = await browser.newBrowserCDPSession();
 async function cost() {
   const { processInfo } = await system.send('SystemInfo.getProcessInfo');
   const pages = processInfo.filter(({ type }) => type === 'renderer');
-  const memory = await Promise.all(pages.map(async ({ id }) => {
-    const [, kilobytes] = /^Pss:\s+(\d+) kB/m.exec(await readFile(`/proc/${id}/smaps_rollup`, 'utf8')) ?? [];
-    return Number(kilobytes) * 1024;
-  }));
+  const memory = await Promise.all(
+    pages.map(async ({ id }) => {
+      const [, kilobytes] = /^Pss:\s+(\d+) kB/m.exec(await readFile(`/proc/${id}/smaps_rollup`, 'utf8')) ?? [];
+      return Number(kilobytes) * 1024;
+    }),
+  );
   const sum = (/** @type {number[]} */ values) => values.reduce((a, b) => a + b, 0);
   return { seconds: sum(pages.map(({ cpuTime }) => cpuTime)), bytes: sum(memory) };
 }
@@ -66,7 +69,8 @@ try {
 
   const table = await network.openTable('full', { max_seats: SEATS });
   const pages = [];
-  for (let count = 0; count < PAGES; count += 1) pages.push(await visit(browser, await network.link(table), PHONE, `Player ${count}`));
+  for (let count = 0; count < PAGES; count += 1)
+    pages.push(await visit(browser, await network.link(table), PHONE, `Player ${count}`));
   const [before, began] = [await cost(), performance.now()];
   /** @type {number[]} */
   const latencies = [];
@@ -74,7 +78,9 @@ try {
   const [after, seconds] = [await cost(), (performance.now() - began) / 1000];
   const busy = ((after.seconds - before.seconds) / seconds / PAGES) * 1000;
   console.log(`| from a click to a final bet, ${PAGES} pages at one table | ${spread(latencies)} |`);
-  console.log(`| processor time of a page, while another one bets ${(latencies.length / seconds).toFixed(1)} times a second | ${busy.toFixed(0)} ms a second |`);
+  console.log(
+    `| processor time of a page, while another one bets ${(latencies.length / seconds).toFixed(1)} times a second | ${busy.toFixed(0)} ms a second |`,
+  );
   console.log(`| memory of a page | ${(after.bytes / PAGES / 1e6).toFixed(0)} MB |`);
 } finally {
   await browser.close();

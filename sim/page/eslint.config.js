@@ -14,7 +14,10 @@ export default [
       'no-var': 'error',
       'prefer-const': 'error',
       // Text from a run must not become markup.
-      'no-restricted-properties': ['error', ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({ property }))],
+      'no-restricted-properties': [
+        'error',
+        ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({ property })),
+      ],
     },
   },
   { files: ['tests/**', '*.js'], languageOptions: { globals: globals.node } },

@@ -34,7 +34,11 @@
   async function retryScripts() {
     isProbing = true;
     // Without a server, the browser would show its own error page.
-    const response = await fetch(location.pathname, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout?.(PROBE_TIMEOUT_MS) }).catch(() => null);
+    const response = await fetch(location.pathname, {
+      method: 'HEAD',
+      cache: 'no-store',
+      signal: AbortSignal.timeout?.(PROBE_TIMEOUT_MS),
+    }).catch(() => null);
     isProbing = false;
     if (!response?.ok || hasStarted()) return;
     history.replaceState({ retries }, '');
@@ -44,18 +48,23 @@
   function check() {
     if (!byId('loading-again') || isProbing) return;
     const [panel, button] = [byId('loading'), byId('loading-again')];
-    const missing = [.../** @type {NodeListOf<HTMLLinkElement>} */ (document.querySelectorAll('link[rel=stylesheet]'))].filter((link) => !isLoaded(link));
+    const missing = [
+      .../** @type {NodeListOf<HTMLLinkElement>} */ (document.querySelectorAll('link[rel=stylesheet]')),
+    ].filter((link) => !isLoaded(link));
     panel.hidden = hasStarted() && !missing.length;
     if (panel.hidden) {
       if (history.state?.retries) history.replaceState(null, '');
       return clearInterval(timer);
     }
-    if (missing.length) panel.style.cssText = 'position:fixed;inset:0;z-index:30;padding:30vh 2rem;background:#0c1110;text-align:center;visibility:visible';
+    if (missing.length)
+      panel.style.cssText =
+        'position:fixed;inset:0;z-index:30;padding:30vh 2rem;background:#0c1110;text-align:center;visibility:visible';
 
     const count = performance.getEntriesByType('resource').length;
     [finished, idleMs] = [count, count === finished ? idleMs + TICK_MS : 0];
     // After the load event, whatever is missing has failed.
-    const limit = document.readyState === 'complete' ? 1000 * (retries + 0.5) : missing.length ? STYLE_STALL_MS : SCRIPT_STALL_MS;
+    const limit =
+      document.readyState === 'complete' ? 1000 * (retries + 0.5) : missing.length ? STYLE_STALL_MS : SCRIPT_STALL_MS;
     if (idleMs < limit) return;
     const retry = () => {
       [retries, idleMs] = [retries + 1, 0];

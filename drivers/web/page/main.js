@@ -38,8 +38,16 @@ const members = new Members(game);
 /** Resolves when the parts at the end of this file are connected. */
 const connected = new Promise((resolve) => game.addEventListener('connected', resolve));
 const openLobby = () => void connected.then(() => lobby.open());
-const openPlayer = async (/** @type {string} */ key) => (await later(() => import('./social/player.js'))).openPlayer(game, members, key);
-const screen = new Screen(furniture, game, { sound, members, openPlayer, rebuy, openStandings: () => void connected.then(() => standings.open()), openLobby });
+const openPlayer = async (/** @type {string} */ key) =>
+  (await later(() => import('./social/player.js'))).openPlayer(game, members, key);
+const screen = new Screen(furniture, game, {
+  sound,
+  members,
+  openPlayer,
+  rebuy,
+  openStandings: () => void connected.then(() => standings.open()),
+  openLobby,
+});
 connectHeader(game);
 
 /** Follows the TV switch in the address. */
@@ -74,7 +82,10 @@ node.addEventListener('change', () => {
   if (!why || halted || isGameRestored(node)) return;
   const sheet = (halted = new Sheet('halted', words.status.halted));
   sheet.addEventListener('close', () => location.reload());
-  sheet.open(h('p', {}, capital(why)), h('button', { type: 'button', class: 'primary', onclick: () => sheet.close() }, text.reload));
+  sheet.open(
+    h('p', {}, capital(why)),
+    h('button', { type: 'button', class: 'primary', onclick: () => sheet.close() }, text.reload),
+  );
 });
 
 showView();
@@ -84,21 +95,31 @@ void game.visit(table).then(() => greeting && game.tell(greeting));
 // The first bet needs nothing below. A button that is tapped before its part has loaded is tapped again afterwards.
 /** @type {HTMLElement | null} */
 let tapped = null;
-for (const id of ['menu', 'chat', 'standings', 'verified', 'history']) byId(id).addEventListener('click', () => (tapped = byId(id)));
-const [{ Chat }, { Lobby }, { Menu }, { Nights }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] = await Promise.all([
-  later(() => import('./social/chat.js')),
-  later(() => import('./social/lobby.js')),
-  later(() => import('./menu/menu.js')),
-  later(() => import('./night/nights.js')),
-  later(() => import('./social/proof.js')),
-  later(() => import('./social/rolls.js')),
-  later(() => import('./social/standings.js')),
-  later(() => import('./table/tv.js')),
-  later(() => import('./menu/update.js')),
-]);
-const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
+for (const id of ['menu', 'chat', 'standings', 'verified', 'history'])
+  byId(id).addEventListener('click', () => (tapped = byId(id)));
+const [{ Chat }, { Lobby }, { Menu }, { Nights }, { Proof }, { Rolls }, { Standings }, { Tv }, { watchVersion }] =
+  await Promise.all([
+    later(() => import('./social/chat.js')),
+    later(() => import('./social/lobby.js')),
+    later(() => import('./menu/menu.js')),
+    later(() => import('./night/nights.js')),
+    later(() => import('./social/proof.js')),
+    later(() => import('./social/rolls.js')),
+    later(() => import('./social/standings.js')),
+    later(() => import('./table/tv.js')),
+    later(() => import('./menu/update.js')),
+  ]);
+const [chat, standings, rolls, proof, lobby] = [
+  new Chat(game),
+  new Standings(game),
+  new Rolls(game),
+  new Proof(game),
+  new Lobby(game),
+];
 new Menu(game, rebuy, members, () => [
-  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice(), place: /** @type {const} */ ('top') }] : []),
+  ...(game.isShooter
+    ? [{ label: words.menu.passDice, open: () => game.passDice(), place: /** @type {const} */ ('top') }]
+    : []),
   { label: words.menu.standings, open: () => standings.open() },
   { label: words.menu.rolls, open: () => rolls.open() },
   { label: words.menu.guide, open: () => screen.teach() },
@@ -110,9 +131,11 @@ const nights = new Nights(game);
 game.addEventListener('invitation', () => void tv.showCode());
 connectChat(chat);
 void watchVersion(node);
-for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls })) byId(id).addEventListener('click', () => sheet.open());
+for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls }))
+  byId(id).addEventListener('click', () => sheet.open());
 game.dispatchEvent(new Event('connected'));
 game.changed();
 /** @type {HTMLElement | null} */ (tapped)?.click();
-if (lacksSpareKey) void later(() => import('./menu/return-link.js')).then(({ offerReturnLink }) => offerReturnLink(game));
+if (lacksSpareKey)
+  void later(() => import('./menu/return-link.js')).then(({ offerReturnLink }) => offerReturnLink(game));
 void preload();

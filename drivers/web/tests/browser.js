@@ -43,8 +43,15 @@ export async function launch(namespace, flags = []) {
   return chromium.launch({
     executablePath: program,
     args: [
-      '--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
-      '--disable-component-update', '--disable-sync', ...(isRoot ? ['--no-sandbox'] : []), ...flags,
+      '--headless',
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-first-run',
+      '--disable-background-networking',
+      '--disable-component-update',
+      '--disable-sync',
+      ...(isRoot ? ['--no-sandbox'] : []),
+      ...flags,
     ],
   });
 }

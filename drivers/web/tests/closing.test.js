@@ -19,8 +19,26 @@ import { SIZES, Screens, audit, drawn, show } from './screens.js';
 
 const STARTED_MS = 1_800_000_000_000;
 const HOST = keyOf(1);
-const TVS = [{ width: 960, height: 540 }, { width: 1920, height: 1080 }];
-const NAMES = ['Maya', 'Anna', 'Bert', 'Chloe', 'Dev', 'Eli', 'Wilhelmina Wolfeschlegelstein', 'Gus', 'Hana', 'Ivo', 'Jo', 'Kim', 'Lu', 'Max'];
+const TVS = [
+  { width: 960, height: 540 },
+  { width: 1920, height: 1080 },
+];
+const NAMES = [
+  'Maya',
+  'Anna',
+  'Bert',
+  'Chloe',
+  'Dev',
+  'Eli',
+  'Wilhelmina Wolfeschlegelstein',
+  'Gus',
+  'Hana',
+  'Ivo',
+  'Jo',
+  'Kim',
+  'Lu',
+  'Max',
+];
 
 /** @type {Screens} */
 let screens;
@@ -28,19 +46,39 @@ before(async () => void (screens = await Screens.start()));
 after(() => screens.close());
 
 /** @param {number} round @param {{nets?: Record<string, number>, dice?: number[], call?: string, shooter?: string | null, at?: number}} [facts] @returns {Roll} */
-function rollOf(round, { nets = {}, dice = [3, 5], call = 'point_stays', shooter = 'a', at = STARTED_MS + round } = {}) {
+function rollOf(
+  round,
+  { nets = {}, dice = [3, 5], call = 'point_stays', shooter = 'a', at = STARTED_MS + round } = {},
+) {
   const results = Object.fromEntries(Object.entries(nets).map(([key, net]) => [key, { net, bets: [], moved: [] }]));
-  return /** @type {any} */ ({ round, dice, time_ms: at, shooter, own: { round, dice, call, words: call, point: null, net: 0, bets: [], moved: [] }, results });
+  return /** @type {any} */ ({
+    round,
+    dice,
+    time_ms: at,
+    shooter,
+    own: { round, dice, call, words: call, point: null, net: 0, bets: [], moved: [] },
+    results,
+  });
 }
 
 /** @param {Record<string, number>} nets */
 function resultsOf(nets) {
-  const players = Object.entries(nets).map(([key, net]) => ({ key, net, bought_in: 500 })).sort((a, b) => b.net - a.net);
+  const players = Object.entries(nets)
+    .map(([key, net]) => ({ key, net, bought_in: 500 }))
+    .sort((a, b) => b.net - a.net);
   return { players, others_net: 0, bank_net: 0 - players.reduce((sum, { net }) => sum + net, 0) };
 }
 
 /** @param {Record<string, number>} nets */
-const nightOf = (nets) => ({ table: 1, is_open: false, night: 3, started_ms: STARTED_MS, link_expires_ms: 0, tonight: resultsOf(nets), overall: resultsOf(nets) });
+const nightOf = (nets) => ({
+  table: 1,
+  is_open: false,
+  night: 3,
+  started_ms: STARTED_MS,
+  link_expires_ms: 0,
+  tonight: resultsOf(nets),
+  overall: resultsOf(nets),
+});
 
 /** A made-up night that has ended. @param {number} players @param {number} count The number of rolls. */
 function played(players, count) {
@@ -54,9 +92,20 @@ function played(players, count) {
     hands += Number(a + b === 7);
     return rollOf(index + 1, { nets, dice: [a, b], call: a + b === 7 ? 'seven_out' : 'point_stays', shooter });
   });
-  const night = nightOf(Object.fromEntries(keys.map((key) => [key, rolls.reduce((sum, { results }) => sum + (results[key]?.net ?? 0), 0)])));
-  const open = scene('comeout', { round: count + 1, shooter: 0, players: NAMES.slice(0, players).map((name) => ({ name })) });
-  return { rolls, night, open, closed: { ...open, night, rolls: Object.fromEntries(rolls.map((roll) => [roll.round, roll])) } };
+  const night = nightOf(
+    Object.fromEntries(keys.map((key) => [key, rolls.reduce((sum, { results }) => sum + (results[key]?.net ?? 0), 0)])),
+  );
+  const open = scene('comeout', {
+    round: count + 1,
+    shooter: 0,
+    players: NAMES.slice(0, players).map((name) => ({ name })),
+  });
+  return {
+    rolls,
+    night,
+    open,
+    closed: { ...open, night, rolls: Object.fromEntries(rolls.map((roll) => [roll.round, roll])) },
+  };
 }
 
 /** Returns a log that is filled from the receipts of a closed table, and the number of requests. @param {Roll[]} rolls */
@@ -70,11 +119,25 @@ async function filled(rolls, log = new RollLog(STARTED_MS)) {
 }
 
 test('the log finds all rolls of a closed table, and none of an earlier night', async () => {
-  for (const [earlier, count] of /** @type {const} */ ([[0, 0], [0, 1], [0, 2], [0, 500], [1, 0], [300, 0], [300, 1], [700, 37]])) {
-    const rolls = Array.from({ length: earlier + count }, (_, index) => rollOf(index + 1, { nets: { a: 5 }, at: STARTED_MS + index - earlier }));
+  for (const [earlier, count] of /** @type {const} */ ([
+    [0, 0],
+    [0, 1],
+    [0, 2],
+    [0, 500],
+    [1, 0],
+    [300, 0],
+    [300, 1],
+    [700, 37],
+  ])) {
+    const rolls = Array.from({ length: earlier + count }, (_, index) =>
+      rollOf(index + 1, { nets: { a: 5 }, at: STARTED_MS + index - earlier }),
+    );
     // The oldest receipts of the earlier night are evicted.
     const { log, requests } = await filled(rolls.slice(Math.floor(earlier / 2)));
-    assert.deepEqual(log.entries.map(({ round }) => round), rolls.slice(earlier).map(({ round }) => round));
+    assert.deepEqual(
+      log.entries.map(({ round }) => round),
+      rolls.slice(earlier).map(({ round }) => round),
+    );
     assert.ok(log.explains(resultsOf({ a: 5 * count })));
     assert.ok(requests <= count + 32, `${requests} requests for ${count} rolls`);
     assert.deepEqual(RollLog.parse(STARTED_MS, JSON.parse(JSON.stringify(log))).entries, log.entries);
@@ -103,10 +166,19 @@ test('the figures of a night', async () => {
     rolls: 6,
     longestHand: { shooter: 'b', rolls: 3 },
     biggestWin: { player: 'b', net: 30 },
-    series: new Map([['a', [0, 10, -10, -10, -10, -10, 20]], ['b', [0, -5, -5, -5, 25, 25, 25]]]),
+    series: new Map([
+      ['a', [0, 10, -10, -10, -10, -10, 20]],
+      ['b', [0, -5, -5, -5, 25, 25, 25]],
+    ]),
   });
-  assert.deepEqual(dice.map(({ count }) => count), [0, 0, 0, 0, 0, 3, 2, 0, 0, 0, 1]);
-  assert.deepEqual(dice.map(({ expected }) => expected * 6), [1, 2, 3, 4, 5, 6, 5, 4, 3, 2, 1]);
+  assert.deepEqual(
+    dice.map(({ count }) => count),
+    [0, 0, 0, 0, 0, 3, 2, 0, 0, 0, 1],
+  );
+  assert.deepEqual(
+    dice.map(({ expected }) => expected * 6),
+    [1, 2, 3, 4, 5, 6, 5, 4, 3, 2, 1],
+  );
 });
 
 test('the headline fits ties, losses, one player and nobody', () => {
@@ -119,36 +191,63 @@ test('the headline fits ties, losses, one player and nobody', () => {
   /** @type {Record<string, number>[]} */
   const nights = [{ A: 1, B: -5 }, { A: 20, B: 20, C: 0 }, { A: -5, B: -9 }, { A: 7 }, { A: -7 }, { A: 0, B: 0 }, {}];
   assert.deepEqual(nights.map(headline), [
-    'A wins the night|Up 1 chip.', 'A and B share first place|Up 20 chips each.', 'A comes out on top|Down 5 chips. Nobody beat the house.',
-    'A beat the house|Up 7 chips.', 'The house beat A|Down 7 chips.', 'Everybody broke even|', 'Nobody played tonight|',
+    'A wins the night|Up 1 chip.',
+    'A and B share first place|Up 20 chips each.',
+    'A comes out on top|Down 5 chips. Nobody beat the house.',
+    'A beat the house|Up 7 chips.',
+    'The house beat A|Down 7 chips.',
+    'Everybody broke even|',
+    'Nobody played tonight|',
   ]);
 });
 
 /** Finds what is cut off or overlaps on the closing screen. @param {Page} page */
-const faultsOf = (page) => page.evaluate(() => {
-  const { scrollWidth, scrollHeight } = document.documentElement;
-  const faults = scrollWidth > innerWidth || (document.body.matches('.tv') && scrollHeight > innerHeight) ? ['the page scrolls'] : [];
-  for (const part of document.querySelectorAll('#closing-standings, #closing-records > *, #closing section')) {
-    if (part.scrollHeight > part.clientHeight + 2 || part.scrollWidth > part.clientWidth + 1) faults.push(`${part.id} is cut off`);
-  }
-  for (const chart of document.querySelectorAll('.closing-chart svg')) {
-    const frame = chart.getBoundingClientRect();
-    const labels = [...chart.querySelectorAll('text')].map((label) => ({ text: label.textContent, box: label.getBoundingClientRect() }));
-    labels.forEach(({ text, box }, index) => {
-      // A text's box is taller than its letters.
-      const slack = box.height / 5;
-      if (box.left < frame.left - 1 || box.right > frame.right + 1 || box.top < frame.top - slack || box.bottom > frame.bottom + slack) faults.push(`${text} is cut off`);
-      const other = labels.slice(index + 1).find((next) => next.box.left < box.right && box.left < next.box.right && Math.abs(next.box.top - box.top) < box.height - slack);
-      if (other) faults.push(`${text} overlaps ${other.text}`);
-    });
-  }
-  return faults;
-});
+const faultsOf = (page) =>
+  page.evaluate(() => {
+    const { scrollWidth, scrollHeight } = document.documentElement;
+    const faults =
+      scrollWidth > innerWidth || (document.body.matches('.tv') && scrollHeight > innerHeight)
+        ? ['the page scrolls']
+        : [];
+    for (const part of document.querySelectorAll('#closing-standings, #closing-records > *, #closing section')) {
+      if (part.scrollHeight > part.clientHeight + 2 || part.scrollWidth > part.clientWidth + 1)
+        faults.push(`${part.id} is cut off`);
+    }
+    for (const chart of document.querySelectorAll('.closing-chart svg')) {
+      const frame = chart.getBoundingClientRect();
+      const labels = [...chart.querySelectorAll('text')].map((label) => ({
+        text: label.textContent,
+        box: label.getBoundingClientRect(),
+      }));
+      labels.forEach(({ text, box }, index) => {
+        // A text's box is taller than its letters.
+        const slack = box.height / 5;
+        if (
+          box.left < frame.left - 1 ||
+          box.right > frame.right + 1 ||
+          box.top < frame.top - slack ||
+          box.bottom > frame.bottom + slack
+        )
+          faults.push(`${text} is cut off`);
+        const other = labels
+          .slice(index + 1)
+          .find(
+            (next) =>
+              next.box.left < box.right &&
+              box.left < next.box.right &&
+              Math.abs(next.box.top - box.top) < box.height - slack,
+          );
+        if (other) faults.push(`${text} overlaps ${other.text}`);
+      });
+    }
+    return faults;
+  });
 
 /** @param {Page} page @param {string} name */
 async function inspect(page, name) {
   await drawn(page);
-  if (process.env.BITCRAPS_SHOTS) await page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `closing-${name}.png`), fullPage: true });
+  if (process.env.BITCRAPS_SHOTS)
+    await page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `closing-${name}.png`), fullPage: true });
   assert.deepEqual(await faultsOf(page), [], name);
 }
 
@@ -160,12 +259,22 @@ async function saved(page, selector) {
 }
 
 /** Returns a step that stores all rolls but the last, as a page that was there has. @param {ReturnType<typeof played>} night */
-const withRolls = ({ rolls, night, open }) => (/** @type {Page} */ page) => {
-  const log = new RollLog(STARTED_MS);
-  for (const roll of rolls.slice(0, -1)) log.add(roll);
-  const record = { version: 1, network: open.status.network, host: HOST, night: { ...night, is_open: true }, name: 'Kitchen', members: [], log };
-  return page.addInitScript((text) => localStorage.setItem('bitcraps.night', text), JSON.stringify(record));
-};
+const withRolls =
+  ({ rolls, night, open }) =>
+  (/** @type {Page} */ page) => {
+    const log = new RollLog(STARTED_MS);
+    for (const roll of rolls.slice(0, -1)) log.add(roll);
+    const record = {
+      version: 1,
+      network: open.status.network,
+      host: HOST,
+      night: { ...night, is_open: true },
+      name: 'Kitchen',
+      members: [],
+      log,
+    };
+    return page.addInitScript((text) => localStorage.setItem('bitcraps.night', text), JSON.stringify(record));
+  };
 
 /** Closes the table. Without the receipt of a further roll, the page does not linger. @param {Page} page @param {import('./scenes.js').Answers} closed @param {string} state */
 async function close(page, closed, state) {
@@ -173,7 +282,11 @@ async function close(page, closed, state) {
   await page.locator(`#closing[data-state="${state}"]`).waitFor();
 }
 
-for (const [players, count] of /** @type {const} */ ([[1, 1], [4, 60], [14, 500]])) {
+for (const [players, count] of /** @type {const} */ ([
+  [1, 1],
+  [4, 60],
+  [14, 500],
+])) {
   test(`the closing screen of ${players} players and ${count} rolls fits phones and a TV`, async () => {
     const night = played(players, count);
     await screens.open(night.open, { size: SIZES.small, prepare: withRolls(night) }, async (page) => {
@@ -207,14 +320,25 @@ test('without all rolls, the closing screen has standings but no records', async
     await page.locator('#closing-note', { hasText: 'no longer available' }).waitFor();
     await page.locator('#closing [data-chips]').nth(1).waitFor();
     await inspect(page, 'missing');
-    const lines = night.tonight.players.map(({ key, net }, _, all) => `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : '\'=1+1#1010'}","${key}","500","546","${net}"`);
-    assert.deepEqual(String(await saved(page, '#closing-csv')).split('\r\n').slice(1), [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}"`, '']);
+    const lines = night.tonight.players.map(
+      ({ key, net }, _, all) =>
+        `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : "'=1+1#1010"}","${key}","500","546","${net}"`,
+    );
+    assert.deepEqual(
+      String(await saved(page, '#closing-csv'))
+        .split('\r\n')
+        .slice(1),
+      [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}"`, ''],
+    );
   });
 });
 
 test('a new night at the same table has only its own rolls', async () => {
   const earlier = played(2, 6);
-  const rolls = { ...earlier.closed.rolls, 7: rollOf(7, { nets: { [keyOf(0)]: 15 }, shooter: keyOf(0), at: STARTED_MS + 200 }) };
+  const rolls = {
+    ...earlier.closed.rolls,
+    7: rollOf(7, { nets: { [keyOf(0)]: 15 }, shooter: keyOf(0), at: STARTED_MS + 200 }),
+  };
   const night = { ...nightOf({ [keyOf(0)]: 15 }), night: 4, started_ms: STARTED_MS + 100 };
   const open = scene('comeout', { round: 8 });
   await screens.open(open, { size: SIZES.small, prepare: withRolls(earlier) }, async (page) => {
@@ -228,7 +352,9 @@ async function standingsOn(page) {
   await page.locator('#closing[data-state="complete"] #closing-standings [data-chips]').waitFor();
   return page.evaluate(() => ({
     rolls: Number(document.getElementById('closing')?.dataset.rolls),
-    players: [...document.querySelectorAll('#closing-standings tbody tr')].map((row) => ['player', 'chips', 'net'].map((name) => row.getAttribute(`data-${name}`))),
+    players: [...document.querySelectorAll('#closing-standings tbody tr')].map((row) =>
+      ['player', 'chips', 'net'].map((name) => row.getAttribute(`data-${name}`)),
+    ),
   }));
 }
 
@@ -245,7 +371,10 @@ test('pages show the final standings, keep them, and go to the next night', asyn
   const shown = await standingsOn(page);
   const { host, tonight } = await night.command('standings');
   const players = tonight.players.filter((/** @type {any} */ { player }) => player.peer !== host);
-  assert.deepEqual(shown.players, players.map((/** @type {any} */ { player, chips, net }) => [player.peer, chips, net].map(String)));
+  assert.deepEqual(
+    shown.players,
+    players.map((/** @type {any} */ { player, chips, net }) => [player.peer, chips, net].map(String)),
+  );
   await choose(page, 'Standings');
   await page.locator('#standings-sheet tbody', { hasText: 'Maya' }).waitFor();
 

@@ -65,7 +65,8 @@ async function inspect(page, id) {
       await Promise.allSettled(sheet.getAnimations().map(({ finished }) => finished));
       return [...sheet.children].filter((part) => part.scrollWidth > part.clientWidth).map((part) => part.className);
     });
-    if (process.env.BITCRAPS_SHOTS) await page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `${id}-${size.width}.png`) });
+    if (process.env.BITCRAPS_SHOTS)
+      await page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `${id}-${size.width}.png`) });
     assert.deepEqual(tooWide, [], `${id} at ${size.width}`);
     await audit(page);
   }
@@ -75,7 +76,10 @@ async function inspect(page, id) {
 
 /** Waits for the number on the chat button; 0 for none. @param {Page} page @param {number} count */
 const hasUnread = (page, count) =>
-  page.waitForFunction((count) => Number(/\d+/.exec(document.getElementById('chat')?.ariaLabel ?? '')?.[0] ?? 0) === count, count);
+  page.waitForFunction(
+    (count) => Number(/\d+/.exec(document.getElementById('chat')?.ariaLabel ?? '')?.[0] ?? 0) === count,
+    count,
+  );
 
 test('the bare address leads a spectator to the only table, where everybody has a name and one colour', async () => {
   await guest.locator('#join-watch').click();
@@ -124,7 +128,8 @@ test('a player who returns is told the results of the missed rolls', async () =>
   // The second roll is the first that can pass the dice on.
   for (let round = 1; round <= 2; round += 1) {
     const { bets } = await night.command('table', 'show', '1');
-    if (!bets.some((/** @type {{bet: string}} */ { bet }) => bet === 'pass')) await night.command('bet', '1', 'pass', '5');
+    if (!bets.some((/** @type {{bet: string}} */ { bet }) => bet === 'pass'))
+      await night.command('bet', '1', 'pass', '5');
     await insist(() => night.command('roll', '1'));
   }
   await bert.goto(address);
@@ -132,12 +137,17 @@ test('a player who returns is told the results of the missed rolls', async () =>
   const net = (await balance(bert)) - 500;
   const [result, amount] = [net > 0 ? 'won' : 'lost', Math.abs(net)];
   assert.equal(summary, `You missed 2 rolls. You ${result} ${amount}.`);
-  assert.deepEqual(await bert.locator('#missed-sheet small').allTextContents(), [`Roll 1 · Field: ${result} ${amount}`]);
+  assert.deepEqual(await bert.locator('#missed-sheet small').allTextContents(), [
+    `Roll 1 · Field: ${result} ${amount}`,
+  ]);
   await inspect(bert, 'missed-sheet');
 
   await choose(bert, 'Roll history');
   const [download] = await Promise.all([bert.waitForEvent('download'), bert.locator('#save-rolls').click()]);
-  assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^\ufeff"time".*\r\n.*"Field: ${result} ${amount}"\r\n.*\r\n$`));
+  assert.match(
+    await readFile(await download.path(), 'utf8'),
+    new RegExp(`^\ufeff"time".*\r\n.*"Field: ${result} ${amount}"\r\n.*\r\n$`),
+  );
   await inspect(bert, 'rolls-sheet');
 });
 
@@ -146,21 +156,44 @@ test('the standings are those of the command', async () => {
   await choose(bert, 'Standings');
   for (const period of ['tonight', 'overall']) {
     await bert.locator(`#standings-${period}`).click();
-    const shown = await bert.locator('#standings-sheet tbody tr').evaluateAll((rows) => rows.map((row) => [...row.querySelectorAll('td')].map((cell) => cell.textContent)));
+    const shown = await bert
+      .locator('#standings-sheet tbody tr')
+      .evaluateAll((rows) => rows.map((row) => [...row.querySelectorAll('td')].map((cell) => cell.textContent)));
     // The dice decide whether the host has broken even, which leaves it out.
-    const listed = standings[period].players.filter((/** @type {any} */ row) => row.bought_in || row.on_table || row.net);
-    const expected = listed.map((/** @type {any} */ row) => [String(listed.length === 1 ? 1 : row.rank), row.chips.toLocaleString('en'), signed(row.net)]);
+    const listed = standings[period].players.filter(
+      (/** @type {any} */ row) => row.bought_in || row.on_table || row.net,
+    );
+    const expected = listed.map((/** @type {any} */ row) => [
+      String(listed.length === 1 ? 1 : row.rank),
+      row.chips.toLocaleString('en'),
+      signed(row.net),
+    ]);
     assert.deepEqual([shown, standings[period].players.length], [expected, 2]);
-    assert.equal(await bert.locator('#standings-sheet tfoot .net').last().textContent(), signed(standings[period].bank_net));
+    assert.equal(
+      await bert.locator('#standings-sheet tfoot .net').last().textContent(),
+      signed(standings[period].bank_net),
+    );
   }
   await inspect(bert, 'standings-sheet');
   const ranks = await bert.evaluate(async () => {
     const { ranking } = await import(new URL('social/standings.js', location.href).href);
-    const row = (/** @type {string} */ peer, /** @type {number} */ net) => ({ player: { peer }, bought_in: 0, on_table: 0, net });
-    return [0, -1].map((net) => ranking({ host: { peer: 'host' }, tonight: { players: [row('a', 5), row('host', net), row('b', -5)] } }, 'tonight')
-      .map((/** @type {any} */ { rank, player }) => `${rank} ${player.peer}`));
+    const row = (/** @type {string} */ peer, /** @type {number} */ net) => ({
+      player: { peer },
+      bought_in: 0,
+      on_table: 0,
+      net,
+    });
+    return [0, -1].map((net) =>
+      ranking(
+        { host: { peer: 'host' }, tonight: { players: [row('a', 5), row('host', net), row('b', -5)] } },
+        'tonight',
+      ).map((/** @type {any} */ { rank, player }) => `${rank} ${player.peer}`),
+    );
   });
-  assert.deepEqual(ranks, [['1 a', '2 b'], ['1 a', '2 host', '3 b']]);
+  assert.deepEqual(ranks, [
+    ['1 a', '2 b'],
+    ['1 a', '2 host', '3 b'],
+  ]);
 });
 
 test('the proof has names, admits that a lone host could know the dice, and checks files', async () => {
@@ -168,7 +201,10 @@ test('the proof has names, admits that a lone host could know the dice, and chec
   await bert.getByRole('button', { name: 'Proof of roll 1' }).click();
   await bert.locator('#verdict', { hasText: 'Roll 1 at Kitchen checks out' }).waitFor();
   const said = await bert.locator('#proof-sheet').innerText();
-  assert.match(said, /Thrown by Anna[^]*Signed by Anna \(1 of 1\)\.[^]*Anna's computer rolls the dice alone, so it could know them/);
+  assert.match(
+    said,
+    /Thrown by Anna[^]*Signed by Anna \(1 of 1\)\.[^]*Anna's computer rolls the dice alone, so it could know them/,
+  );
   assert.doesNotMatch(said, /nobody/i);
   const [download] = await Promise.all([bert.waitForEvent('download'), bert.locator('#save-receipt').click()]);
   for (const summary of await bert.locator('#proof-sheet summary').all()) await summary.click();
@@ -240,5 +276,8 @@ test('a stalled network says whom it waits for', async (context) => {
   cleanups.push(() => page.context().close());
   await atTable(page);
   await second.stop();
-  await page.getByText("Waiting for chloe's computer…").first().waitFor({ timeout: 2 * PATIENCE });
+  await page
+    .getByText("Waiting for chloe's computer…")
+    .first()
+    .waitFor({ timeout: 2 * PATIENCE });
 });

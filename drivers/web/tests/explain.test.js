@@ -17,7 +17,10 @@ const FACES = [1, 2, 3, 4, 5, 6].flatMap((a) => [1, 2, 3, 4, 5, 6].filter((b) =>
 test('every bet of every table is explained, in a way of its own', () => {
   for (const phase of /** @type {const} */ (['comeout', 'point', 'crapless'])) {
     const { seat, table } = scene(phase);
-    const offered = [...seat.choices.map((/** @type {Choice} */ { bet }) => bet), ...seat.closed.flatMap((/** @type {any} */ { bets }) => bets)];
+    const offered = [
+      ...seat.choices.map((/** @type {Choice} */ { bet }) => bet),
+      ...seat.closed.flatMap((/** @type {any} */ { bets }) => bets),
+    ];
     for (const bet of [...offered, 'come:4', 'dont_come:10']) {
       const { wins, loses, notes } = explain(bet, table.rules, seat.point) ?? assert.fail(bet);
       assert.doesNotMatch([wins, loses, ...notes].join(' '), /undefined|NaN|Infinity| {2}/, bet);
@@ -28,10 +31,23 @@ test('every bet of every table is explained, in a way of its own', () => {
   assert.deepEqual(explain('dont_pass', { ...rules, bar: 'two' }, null), {
     wins: 'If the come-out roll is 3 or 12. Later, if a 7 is rolled before the point.',
     loses: 'If the come-out roll is 7 or 11. Later, if the point is rolled again before a 7.',
-    notes: ['A 2 on the come-out roll returns your chips.', 'The come-out is the roll while the puck is OFF. Any other total becomes the point.'],
+    notes: [
+      'A 2 on the come-out roll returns your chips.',
+      'The come-out is the roll while the puck is OFF. Any other total becomes the point.',
+    ],
   });
-  assert.equal(explain('come', { ...rules, crapless: true }, 4)?.wins, 'If the next roll is 7. Later, if its number is rolled again before a 7.');
-  assert.deepEqual(winnings('fire', 2, rules, () => '').map(({ when, most }) => [when, most]), [['4 points', 48], ['5 points', 498], ['6 points', 1998]]);
+  assert.equal(
+    explain('come', { ...rules, crapless: true }, 4)?.wins,
+    'If the next roll is 7. Later, if its number is rolled again before a 7.',
+  );
+  assert.deepEqual(
+    winnings('fire', 2, rules, () => '').map(({ when, most }) => [when, most]),
+    [
+      ['4 points', 48],
+      ['5 points', 498],
+      ['6 points', 1998],
+    ],
+  );
 });
 
 /**
@@ -42,11 +58,22 @@ test('every bet of every table is explained, in a way of its own', () => {
  */
 function play(rules, stakes, dice) {
   const bet = (/** @type {object} */ stake) => ({ op: 'bet', ...stake });
-  const steps = [{ do: [bet({ bet: 'pass', amount: 100 })], dice: [4, 5] }, { do: stakes.map(bet), dice }];
+  const steps = [
+    { do: [bet({ bet: 'pass', amount: 100 })], dice: [4, 5] },
+    { do: stakes.map(bet), dice },
+  ];
   const input = JSON.stringify({ rules: { vig: rules.vig, max_bets: 128 }, bankroll: 100_000, steps });
-  const { settled } = JSON.parse(execFileSync(PROGRAM, ['hand', 'play', '-'], { input, encoding: 'utf8' }).trim().split('\n')[1] ?? '');
-  return stakes.flatMap(({ bet, amount }) => settled.filter((/** @type {string[]} */ [name, result]) => name === bet && result === 'win')
-    .map((/** @type {[string, string, number, string]} */ [, , credited, after]) => [bet, after === 'stays' ? credited : credited - amount]));
+  const { settled } = JSON.parse(
+    execFileSync(PROGRAM, ['hand', 'play', '-'], { input, encoding: 'utf8' }).trim().split('\n')[1] ?? '',
+  );
+  return stakes.flatMap(({ bet, amount }) =>
+    settled
+      .filter((/** @type {string[]} */ [name, result]) => name === bet && result === 'win')
+      .map((/** @type {[string, string, number, string]} */ [, , credited, after]) => [
+        bet,
+        after === 'stays' ? credited : credited - amount,
+      ]),
+  );
 }
 
 test('the winning totals and amounts are those that the engine pays, under any commission', () => {
@@ -56,7 +83,9 @@ test('the winning totals and amounts are those that the engine pays, under any c
   const commissions = [{}, { when: 'upfront', rounding: 'nearest' }, { rounding: 'down', rate: '1:25', minimum: 2 }];
   for (const [index, vig] of commissions.entries()) {
     const rules = { ...table.rules, vig: { ...table.rules.vig, ...vig } };
-    const tried = choices.filter(({ bet }) => !index || /^(buy|lay):/.test(bet)).map((choice) => ({ ...choice, amount: Math.ceil(53 / choice.unit) * choice.unit }));
+    const tried = choices
+      .filter(({ bet }) => !index || /^(buy|lay):/.test(bet))
+      .map((choice) => ({ ...choice, amount: Math.ceil(53 / choice.unit) * choice.unit }));
     const stakes = tried.map(({ bet, amount }) => ({ bet, amount }));
     const paid = FACES.flatMap((dice) => play(rules, stakes, dice).map(([bet, net]) => ({ bet, net, dice })));
     for (const { bet, amount, pays } of tried) {
@@ -66,7 +95,9 @@ test('the winning totals and amounts are those that the engine pays, under any c
       assert.deepEqual([bet, Math.min(...shown), Math.max(...shown)], [bet, Math.min(...nets), Math.max(...nets)]);
 
       const sentence = explain(bet, rules, 9)?.wins.replace(/ before .*| Later.*/, '') ?? '';
-      const named = /show/.test(sentence) ? [...sentence.matchAll(/(\d)(?:-| and )(\d)/g)].map(([, a, b]) => Number(a) + Number(b)) : sentence.match(/\d+/g)?.map(Number);
+      const named = /show/.test(sentence)
+        ? [...sentence.matchAll(/(\d)(?:-| and )(\d)/g)].map(([, a, b]) => Number(a) + Number(b))
+        : sentence.match(/\d+/g)?.map(Number);
       assert.deepEqual([bet, new Set(named)], [bet, new Set(wins.map(({ dice: [a = 0, b = 0] }) => a + b))]);
     }
   }
@@ -77,7 +108,12 @@ test('the length of a hand is exact or a lower bound, whenever a page arrives', 
     let seed = 1;
     const face = () => Math.floor((seed = (seed * 48_271) % 2_147_483_647) / 357_913_942) + 1;
     const present = new HandCounter();
-    const table = { id: 1, round: 1, point: /** @type {number | null} */ (null), history: /** @type {[number, number][]} */ ([]) };
+    const table = {
+      id: 1,
+      round: 1,
+      point: /** @type {number | null} */ (null),
+      history: /** @type {[number, number][]} */ ([]),
+    };
     let rolls = 0;
     let bounds = 0;
     while (table.round < 5000) {

@@ -39,7 +39,13 @@ let night;
 before(async () => {
   night = await Night.start();
   const executablePath = find('firefox-esr', 'firefox');
-  browser = await launch({ browser: 'firefox', executablePath, extraPrefsFirefox: FIREFOX_PREFERENCES, defaultViewport: SIZES.laptop, timeout: PATIENCE });
+  browser = await launch({
+    browser: 'firefox',
+    executablePath,
+    extraPrefsFirefox: FIREFOX_PREFERENCES,
+    defaultViewport: SIZES.laptop,
+    timeout: PATIENCE,
+  });
   page = await browser.newPage();
   page.setDefaultTimeout(PATIENCE);
 });
@@ -55,13 +61,16 @@ test('a player joins, bets, rolls, checks the proof and reloads in Firefox', asy
   page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
 
   await page.goto(night.link);
-  await playAlone({
-    name: 'firefox',
-    evaluate: (run, ...values) => page.evaluate(run, ...values),
-    click: (x, y) => page.mouse.move(x, y, { steps: 4 }).then(() => page.mouse.click(x, y)),
-    type: (text) => page.keyboard.type(text),
-    reload: () => page.reload(),
-    screenshot: (path) => page.screenshot({ path }),
-  }, night);
+  await playAlone(
+    {
+      name: 'firefox',
+      evaluate: (run, ...values) => page.evaluate(run, ...values),
+      click: (x, y) => page.mouse.move(x, y, { steps: 4 }).then(() => page.mouse.click(x, y)),
+      type: (text) => page.keyboard.type(text),
+      reload: () => page.reload(),
+      screenshot: (path) => page.screenshot({ path }),
+    },
+    night,
+  );
   assert.deepEqual(errors, []);
 });

@@ -81,7 +81,9 @@ export class PageNode extends EventTarget {
   /** @param {{type: string}} operation */
   submit(operation) {
     this.sent.push(operation);
-    const outcome = this.refusal ? Promise.reject(new Refused('refused', this.refusal, this.cause)) : Promise.resolve({ state: 'final' });
+    const outcome = this.refusal
+      ? Promise.reject(new Refused('refused', this.refusal, this.cause))
+      : Promise.resolve({ state: 'final' });
     return { outcome: this.isSlow ? new Promise(() => {}) : outcome };
   }
 

@@ -42,7 +42,9 @@ test('a newcomer joins a full game once the host has forgotten an absent member'
   await hasChips(ben, 500);
   await room.filter({ hasText: 'The game is full' }).waitFor();
 
-  const [{ peer }] = (await night.command('game', 'show')).tonight.players.map((/** @type {any} */ { player }) => player).filter((/** @type {any} */ { called }) => called === 'Ben');
+  const [{ peer }] = (await night.command('game', 'show')).tonight.players
+    .map((/** @type {any} */ { player }) => player)
+    .filter((/** @type {any} */ { called }) => called === 'Ben');
   const refusal = await host.evaluate(async (player) => {
     const { hostLink } = await import(new URL('host/host-link.js', location.href).href);
     return hostLink.use({ type: 'forget', player }).catch(String);

@@ -52,7 +52,8 @@ after(async () => {
 /** @param {Night} game */
 const linkTo = (game) => game.link.replace(game.origin, site);
 /** The names of the players whose keys a host has. @param {Night} game @returns {Promise<string[]>} */
-const copies = async (game) => (await game.command('game', 'key-copies')).players.map((/** @type {{called: string}} */ { called }) => called);
+const copies = async (game) =>
+  (await game.command('game', 'key-copies')).players.map((/** @type {{called: string}} */ { called }) => called);
 
 /** Audits the screen, and saves a picture if asked to. @param {Page} page @param {string} name */
 async function look(page, name) {
@@ -75,7 +76,12 @@ async function recover(game, name) {
   await page.locator('#field-former').fill(name);
   await look(page, 'recovery');
   await button(page, 'Ask the host').click();
-  await game.command('game', 'return', name, await page.locator('#return-code', { hasText: /\w{3}-\w{3}-\w{3}/ }).innerText());
+  await game.command(
+    'game',
+    'return',
+    name,
+    await page.locator('#return-code', { hasText: /\w{3}-\w{3}-\w{3}/ }).innerText(),
+  );
   return page;
 }
 
@@ -124,7 +130,10 @@ test('the host returns the key of a player who has lost their storage, and the g
   await button(maya, 'Remove the spare key').waitFor();
   await maya.getByText('Your return link', { exact: true }).click();
   const link = await maya.locator('#return-link').inputValue();
-  assert.deepEqual([HELLO, 'Maya', 'deposit'].map((text) => traffic.some((frame) => frame.includes(text))), [true, false, false]);
+  assert.deepEqual(
+    [HELLO, 'Maya', 'deposit'].map((text) => traffic.some((frame) => frame.includes(text))),
+    [true, false, false],
+  );
   await maya.context().close();
 
   const again = await recover(night, 'maya');
@@ -188,8 +197,20 @@ test('chips and spare keys follow a game through two successors, and a new host 
 test('forged routes cannot hide the page endpoint of a host, and another node’s endpoint is not tried', () => {
   const routes = new Routes(new Profile(temporaryStore()), null);
   const url = 'https://named.example/';
-  routes.addTicket({ gateways: [{ url, token: null }], nodes: [{ link: 'a', door: 'other' }, { link: 'b', door: 'host' }] });
+  routes.addTicket({
+    gateways: [{ url, token: null }],
+    nodes: [
+      { link: 'a', door: 'other' },
+      { link: 'b', door: 'host' },
+    ],
+  });
   routes.prove(routes.all.find(({ door }) => door === 'other') ?? assert.fail(), 'somebody');
-  routes.addDirectory([{ peer: 'liar', url, door: 'host' }, ...Array.from({ length: 20 }, (_, number) => ({ peer: 'anna', url, door: `forged-${number}` }))]);
-  assert.deepEqual(routes.endpointsOf('anna').map(({ door }) => door?.replace(/-.*/, '')), ['host', ...Array(5).fill('forged')]);
+  routes.addDirectory([
+    { peer: 'liar', url, door: 'host' },
+    ...Array.from({ length: 20 }, (_, number) => ({ peer: 'anna', url, door: `forged-${number}` })),
+  ]);
+  assert.deepEqual(
+    routes.endpointsOf('anna').map(({ door }) => door?.replace(/-.*/, '')),
+    ['host', ...Array(5).fill('forged')],
+  );
 });

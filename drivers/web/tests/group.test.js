@@ -44,19 +44,33 @@ async function knock(page, name) {
 
 /** Renews the link with a short lifetime. The chain rejects one that ends before its block. @returns {Promise<unknown>} */
 const expireLink = (seconds = 1) =>
-  night.command('invite', '--group', '--expires', `${seconds}s`).catch((error) => (seconds < 32 ? expireLink(2 * seconds) : Promise.reject(error)));
+  night
+    .command('invite', '--group', '--expires', `${seconds}s`)
+    .catch((error) => (seconds < 32 ? expireLink(2 * seconds) : Promise.reject(error)));
 
 /** Posts to one of the server's routes from a page. @param {Page} page @param {string} path @param {object} body @param {string} secret */
-const status = (page, path, body, secret) => page.evaluate(async ({ path, body, secret }) => {
-  const headers = { 'content-type': 'application/json', authorization: `Bearer ${secret}` };
-  return (await fetch(path, { method: 'POST', headers, body: JSON.stringify(body) })).status;
-}, { path, body, secret });
+const status = (page, path, body, secret) =>
+  page.evaluate(
+    async ({ path, body, secret }) => {
+      const headers = { 'content-type': 'application/json', authorization: `Bearer ${secret}` };
+      return (await fetch(path, { method: 'POST', headers, body: JSON.stringify(body) })).status;
+    },
+    { path, body, secret },
+  );
 
 test('a name and three taps lead to a first bet, and a returning player is not asked again', async () => {
   const page = await arriveWith(night.link, 'navigator.storage.persist = async () => (window.persisted = true)');
   await button(page, 'Join with 500 chips').waitFor();
   const screen = await page.locator('#entrance').innerText();
-  for (const words of ['Anna invited you', 'Kitchen', 'Craps', 'play money', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
+  for (const words of [
+    'Anna invited you',
+    'Kitchen',
+    'Craps',
+    'play money',
+    'can know them in advance',
+    'keeps a spare key',
+  ])
+    assert.ok(screen.includes(words), screen);
   await audit(page);
   await tap(page.locator('#join-go'));
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
@@ -112,7 +126,9 @@ test('a rewritten link works, and the page offers a newer version after a reconn
   let socket;
   await page.routeWebSocket('**/link', (route) => void (socket = route).connectToServer());
   let etag = '"old"';
-  await page.route(night.origin, (route) => (route.request().method() === 'HEAD' ? route.fulfill({ headers: { etag } }) : route.continue()));
+  await page.route(night.origin, (route) =>
+    route.request().method() === 'HEAD' ? route.fulfill({ headers: { etag } }) : route.continue(),
+  );
   await page.goto(link);
   await joinAs(page, page.url(), 'Remy');
   await hasChips(page, 500);
@@ -127,7 +143,8 @@ test('a browser that blocks WebAssembly says so', async () => {
 });
 
 test('a browser without storage is warned first, and keeps its chips through a second link', async () => {
-  const blocked = 'Object.defineProperty(window, "localStorage", { get() { throw new DOMException("denied", "SecurityError"); } })';
+  const blocked =
+    'Object.defineProperty(window, "localStorage", { get() { throw new DOMException("denied", "SecurityError"); } })';
   const link = await night.voucher();
   const page = await arriveWith(link, blocked);
   await page.locator('#join-unkept', { hasText: 'cannot save your key' }).waitFor();

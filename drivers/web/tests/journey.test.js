@@ -79,8 +79,12 @@ test('the table is drawn before the WebAssembly arrives, and a round is played b
   await page.route('**/node.wasm', hold, { times: 1 });
   await page.reload({ waitUntil: 'commit' });
   const held = /** @type {import('playwright-core').Route} */ (await wasm);
-  for (const part of ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip']) await page.locator(part).first().waitFor();
-  assert.deepEqual([await page.locator('#go b').textContent(), await page.locator('#purse').textContent()], ['Connecting…', '']);
+  for (const part of ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip'])
+    await page.locator(part).first().waitFor();
+  assert.deepEqual(
+    [await page.locator('#go b').textContent(), await page.locator('#purse').textContent()],
+    ['Connecting…', ''],
+  );
   await held.continue();
   await hasChips(page, 500);
 
@@ -113,10 +117,15 @@ test('the roll that ends the last hand is shown before the table closes', async 
   const page = await visit(browser, night.link, PHONE);
   t.after(() => page.context().close());
   // The last roll is shown for a few seconds only, so the page records it.
-  await page.evaluate(() => new MutationObserver(() => {
-    const [round, call] = [document.getElementById('dice')?.dataset.round, document.getElementById('stage')?.textContent];
-    if (round && call?.includes('Seven out')) document.body.dataset.sevenOut = round;
-  }).observe(document.body, { subtree: true, childList: true }));
+  await page.evaluate(() =>
+    new MutationObserver(() => {
+      const [round, call] = [
+        document.getElementById('dice')?.dataset.round,
+        document.getElementById('stage')?.textContent,
+      ];
+      if (round && call?.includes('Seven out')) document.body.dataset.sevenOut = round;
+    }).observe(document.body, { subtree: true, childList: true }),
+  );
   const point = async () => (await night.command('table', 'show', '1')).point;
   const rollOnce = async () => {
     if (!(await point())) await place(page, 'pass');

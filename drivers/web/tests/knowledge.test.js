@@ -12,12 +12,22 @@ import { whoCouldKnow } from '../page/social/proof.js';
 import { Scenes } from '../page/node/scene.js';
 import { LONG_STALL_MS, STALL_MS, StallDetector, stallOf } from '../page/node/stall.js';
 
-const people = ['anna', 'bert', 'chloe', 'dev'].map((name, colour) => ({ key: String(colour).padEnd(64, 'a'), name, colour, isYou: false }));
+const people = ['anna', 'bert', 'chloe', 'dev'].map((name, colour) => ({
+  key: String(colour).padEnd(64, 'a'),
+  name,
+  colour,
+  isYou: false,
+}));
 const keys = people.map(({ key }) => key);
 
 /** A roll that decides a field bet, unless `net` is 0. @param {number} round @param {number} net @returns {any} */
 const result = (round, net) => ({
-  round, net, dice: [1, 2], words: 'Three', moved: [], bets: net ? [{ bet: 'field', result: net > 0 ? 'win' : 'lose', net }] : [],
+  round,
+  net,
+  dice: [1, 2],
+  words: 'Three',
+  moved: [],
+  bets: net ? [{ bet: 'field', result: net > 0 ? 'win' : 'lose', net }] : [],
 });
 
 test('names cost nothing while nothing changes, and a changed name shows up after a few rolls', async () => {
@@ -26,7 +36,9 @@ test('names cost nothing while nothing changes, and a changed name shows up afte
   const nameOf = (/** @type {string} */ key) => Promise.resolve(names.get(key)).finally(() => (requests += 1));
   const node = Object.assign(new EventTarget(), { nameOf, condition: { online: false, height: 1 } });
   const table = { id: 1, round: 1, bank: 0, owner: keys[0], seats: keys.map((player) => ({ player })), bets: [] };
-  const scenes = new Scenes(/** @type {any} */ (node), () => Promise.resolve({ seat: { player: keys[0] }, table: { ...table }, awaited: [] }));
+  const scenes = new Scenes(/** @type {any} */ (node), () =>
+    Promise.resolve({ seat: { player: keys[0] }, table: { ...table }, awaited: [] }),
+  );
   const shown = async () => {
     await scenes.scene(1);
     await settle();
@@ -50,17 +62,25 @@ test('an absence says which results are gone and which are not loaded yet', asyn
   let failsAt = 28;
   const fetchResult = (/** @type {number} */ round) => {
     const code = round <= 2 ? 'not_found' : round === failsAt ? 'busy' : '';
-    return code ? Promise.reject(Object.assign(new Error(code), { code })) : Promise.resolve(result(round, round === 3 ? 10 : round === 29 ? -25 : 0));
+    return code
+      ? Promise.reject(Object.assign(new Error(code), { code }))
+      : Promise.resolve(result(round, round === 3 ? 10 : round === 29 ? -25 : 0));
   };
   const gone = 'The results of 2 rolls are no longer available. Your balance includes them.';
   await absence.load(fetchResult);
-  assert.equal(absence.summary, `You missed 30 rolls. In the 22 rolls found: You won 10. ${gone} Not loaded yet: 6 rolls.`);
+  assert.equal(
+    absence.summary,
+    `You missed 30 rolls. In the 22 rolls found: You won 10. ${gone} Not loaded yet: 6 rolls.`,
+  );
   await absence.load(fetchResult);
   assert.equal(absence.waiting, 3);
   failsAt = 0;
   await absence.load(fetchResult);
   assert.equal(absence.summary, `You missed 30 rolls. In the 28 rolls found: You lost 15. ${gone}`);
-  assert.deepEqual(absence.own.map(({ round }) => round), [3, 29]);
+  assert.deepEqual(
+    absence.own.map(({ round }) => round),
+    [3, 29],
+  );
 });
 
 test('the CSV file is UTF-8 for spreadsheets, and names stay text', () => {
@@ -76,8 +96,12 @@ test('the CSV file is UTF-8 for spreadsheets, and names stay text', () => {
 });
 
 test('the lobby searches a bounded number of closed tables', async () => {
-  for (const [open, ranges] of /** @type {const} */ ([[2, 4], [1, 32]])) {
-    const tables = (/** @type {number | null} */ before = null) => Promise.resolve({ tables: [], open, next: (before ?? 10_000) - 16 });
+  for (const [open, ranges] of /** @type {const} */ ([
+    [2, 4],
+    [1, 32],
+  ])) {
+    const tables = (/** @type {number | null} */ before = null) =>
+      Promise.resolve({ tables: [], open, next: (before ?? 10_000) - 16 });
     assert.equal((await findTables({ tables }, null)).next, 10_000 - 16 * ranges);
   }
 });
@@ -93,12 +117,25 @@ test('only a connected page without new blocks reports a stall', (context) => {
     return detector.isStalled;
   };
   assert.deepEqual(
-    [after(true, 1, STALL_MS - 1), after(true, 2, STALL_MS - 1), after(true, 2, 1), after(true, 3, 0), after(false, 3, 2 * STALL_MS), after(true, 3, 1)],
+    [
+      after(true, 1, STALL_MS - 1),
+      after(true, 2, STALL_MS - 1),
+      after(true, 2, 1),
+      after(true, 3, 0),
+      after(false, 3, 2 * STALL_MS),
+      after(true, 3, 1),
+    ],
     [false, false, true, false, false, false],
   );
-  const isLongAfter = (/** @type {number} */ height, /** @type {number} */ ms) => after(true, height, ms) && detector.isLong;
+  const isLongAfter = (/** @type {number} */ height, /** @type {number} */ ms) =>
+    after(true, height, ms) && detector.isLong;
   assert.deepEqual(
-    [isLongAfter(4, STALL_MS), isLongAfter(4, LONG_STALL_MS - STALL_MS - 1), isLongAfter(4, 1), isLongAfter(5, STALL_MS)],
+    [
+      isLongAfter(4, STALL_MS),
+      isLongAfter(4, LONG_STALL_MS - STALL_MS - 1),
+      isLongAfter(4, 1),
+      isLongAfter(5, STALL_MS),
+    ],
     [false, false, true, false],
   );
   assert.equal(
@@ -108,21 +145,33 @@ test('only a connected page without new blocks reports a stall', (context) => {
 });
 
 test('a stall names the validators that may be missing', () => {
-  const said = (/** @type {number} */ count, /** @type {number} */ quorum) => stallOf(people.slice(0, count), keys.slice(0, 1), quorum).text;
-  assert.deepEqual([said(1, 1), said(2, 2), said(3, 3), said(4, 3), said(0, 1)], [
-    "Waiting for anna's computer…",
-    "Waiting for bert's computer…",
-    "Waiting for bert or chloe's computer…",
-    'Waiting for at least 2 of bert, chloe and dev to reconnect…',
-    'Waiting for the computers that run the game…',
-  ]);
+  const said = (/** @type {number} */ count, /** @type {number} */ quorum) =>
+    stallOf(people.slice(0, count), keys.slice(0, 1), quorum).text;
+  assert.deepEqual(
+    [said(1, 1), said(2, 2), said(3, 3), said(4, 3), said(0, 1)],
+    [
+      "Waiting for anna's computer…",
+      "Waiting for bert's computer…",
+      "Waiting for bert or chloe's computer…",
+      'Waiting for at least 2 of bert, chloe and dev to reconnect…',
+      'Waiting for the computers that run the game…',
+    ],
+  );
 });
 
 test('the proof says who could know the dice', () => {
-  assert.deepEqual([whoCouldKnow(people.slice(0, 1), 1, false), whoCouldKnow(people.slice(0, 2), 2, false), whoCouldKnow(people, 3, false), whoCouldKnow(people, 1, true)], [
-    "anna's computer rolls the dice alone, so it could know them in advance.",
-    'Nobody could know the dice in advance, unless anna and bert work together.',
-    'Nobody could know the dice in advance, unless 3 of anna, bert, chloe and dev work together.',
-    'Whoever set up this game made the key for the dice, and could know them in advance.',
-  ]);
+  assert.deepEqual(
+    [
+      whoCouldKnow(people.slice(0, 1), 1, false),
+      whoCouldKnow(people.slice(0, 2), 2, false),
+      whoCouldKnow(people, 3, false),
+      whoCouldKnow(people, 1, true),
+    ],
+    [
+      "anna's computer rolls the dice alone, so it could know them in advance.",
+      'Nobody could know the dice in advance, unless anna and bert work together.',
+      'Nobody could know the dice in advance, unless 3 of anna, bert, chloe and dev work together.',
+      'Whoever set up this game made the key for the dice, and could know them in advance.',
+    ],
+  );
 });

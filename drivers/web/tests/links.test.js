@@ -44,8 +44,14 @@ function run(context, nodes, pendingSince = () => Infinity) {
   const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
   const linked = () => [...sockets].map(({ node }) => node);
   const links = new Links(routes, {
-    opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime,
-    pendingSince: () => pendingSince(now, linked()), lacksKey: () => false,
+    opened() {},
+    received() {},
+    closed() {},
+    peerAt: (link) => `link ${link}`,
+    prove: () => '',
+    blockTime: () => blockTime,
+    pendingSince: () => pendingSince(now, linked()),
+    lacksKey: () => false,
   });
   const directory = nodes.map((_, node) => ({ peer: `node ${node}`, address: `127.0.0.1:${node + 1}` }));
   routes.addDirectory(directory.slice(0, 2));
@@ -83,14 +89,20 @@ test('stalled links stay if there is no other node', (context) => {
 });
 
 /** A bet after 10 seconds, which is pending until this node is linked. @param {number} [honest] */
-const betThrough = (honest = -1) => (/** @type {number} */ now, /** @type {number[]} */ linked) => (now < 10_000 || linked.includes(honest) ? Infinity : 10_000);
+const betThrough =
+  (honest = -1) =>
+  (/** @type {number} */ now, /** @type {number[]} */ linked) =>
+    now < 10_000 || linked.includes(honest) ? Infinity : 10_000;
 
 test('links that drop a bet are replaced until one does not', (context) => {
   assert.deepEqual(run(context, [idle, idle, idle, idle, idle], betThrough(4)).linked, [0, 4]);
 });
 
 test('bets that become final in time replace no link', (context) => {
-  assert.deepEqual(run(context, [idle, idle, idle], (now) => now - (now % 4000)), { linked: [0, 1], dials: 2 });
+  assert.deepEqual(
+    run(context, [idle, idle, idle], (now) => now - (now % 4000)),
+    { linked: [0, 1], dials: 2 },
+  );
 });
 
 test('a pending bet leaves the only link alone', (context) => {
@@ -128,7 +140,16 @@ test('a gateway’s reason decides whether its refusal is final, and how often i
   const outcome = (/** @type {string} */ reason) => {
     const routes = new Routes({ read: () => null, write() {} }, null);
     routes.addTicket({ gateways: [{ url: 'https://gateway.test/', token: 'T' }], nodes: [{ link: '00', door: '00' }] });
-    const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => false });
+    const links = new Links(routes, {
+      opened() {},
+      received() {},
+      closed() {},
+      peerAt: () => null,
+      prove: () => '',
+      blockTime: () => 0,
+      pendingSince: () => Infinity,
+      lacksKey: () => false,
+    });
     links.want(true);
     let dials = 0;
     for (const end = now + 300_000; now < end; now += STEP_MS) {
@@ -176,8 +197,20 @@ function runShutOut(context, lacksKey) {
   context.mock.timers.enable({ apis: ['setTimeout'] });
   context.mock.method(performance, 'now', () => now);
   const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
-  routes.addDirectory([{ peer: 'node 1', address: '127.0.0.1:2' }, { peer: 'node 0', address: '127.0.0.1:3' }]);
-  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: () => 'node 0', prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => lacksKey(now) });
+  routes.addDirectory([
+    { peer: 'node 1', address: '127.0.0.1:2' },
+    { peer: 'node 0', address: '127.0.0.1:3' },
+  ]);
+  const links = new Links(routes, {
+    opened() {},
+    received() {},
+    closed() {},
+    peerAt: () => 'node 0',
+    prove: () => '',
+    blockTime: () => 0,
+    pendingSince: () => Infinity,
+    lacksKey: () => lacksKey(now),
+  });
   links.want(true);
   for (; now < 400_000; now += STEP_MS) {
     context.mock.timers.tick(STEP_MS);
@@ -216,7 +249,16 @@ test('a server whose address opens no WebSocket is dialled by name, on a local n
   context.mock.timers.enable({ apis: ['setTimeout'] });
   context.mock.method(performance, 'now', () => now);
   for (const server of ['http://192.168.1.20:7713/', 'https://craps.example/']) {
-    const owner = { opened() {}, received() {}, closed() {}, peerAt: () => null, prove: () => '', blockTime: () => 0, pendingSince: () => Infinity, lacksKey: () => false };
+    const owner = {
+      opened() {},
+      received() {},
+      closed() {},
+      peerAt: () => null,
+      prove: () => '',
+      blockTime: () => 0,
+      pendingSince: () => Infinity,
+      lacksKey: () => false,
+    };
     const links = new Links(new Routes({ read: () => null, write() {} }, new URL(server)), owner);
     links.want(true);
     context.mock.timers.tick(STEP_MS);
@@ -225,5 +267,9 @@ test('a server whose address opens no WebSocket is dialled by name, on a local n
     links.suggest('bitcraps-87acb39d.local:7713');
     context.mock.timers.tick(STEP_MS);
   }
-  assert.deepEqual(dialled, ['ws://192.168.1.20:7713/link', 'ws://bitcraps-87acb39d.local:7713/link', 'wss://craps.example/link']);
+  assert.deepEqual(dialled, [
+    'ws://192.168.1.20:7713/link',
+    'ws://bitcraps-87acb39d.local:7713/link',
+    'wss://craps.example/link',
+  ]);
 });

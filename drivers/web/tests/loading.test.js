@@ -21,10 +21,11 @@ let fixtures;
 let hosting;
 
 /** A private game whose host keeps no spare keys. */
-const host = () => (hosting ??= Night.start(['--private']).then(async (night) => {
-  await night.command('game', 'key-copies', 'off');
-  return night;
-}));
+const host = () =>
+  (hosting ??= Night.start(['--private']).then(async (night) => {
+    await night.command('game', 'key-copies', 'off');
+    return night;
+  }));
 
 before(async () => {
   [browser, fixtures] = await Promise.all([launch(), serve()]);
@@ -56,11 +57,14 @@ const openFixture = (page) => page.goto(`${fixtures.origin}/page/#table=1`, { wa
  */
 async function spoil(page, name, how, left) {
   const fault = { left };
-  await page.route((url) => url.pathname.endsWith(`/${name}`), (route) => {
-    if (fault.left === 0) return route.fallback();
-    fault.left -= 1;
-    return how === 'fail' ? route.abort('connectionreset') : undefined;
-  });
+  await page.route(
+    (url) => url.pathname.endsWith(`/${name}`),
+    (route) => {
+      if (fault.left === 0) return route.fallback();
+      fault.left -= 1;
+      return how === 'fail' ? route.abort('connectionreset') : undefined;
+    },
+  );
   return fault;
 }
 
@@ -69,7 +73,9 @@ async function isComplete(page) {
   await atTable(page);
   await page.waitForFunction(() => {
     try {
-      return [...document.querySelectorAll('link')].every(({ rel, sheet }) => rel !== 'stylesheet' || sheet?.cssRules.length);
+      return [...document.querySelectorAll('link')].every(
+        ({ rel, sheet }) => rel !== 'stylesheet' || sheet?.cssRules.length,
+      );
     } catch {
       // The rules of a style that has failed cannot be read.
       return false;
@@ -87,7 +93,8 @@ test('the first bet needs no other file, and a player without a spare key is off
   const [night, page, first] = await Promise.all([host(), phone(), firstFiles()]);
   /** @type {(() => void)[]} */
   const held = [];
-  const isLater = (/** @type {URL} */ { pathname }) => /\.(js|css|svg|txt|mp4|webm)$/.test(pathname) && !first.has(pathname.slice(1));
+  const isLater = (/** @type {URL} */ { pathname }) =>
+    /\.(js|css|svg|txt|mp4|webm)$/.test(pathname) && !first.has(pathname.slice(1));
   await page.route(isLater, (route) => void held.push(() => void route.continue().catch(() => {})));
   await joinAs(page, night.link, 'Maya');
   await place(page, 'pass');
@@ -105,7 +112,11 @@ test('the first bet needs no other file, and a player without a spare key is off
 });
 
 for (const [name, how] of /** @type {const} */ ([
-  ['boot.js', 'stall'], ['main.js', 'fail'], ['table/dice.js', 'stall'], ['ui/base.css', 'fail'], ['felt/felt.css', 'stall'],
+  ['boot.js', 'stall'],
+  ['main.js', 'fail'],
+  ['table/dice.js', 'stall'],
+  ['ui/base.css', 'fail'],
+  ['felt/felt.css', 'stall'],
 ])) {
   test(`the page recovers by itself when one request for ${name} ${how}s`, async () => {
     const page = await phone();
@@ -160,12 +171,19 @@ test('all modules load in the background', async () => {
   const page = await phone();
   await openFixture(page);
   const modules = [...(await pageFiles()).keys()].filter((name) => name.endsWith('.js'));
-  await page.waitForFunction((modules) => modules.every((name) => performance.getEntriesByName(new URL(name, location.href).href).length), modules, { polling: 200 });
+  await page.waitForFunction(
+    (modules) => modules.every((name) => performance.getEntriesByName(new URL(name, location.href).href).length),
+    modules,
+    { polling: 200 },
+  );
 });
 
 test('the module and the network’s details are retried, and the typed name stays', async () => {
   const [night, page] = await Promise.all([host(), phone()]);
-  const [details, module] = [await spoil(page, 'network.json', 'stall', 1), await spoil(page, 'node.wasm', 'fail', 100)];
+  const [details, module] = [
+    await spoil(page, 'network.json', 'stall', 1),
+    await spoil(page, 'node.wasm', 'fail', 100),
+  ];
   await page.goto(night.link);
   await page.locator('#join-name').fill('Ben');
   await page.locator('#join-error', { hasText: 'didn’t load' }).waitFor();
@@ -177,9 +195,12 @@ test('the module and the network’s details are retried, and the typed name sta
 });
 
 /** Lets only the first WebSockets of each document open. The others stay pending. @param {Page} page @param {number} limit */
-const limitSockets = (page, limit) => page.addInitScript((limit) => {
-  window.WebSocket = new Proxy(WebSocket, { construct: (Real, [url, protocols]) => (limit-- > 0 ? new Real(url, protocols) : { close() {} }) });
-}, limit);
+const limitSockets = (page, limit) =>
+  page.addInitScript((limit) => {
+    window.WebSocket = new Proxy(WebSocket, {
+      construct: (Real, [url, protocols]) => (limit-- > 0 ? new Real(url, protocols) : { close() {} }),
+    });
+  }, limit);
 
 test('a browser that opens only its first WebSocket joins', async () => {
   const [night, page] = await Promise.all([host(), phone()]);
@@ -197,7 +218,10 @@ test('a page that has been online does not reload when its WebSockets fail', asy
   /** @type {import('playwright-core').WebSocketRoute[]} */
   const sockets = [];
   let isBlocked = false;
-  await page.routeWebSocket('**/link', (socket) => void (isBlocked ? socket.close() : sockets.push(socket, socket.connectToServer())));
+  await page.routeWebSocket(
+    '**/link',
+    (socket) => void (isBlocked ? socket.close() : sockets.push(socket, socket.connectToServer())),
+  );
   await page.goto(night.link);
   await page.locator('#join-name').fill('Dana');
   await tap(button(page, 'Join with 500 chips'));
@@ -219,7 +243,11 @@ test('a browser that opens no WebSocket is told so', async () => {
 
 test('an app’s built-in browser gets advice before it gets a key', async () => {
   const [night, page] = await Promise.all([host(), phone()]);
-  await page.addInitScript(() => Object.defineProperty(navigator, 'userAgent', { value: 'Mozilla/5.0 (Linux; Android 14; wv) Chrome/140.0 Mobile Safari/537.36' }));
+  await page.addInitScript(() =>
+    Object.defineProperty(navigator, 'userAgent', {
+      value: 'Mozilla/5.0 (Linux; Android 14; wv) Chrome/140.0 Mobile Safari/537.36',
+    }),
+  );
   await page.goto(night.link);
   assert.equal(await page.locator('#browser-link').inputValue(), night.link);
   assert.equal(await page.evaluate(() => localStorage.length), 0);

@@ -49,7 +49,10 @@ test('a key moves to another browser, to an installed node, and back', async () 
   const old = await arrive(browser, link, WIDE);
   await joinAs(old, link, 'Mover');
   const words = await wordsOf(old);
-  const [download] = await Promise.all([old.waitForEvent('download'), old.getByRole('button', { name: 'Save as a file' }).click()]);
+  const [download] = await Promise.all([
+    old.waitForEvent('download'),
+    old.getByRole('button', { name: 'Save as a file' }).click(),
+  ]);
   assert.equal(await readFile(await download.path(), 'utf8'), `${words}\n`);
   await old.context().close();
 
@@ -57,7 +60,12 @@ test('a key moves to another browser, to an installed node, and back', async () 
   await restore(other, words.split(' ').slice(1).join(' '));
   await other.locator('#recovery [role="alert"]', { hasText: '23 of 24 words' }).waitFor();
   // As people copy them from paper.
-  await other.locator('#field-secret').fill(words.split(' ').map((word, index) => `${index + 1}. ${word.toUpperCase()}`).join('\n'));
+  await other.locator('#field-secret').fill(
+    words
+      .split(' ')
+      .map((word, index) => `${index + 1}. ${word.toUpperCase()}`)
+      .join('\n'),
+  );
   await other.getByRole('button', { name: 'Use this key' }).click();
   await hasChips(other, 500);
   await place(other, 'pass');
@@ -66,7 +74,10 @@ test('a key moves to another browser, to an installed node, and back', async () 
   // As the page says how: import the key, and join with the link.
   const folder = join(night.folder, 'installed');
   await ask(folder, ['key', 'import'], words);
-  const installed = await start(node(folder, 'join', link, '--light', '--listen', '127.0.0.1:0', '--lan', 'off'), 'chips');
+  const installed = await start(
+    node(folder, 'join', link, '--light', '--listen', '127.0.0.1:0', '--lan', 'off'),
+    'chips',
+  );
   assert.equal((await ask(folder, ['balance'])).balance, 495);
   await ask(folder, ['down', '1', 'pass']);
   assert.equal((await ask(folder, ['balance'])).balance, 500);

@@ -23,14 +23,21 @@ test('no two players look the same, and nobody passes for you', async () => {
   const names = new Map(players.map(([digits = '', name = '']) => [digits.padEnd(64, '0'), name]));
   const keys = [...names.keys()];
   assert.equal(await learn(keys, (key) => Promise.resolve(names.get(key) ?? '')), true);
-  assert.deepEqual(keys.map(label), players.map(([, , shown]) => shown));
+  assert.deepEqual(
+    keys.map(label),
+    players.map(([, , shown]) => shown),
+  );
 });
 
 test('twelve players have twelve colours, and a newcomer changes none', () => {
   for (let table = 0; table < 50; table += 1) {
     const keys = Array.from({ length: 14 }, (_, seat) => createHash('sha256').update(`${table} ${seat}`).digest('hex'));
     const all = [...colours(keys).values()];
-    assert.deepEqual(all.slice(0, 12).sort((a, b) => a - b), [...Array(12).keys()]);
-    for (let seated = 1; seated < keys.length; seated += 1) assert.deepEqual([...colours(keys.slice(0, seated)).values()], all.slice(0, seated));
+    assert.deepEqual(
+      all.slice(0, 12).sort((a, b) => a - b),
+      [...Array(12).keys()],
+    );
+    for (let seated = 1; seated < keys.length; seated += 1)
+      assert.deepEqual([...colours(keys.slice(0, seated)).values()], all.slice(0, seated));
   }
 });

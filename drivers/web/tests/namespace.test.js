@@ -60,7 +60,8 @@ test('a phone on the same network plays, and gets its chips back, over plain HTT
 });
 
 /** Runs a script in the guest's namespace, and returns what it prints. @param {string} script */
-const asGuest = (script) => execFileSync('ip', ['netns', 'exec', GUEST.namespace, process.execPath, '-e', script], { encoding: 'utf8' });
+const asGuest = (script) =>
+  execFileSync('ip', ['netns', 'exec', GUEST.namespace, process.execPath, '-e', script], { encoding: 'utf8' });
 
 /** Numbers the laptops, each of which has its own cable to the guest. */
 let laptops = 0;
@@ -108,7 +109,10 @@ async function laptop(context, others = {}, routes = []) {
 
   /** Starts a node without mDNS, so that only the link leads to the host. @param {string} where @param {string} name @param {string[]} words @param {string} ready */
   async function run(where, name, words, ready) {
-    const program = await start(['ip', 'netns', 'exec', where, ...node(join(folder, name), ...words, '--lan', 'off')], ready);
+    const program = await start(
+      ['ip', 'netns', 'exec', where, ...node(join(folder, name), ...words, '--lan', 'off')],
+      ready,
+    );
     programs.push(program);
     return program;
   }
@@ -116,7 +120,10 @@ async function laptop(context, others = {}, routes = []) {
   /** @param {string[]} words */
   const command = (...words) => ask(join(folder, 'host'), words);
   return {
-    host, address, configure, command,
+    host,
+    address,
+    configure,
+    command,
     /** @type {string} */
     link: JSON.parse(host.line).link,
     /** The state of the check `link` of `doctor`, whose other checks depend on the machine. @returns {string} */
@@ -127,11 +134,18 @@ async function laptop(context, others = {}, routes = []) {
     /** Returns the status of a request for the host's state that claims to come from `origin`. @param {string} page @param {string} origin */
     statusFrom(page, origin) {
       const request = { method: 'POST', headers: { origin, 'content-type': 'application/json' }, body: '{}' };
-      return Number(asGuest(`fetch('${page}host/state', ${JSON.stringify(request)}).then(({ status }) => console.log(String(status)))`));
+      return Number(
+        asGuest(
+          `fetch('${page}host/state', ${JSON.stringify(request)}).then(({ status }) => console.log(String(status)))`,
+        ),
+      );
     },
     /** Fetches the page of `link` as the guest, passes the link to `join`, and bets. @param {string} link */
     async joinAndBet(link) {
-      assert.match(asGuest(`fetch('${link}').then((response) => response.text()).then(console.log)`), /<!doctype html>/i);
+      assert.match(
+        asGuest(`fetch('${link}').then((response) => response.text()).then(console.log)`),
+        /<!doctype html>/i,
+      );
       await run(GUEST.namespace, 'guest', ['join', link, '--name', 'Ben'], 'ready: ');
       const guest = join(folder, 'guest');
       while ((await ask(guest, ['balance'])).balance !== 500) await sleep(200);
@@ -150,13 +164,21 @@ async function openAndBet(link) {
   assert.deepEqual(wrong, []);
 }
 
-test('a phone reaches a host with a full-tunnel VPN, and doctor names the firewall until then', options, async (context) => {
-  const { link, address, diagnosis } = await laptop(context, { tun0: '10.8.0.6' }, ['default dev wlan0', '0.0.0.0/1 dev tun0', '128.0.0.0/1 dev tun0']);
-  assert.equal(new URL(link).hostname, address);
-  assert.match(diagnosis(), /^ok .*firewall allow TCP 7713 and 7711/);
-  await openAndBet(link);
-  assert.match(diagnosis(), /^ok .*other devices have connected/);
-});
+test(
+  'a phone reaches a host with a full-tunnel VPN, and doctor names the firewall until then',
+  options,
+  async (context) => {
+    const { link, address, diagnosis } = await laptop(context, { tun0: '10.8.0.6' }, [
+      'default dev wlan0',
+      '0.0.0.0/1 dev tun0',
+      '128.0.0.0/1 dev tun0',
+    ]);
+    assert.equal(new URL(link).hostname, address);
+    assert.match(diagnosis(), /^ok .*firewall allow TCP 7713 and 7711/);
+    await openAndBet(link);
+    assert.match(diagnosis(), /^ok .*other devices have connected/);
+  },
+);
 
 test('a guest reaches a host without a default route', options, async (context) => {
   const { link, joinAndBet } = await laptop(context);
@@ -164,7 +186,11 @@ test('a guest reaches a host without a default route', options, async (context) 
 });
 
 test('a guest reaches a host with container bridges', options, async (context) => {
-  const { link, joinAndBet } = await laptop(context, { docker0: '172.17.0.1', 'br-3f2a9c0d11be': '172.18.0.1', virbr0: '10.0.3.1' });
+  const { link, joinAndBet } = await laptop(context, {
+    docker0: '172.17.0.1',
+    'br-3f2a9c0d11be': '172.18.0.1',
+    virbr0: '10.0.3.1',
+  });
   await joinAndBet(link);
 });
 
@@ -188,7 +214,10 @@ test('guests reach a host whose address has changed', options, async (context) =
   assert.equal((await command('status')).web, page);
   assert.ok((await command('invite', '--link')).link.startsWith(page));
   // The old address may now be another machine's.
-  assert.deepEqual([moved, address].map((from) => statusFrom(page, `http://${from}:7713`)), [401, 403]);
+  assert.deepEqual(
+    [moved, address].map((from) => statusFrom(page, `http://${from}:7713`)),
+    [401, 403],
+  );
   await openAndBet(link);
   await joinAndBet(link);
 

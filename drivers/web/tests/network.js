@@ -75,7 +75,9 @@ export async function start([program = PROGRAM, ...words], ready) {
       clearTimeout(late);
       resolve(line);
     });
-    child.once('error', () => reject(new Error(`no ${program}: run "cargo build --workspace --bins --examples", or name bitcraps in BITCRAPS`)));
+    child.once('error', () =>
+      reject(new Error(`no ${program}: run "cargo build --workspace --bins --examples", or name bitcraps in BITCRAPS`)),
+    );
     child.once('exit', () => reject(new Error(`"${words.join(' ')}" has stopped: ${said}`)));
   });
   return {
@@ -96,7 +98,8 @@ export async function start([program = PROGRAM, ...words], ready) {
 export const node = (folder, ...words) => [PROGRAM, '--data-dir', folder, ...words];
 
 /** A program that tests need beside `bitcraps`. @param {string} name */
-export const example = (name) => [join(dirname(PROGRAM), 'examples', name), join(target, 'debug', 'examples', name)].find(existsSync) ?? name;
+export const example = (name) =>
+  [join(dirname(PROGRAM), 'examples', name), join(target, 'debug', 'examples', name)].find(existsSync) ?? name;
 
 /** A port that nobody uses. @returns {Promise<number>} */
 export const freePort = () =>
@@ -223,9 +226,24 @@ export class Night {
     this.#port = port;
     const { address, namespace } = this.place;
     const [there, own] = namespace ? [['ip', 'netns', 'exec', namespace], address] : [[], '127.0.0.1'];
-    const options = ['--as', 'Anna', '--buy-in', '500', '--listen', `${own}:0`, '--lan', 'off', '--web', `${own}:${port}`];
-    this.#running = await start([...there, ...node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags)], '"hosting"');
-    if (process.env.BITCRAPS_PAGE === 'source' && !namespace) this.#front = await fromSource(port, keepsAddress ? this.#front?.port : 0);
+    const options = [
+      '--as',
+      'Anna',
+      '--buy-in',
+      '500',
+      '--listen',
+      `${own}:0`,
+      '--lan',
+      'off',
+      '--web',
+      `${own}:${port}`,
+    ];
+    this.#running = await start(
+      [...there, ...node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags)],
+      '"hosting"',
+    );
+    if (process.env.BITCRAPS_PAGE === 'source' && !namespace)
+      this.#front = await fromSource(port, keepsAddress ? this.#front?.port : 0);
     this.origin = `http://${address}:${this.#front?.port ?? port}/`;
     const { link, host_link: hostLink, short_code: shortCode } = JSON.parse(this.#running.line);
     this.shortCode = shortCode;
@@ -281,7 +299,9 @@ export async function joinAs(page, link, name) {
   await page.locator('#join-name').fill(name);
   await page.locator('#join-go').click();
   // A name that was used before is first offered its old chips.
-  const outcome = await page.waitForFunction(() => (!document.querySelector('#entrance') ? 'in' : document.querySelector('#recovery[open] #join-new') && 'asked'));
+  const outcome = await page.waitForFunction(() =>
+    !document.querySelector('#entrance') ? 'in' : document.querySelector('#recovery[open] #join-new') && 'asked',
+  );
   if ((await outcome.jsonValue()) === 'asked') await page.locator('#join-new').click();
   await page.locator('#entrance').waitFor({ state: 'detached' });
 }

@@ -11,7 +11,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { launch } from './browser.js';
 import { GUEST, HOUSE, plug, unplug } from './cable.js';
 import { Night, joinAs } from './network.js';
-import { PATIENCE, arrive, atTable, balance, button, go, hasChips, isUp, landed, place, press, tap, wrong } from './people.js';
+import {
+  PATIENCE,
+  arrive,
+  atTable,
+  balance,
+  button,
+  go,
+  hasChips,
+  isUp,
+  landed,
+  place,
+  press,
+  tap,
+  wrong,
+} from './people.js';
 import { SIZES } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -48,7 +62,12 @@ let chloe;
 /** Those who have joined. @type {Player[]} */
 const players = [];
 /** The current night according to the node. */
-let chain = { table: 1, point: 0, rolls: /** @type {Roll[]} */ ([]), nets: /** @type {Map<string, number>} */ (new Map()) };
+let chain = {
+  table: 1,
+  point: 0,
+  rolls: /** @type {Roll[]} */ ([]),
+  nets: /** @type {Map<string, number>} */ (new Map()),
+};
 /** Maya's HTTP requests and sent frames other than pings, and the bytes that she has received. */
 let traffic = { requests: 0, received: 0 };
 const wifi = { isOn: true, sockets: /** @type {import('playwright-core').WebSocketRoute[]} */ ([]) };
@@ -56,9 +75,16 @@ const wifi = { isOn: true, sockets: /** @type {import('playwright-core').WebSock
 before(async () => {
   // Without namespaces, the browser sends what is meant for the host's address to the loopback interface.
   const hasCable = process.env.BITCRAPS_PAGE !== 'source' && !plug();
-  const flags = ['--no-proxy-server', ...(hasCable ? [] : [`--host-resolver-rules=MAP ${HOUSE.address} 127.0.0.1, MAP * ~NOTFOUND`])];
+  const flags = [
+    '--no-proxy-server',
+    ...(hasCable ? [] : [`--host-resolver-rules=MAP ${HOUSE.address} 127.0.0.1, MAP * ~NOTFOUND`]),
+  ];
   browser = await launch(hasCable ? GUEST.namespace : undefined, flags);
-  night = await Night.start([], { window_ms: WINDOW_MS, ...(SHOTS && { shooter_ms: 540_000 }) }, hasCable ? HOUSE : { address: HOUSE.address });
+  night = await Night.start(
+    [],
+    { window_ms: WINDOW_MS, ...(SHOTS && { shooter_ms: 540_000 }) },
+    hasCable ? HOUSE : { address: HOUSE.address },
+  );
 });
 after(async () => {
   await browser?.close();
@@ -70,14 +96,15 @@ after(async () => {
 let hasFailed = false;
 
 /** A test that is skipped after an earlier one has failed. @param {string} name @param {(context: import('node:test').TestContext) => Promise<void>} run */
-const stage = (name, run) => test(name, async (context) => {
-  if (hasFailed) return context.skip('an earlier stage has failed');
-  await run(context).catch(async (error) => {
-    hasFailed = true;
-    for (const { name, page } of players) await shoot(`failed-${name}`, page, false);
-    throw error;
+const stage = (name, run) =>
+  test(name, async (context) => {
+    if (hasFailed) return context.skip('an earlier stage has failed');
+    await run(context).catch(async (error) => {
+      hasFailed = true;
+      for (const { name, page } of players) await shoot(`failed-${name}`, page, false);
+      throw error;
+    });
   });
-});
 
 const pages = () => [...players.map(({ page }) => page), tv];
 const spot = (/** @type {string} */ bet) => `#felt [data-bet="${bet}"]`;
@@ -86,7 +113,10 @@ const seat = (/** @type {Player} */ { key }) => `#rail [data-player="${key}"]`;
 /** @param {string} name @param {Page} page @param {boolean} [withTv] */
 async function shoot(name, page, withTv = true) {
   if (!SHOTS) return;
-  await Promise.all([page.screenshot({ path: join(SHOTS, `${name}.png`) }), withTv && tv.screenshot({ path: join(SHOTS, `${name}-tv.png`) })]);
+  await Promise.all([
+    page.screenshot({ path: join(SHOTS, `${name}.png`) }),
+    withTv && tv.screenshot({ path: join(SHOTS, `${name}-tv.png`) }),
+  ]);
 }
 
 /** Saves a picture of the sheet that these taps open. @param {string} name @param {Page} page @param {string[]} taps */
@@ -124,15 +154,25 @@ async function roll(present = players, isLastHand = false) {
   await Promise.all(present.map(bet));
   const { shooter: key } = await night.command('table', 'show', String(chain.table));
   const shooter = present.find((player) => player.key === key) ?? assert.fail(`the shooter ${key} is absent`);
-  await Promise.all(present.filter((player) => player !== shooter).map(async (player) => {
-    // A page without chips has sent Ready by itself.
-    if (!(await player.page.locator('#go[data-action="stay"]').count())) await go(player.page, 'ready');
-    await tv.locator(`${seat(player)}[data-state="ready"]`).waitFor();
-  }));
+  await Promise.all(
+    present
+      .filter((player) => player !== shooter)
+      .map(async (player) => {
+        // A page without chips has sent Ready by itself.
+        if (!(await player.page.locator('#go[data-action="stay"]').count())) await go(player.page, 'ready');
+        await tv.locator(`${seat(player)}[data-state="ready"]`).waitFor();
+      }),
+  );
   await go(shooter.page, 'roll');
-  await tv.locator(`#play[data-round="${round + 1}"], #closing`).first().waitFor({ state: 'attached' });
+  await tv
+    .locator(`#play[data-round="${round + 1}"], #closing`)
+    .first()
+    .waitFor({ state: 'attached' });
 
-  const [{ dice }, { tonight }] = await Promise.all([night.command('receipt', `${chain.table}:${round}`, '--anybody'), night.command('standings')]);
+  const [{ dice }, { tonight }] = await Promise.all([
+    night.command('receipt', `${chain.table}:${round}`, '--anybody'),
+    night.command('standings'),
+  ]);
   const total = dice[0] + dice[1];
   const isSevenOut = chain.point > 0 && total === 7;
   if (chain.point === 0) chain.point = [4, 5, 6, 8, 9, 10].includes(total) ? total : 0;
@@ -147,14 +187,19 @@ async function roll(present = players, isLastHand = false) {
   // The table's last roll is shown only for a moment; `journey.test.js` covers it.
   if (isLastHand && isSevenOut) return;
   const watching = [...present.map(({ page }) => page), tv];
-  assert.deepEqual(await Promise.all(watching.map((page) => landed(page, round))), watching.map(() => dice));
+  assert.deepEqual(
+    await Promise.all(watching.map((page) => landed(page, round))),
+    watching.map(() => dice),
+  );
 }
 
 /** Calls the last hand with a point on, and plays it out. @param {string} name For the screenshots. */
 async function playLastHand(name) {
   while (!chain.point) await roll();
   await night.command('game', 'last-hand');
-  await Promise.all(pages().map((page) => page.locator('#waits', { hasText: 'Last hand!' }).waitFor({ state: 'attached' })));
+  await Promise.all(
+    pages().map((page) => page.locator('#waits', { hasText: 'Last hand!' }).waitFor({ state: 'attached' })),
+  );
   await shoot(name, maya.page);
   do await roll(players, true);
   while (!chain.rolls.at(-1)?.isSevenOut);
@@ -162,23 +207,33 @@ async function playLastHand(name) {
 
 /** Reads a page's closing screen, once it has all figures. @param {Page} page */
 async function closingOn(page) {
-  await page.locator('#closing[data-state="complete"]:not(:has(#closing-standings tbody tr:not([data-chips])))').waitFor();
+  await page
+    .locator('#closing[data-state="complete"]:not(:has(#closing-standings tbody tr:not([data-chips])))')
+    .waitFor();
   return page.evaluate(() => {
     const data = (/** @type {string} */ id) => document.getElementById(id)?.dataset ?? {};
-    const rows = (/** @type {string} */ id) => [...document.querySelectorAll(`#${id} tbody tr`)].map((row) => /** @type {HTMLTableRowElement} */ (row));
-    const number = (/** @type {Element | null | undefined} */ cell) => Number(cell?.textContent.replace('−', '-').replace(/[^\d-]/g, ''));
+    const rows = (/** @type {string} */ id) =>
+      [...document.querySelectorAll(`#${id} tbody tr`)].map((row) => /** @type {HTMLTableRowElement} */ (row));
+    const number = (/** @type {Element | null | undefined} */ cell) =>
+      Number(cell?.textContent.replace('−', '-').replace(/[^\d-]/g, ''));
     return {
       night: Number(data('closing').night),
       rolls: Number(data('closing').rolls),
       standings: rows('closing-standings').map(({ cells, dataset }) => ({
-        rank: number(cells[0]), name: cells[1]?.querySelector('bdi')?.textContent.replace(' (you)', ''), chips: number(cells[2]), net: number(cells[3]), boughtIn: Number(dataset.boughtIn),
+        rank: number(cells[0]),
+        name: cells[1]?.querySelector('bdi')?.textContent.replace(' (you)', ''),
+        chips: number(cells[2]),
+        net: number(cells[3]),
+        boughtIn: Number(dataset.boughtIn),
       })),
       bank: number(document.querySelector('#closing-bank .net')),
       hand: { shooter: data('closing-hand').player, rolls: number(document.querySelector('#closing-hand b')) },
       win: number(document.querySelector('#closing-win b')) || 0,
       winner: data('closing-win').player,
       dice: rows('closing-dice').map(({ cells }) => number(cells[1])),
-      series: Object.fromEntries(rows('closing-series').map(({ cells, dataset }) => [dataset.player, [...cells].slice(1).map(number)])),
+      series: Object.fromEntries(
+        rows('closing-series').map(({ cells, dataset }) => [dataset.player, [...cells].slice(1).map(number)]),
+      ),
     };
   });
 }
@@ -190,7 +245,10 @@ async function checkClosing(number) {
   const { rolls } = chain;
   /** @type {any[]} */
   const rows = tonight.players.filter((/** @type {any} */ { player }) => player.peer !== host);
-  assert.deepEqual([current, rows.map(({ player }) => player.peer).sort()], [number, players.map(({ key }) => key).sort()]);
+  assert.deepEqual(
+    [current, rows.map(({ player }) => player.peer).sort()],
+    [number, players.map(({ key }) => key).sort()],
+  );
 
   // Nobody passes the dice during a hand.
   const ends = rolls.flatMap(({ isSevenOut }, index) => (isSevenOut ? [index] : []));
@@ -200,13 +258,21 @@ async function checkClosing(number) {
   const best = rolls.find(({ nets }) => [...nets.values()].includes(win));
   const winners = win > 0 ? players.map(({ key }) => key).filter((key) => best?.nets.get(key) === win) : [undefined];
   const series = players.map(({ key }) => {
-    const sums = rolls.map((_, last) => rolls.slice(0, last + 1).reduce((sum, { nets }) => sum + (nets.get(key) ?? 0), 0));
+    const sums = rolls.map((_, last) =>
+      rolls.slice(0, last + 1).reduce((sum, { nets }) => sum + (nets.get(key) ?? 0), 0),
+    );
     return [key, [Math.max(0, ...sums), Math.min(0, ...sums), sums.at(-1)]];
   });
   const expected = {
     night: number,
     rolls: rolls.length,
-    standings: rows.map(({ player, chips, net, bought_in: boughtIn }) => ({ rank: 1 + rows.filter((other) => other.net > net).length, name: player.called, chips, net, boughtIn })),
+    standings: rows.map(({ player, chips, net, bought_in: boughtIn }) => ({
+      rank: 1 + rows.filter((other) => other.net > net).length,
+      name: player.called,
+      chips,
+      net,
+      boughtIn,
+    })),
     bank: tonight.bank_net,
     hand: hands.find((hand) => hand.rolls === longest),
     win,
@@ -214,7 +280,10 @@ async function checkClosing(number) {
     dice: Array.from({ length: 11 }, (_, index) => rolls.filter(({ dice }) => dice[0] + dice[1] === index + 2).length),
     series: Object.fromEntries(series),
   };
-  assert.deepEqual(shown, shown.map(() => expected));
+  assert.deepEqual(
+    shown,
+    shown.map(() => expected),
+  );
   return expected;
 }
 
@@ -237,14 +306,21 @@ stage('three friends join over plain HTTP, and see each other', async () => {
     socket.on('framesent', ({ payload }) => (traffic.requests += Number(payload.length !== PING_BYTES)));
     socket.on('framereceived', ({ payload }) => (traffic.received += payload.length));
   });
-  if (SHOTS) await page.route('**/main.js', (route) => shoot('loading', page, false).finally(() => route.continue()), { times: 1 });
+  if (SHOTS)
+    await page.route('**/main.js', (route) => shoot('loading', page, false).finally(() => route.continue()), {
+      times: 1,
+    });
   await page.goto(night.link);
   await page.locator('#entrance', { hasText: 'Bert' }).filter({ hasText: 'Chloe' }).waitFor();
   await shoot('join', page);
   maya = await admit('Maya', page, ['pass', 'odds:pass', 'place:6']);
 
   for (const each of pages()) {
-    assert.deepEqual(await each.evaluate(() => [location.protocol, location.hostname, isSecureContext]), ['http:', HOUSE.address, false]);
+    assert.deepEqual(await each.evaluate(() => [location.protocol, location.hostname, isSecureContext]), [
+      'http:',
+      HOUSE.address,
+      false,
+    ]);
     for (const player of players) await each.locator(`${seat(player)}[data-state="arrived"]`).waitFor();
   }
   await shoot('members', page);
@@ -282,7 +358,11 @@ stage('a broke shooter passes the dice on, and a dropped phone learns what it ha
   await chloe.page.context().setOffline(false);
   wifi.isOn = true;
   const net = chain.nets.get(chloe.key) ?? 0;
-  await chloe.page.locator('#missed', { hasText: `You missed 2 rolls. You ${net > 0 ? 'won' : 'lost'} ${Math.abs(net)}. Not placed, so you kept the chips: 6 on Place 8.` }).waitFor();
+  await chloe.page
+    .locator('#missed', {
+      hasText: `You missed 2 rolls. You ${net > 0 ? 'won' : 'lost'} ${Math.abs(net)}. Not placed, so you kept the chips: 6 on Place 8.`,
+    })
+    .waitFor();
   await shoot('missed', chloe.page, false);
   await press(chloe.page, '#missed-sheet .primary');
   await hasChips(chloe.page, 500 + net);
@@ -347,14 +427,19 @@ stage('after the last hand, every page has the figures of the night', async () =
 
 stage('after a restart of the host, the open pages go to the new table', async () => {
   await night.stop();
-  assert.deepEqual(await Promise.all(pages().map(closingOn)), pages().map(() => firstClosing));
+  assert.deepEqual(
+    await Promise.all(pages().map(closingOn)),
+    pages().map(() => firstClosing),
+  );
   await night.run(true);
   chain = { table: 2, point: 0, rolls: [], nets: new Map() };
-  await Promise.all(pages().map(async (page) => {
-    await page.waitForURL(/table=2/);
-    await page.locator('#play[data-round="1"]').waitFor();
-    assert.equal(await page.locator('#closing').count(), 0);
-  }));
+  await Promise.all(
+    pages().map(async (page) => {
+      await page.waitForURL(/table=2/);
+      await page.locator('#play[data-round="1"]').waitFor();
+      assert.equal(await page.locator('#closing').count(), 0);
+    }),
+  );
   await shoot('next-night', maya.page);
   for (const { name, page } of players) await hasChips(page, (await night.command('balance', name)).balance);
 });
@@ -385,7 +470,8 @@ stage('an idle page sends only pings, and receives little', async (context) => {
     await sleep(IDLE_SECONDS * 1000);
     const summary = `${traffic.requests} requests and ${traffic.received} bytes received in ${IDLE_SECONDS} s`;
     context.diagnostic(summary);
-    if (!traffic.requests && traffic.received > 0 && traffic.received < MAX_IDLE_BYTES_PER_SECOND * IDLE_SECONDS) return;
+    if (!traffic.requests && traffic.received > 0 && traffic.received < MAX_IDLE_BYTES_PER_SECOND * IDLE_SECONDS)
+      return;
     assert.ok(Date.now() < end, summary);
   }
 });

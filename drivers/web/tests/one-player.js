@@ -31,14 +31,21 @@ export async function playAlone(tab, night) {
       const result = await tab.evaluate(run, ...values);
       if (result) return result;
     }
-    return assert.fail(`timeout for ${values.join(' ')}; the page says: ${await tab.evaluate(() => document.body.innerText.replace(/\s+/g, ' '))}`);
+    return assert.fail(
+      `timeout for ${values.join(' ')}; the page says: ${await tab.evaluate(() => document.body.innerText.replace(/\s+/g, ' '))}`,
+    );
   }
 
   /** Waits for an element whose text matches. @param {string} selector @param {string} [pattern] */
-  const shows = (selector, pattern = '') => until((selector, pattern) => {
-    const element = document.querySelector(selector);
-    return element !== null && new RegExp(pattern).test(element.textContent ?? '');
-  }, selector, pattern);
+  const shows = (selector, pattern = '') =>
+    until(
+      (selector, pattern) => {
+        const element = document.querySelector(selector);
+        return element !== null && new RegExp(pattern).test(element.textContent ?? '');
+      },
+      selector,
+      pattern,
+    );
 
   /** Waits until an element is uncovered, and clicks it. @param {string} selector */
   async function click(selector) {
@@ -53,7 +60,9 @@ export async function playAlone(tab, night) {
   /** Waits for the first roll, and returns the pips on each die. @returns {Promise<number[]>} */
   async function dice() {
     await shows('#play[data-round="2"] #dice[data-round="1"]');
-    return tab.evaluate(() => [...document.querySelectorAll('#dice .die')].map((die) => die.querySelectorAll('circle').length));
+    return tab.evaluate(() =>
+      [...document.querySelectorAll('#dice .die')].map((die) => die.querySelectorAll('circle').length),
+    );
   }
 
   /** Fails if the table scrolls or its parts overlap. `measure` needs only `evaluate`. */

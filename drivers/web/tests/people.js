@@ -76,7 +76,8 @@ const taps = new WeakMap();
 /** Makes a tap that the page does not take for the second of a double tap. @param {Page} page @param {[number, number]} point @param {() => Promise<void>} touch */
 export async function singleTap(page, [x, y], touch) {
   const last = taps.get(page);
-  if (last && Math.hypot(x - last.x, y - last.y) <= DOUBLE_TAP_PX + 2) await sleep(Math.max(0, last.at + DOUBLE_TAP_MS + 20 - Date.now()));
+  if (last && Math.hypot(x - last.x, y - last.y) <= DOUBLE_TAP_PX + 2)
+    await sleep(Math.max(0, last.at + DOUBLE_TAP_MS + 20 - Date.now()));
   await touch();
   taps.set(page, { x, y, at: Date.now() });
 }
@@ -114,10 +115,14 @@ export const sees = (page, round) =>
 
 /** Waits until a roll has landed and the next is open. @param {Page} page @param {number} round @returns {Promise<number[]>} The pips on each die. */
 export async function landed(page, round) {
-  const faces = await page.waitForFunction((round) => {
-    const dice = [...document.querySelectorAll(`#play[data-round="${round + 1}"] #dice[data-round="${round}"] .die`)];
-    return dice.length > 0 && dice.map((die) => die.querySelectorAll('circle').length);
-  }, round, { polling: 100 });
+  const faces = await page.waitForFunction(
+    (round) => {
+      const dice = [...document.querySelectorAll(`#play[data-round="${round + 1}"] #dice[data-round="${round}"] .die`)];
+      return dice.length > 0 && dice.map((die) => die.querySelectorAll('circle').length);
+    },
+    round,
+    { polling: 100 },
+  );
   return /** @type {number[]} */ (await faces.jsonValue());
 }
 

@@ -20,7 +20,8 @@ afterAll(() => screens?.close());
 const spot = (bet) => `#felt [data-bet="${bet}"]`;
 
 /** @param {Page} page @param {object} changes */
-const setNode = (page, changes) => page.evaluate((changes) => void Object.assign(/** @type {any} */ (window).node, changes), changes);
+const setNode = (page, changes) =>
+  page.evaluate((changes) => void Object.assign(/** @type {any} */ (window).node, changes), changes);
 
 /** Records every message, because they disappear after a moment. @param {Page} page @returns {Promise<() => Promise<string | undefined>>} Returns the latest. */
 async function messages(page) {
@@ -36,7 +37,11 @@ async function messages(page) {
 
 test('one tap sits down once and places the selected chip in whole units', () =>
   screens.open(scene('point', { isWatching: true }), { size: SIZES.small }, async (page) => {
-    await page.evaluate(() => ['field', 'come'].forEach((bet) => /** @type {HTMLElement} */ (document.querySelector(`[data-bet="${bet}"]`)).click()));
+    await page.evaluate(() =>
+      ['field', 'come'].forEach((bet) =>
+        /** @type {HTMLElement} */ (document.querySelector(`[data-bet="${bet}"]`)).click(),
+      ),
+    );
     await drawn(page);
     assert.deepEqual(await sent(page), ['sit', 'bet field 5', 'bet come 5']);
 
@@ -56,12 +61,26 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
       assert.deepEqual(await sent(page), operations);
     };
     await does(['#undo', '#repeat', '#press'], []);
-    await does([spot('place:6'), '#press', '#undo', '#undo', '#undo'], ['bet place:6 6', 'bet place:6 12', 'take_down place:6', 'take_down place:6 6']);
+    await does(
+      [spot('place:6'), '#press', '#undo', '#undo', '#undo'],
+      ['bet place:6 6', 'bet place:6 12', 'take_down place:6', 'take_down place:6 6'],
+    );
     await does(['#down', spot('odds:come:10'), spot('field')], ['take_down odds:come:10', 'bet field 5']);
     await does(['#down', spot('pass')], []);
-    await does(['#down', '#go'], ['odds:pass', 'odds:come:10', 'field', 'place:6', 'place:8', 'hard:8'].map((bet) => `take_down ${bet}`));
-    await does(['#more', '#tab-numbers', '#across', '#board [data-bet="lay:8"]', '#more'], ['bet place:4 5', 'bet place:5 5', 'bet place:10 5', 'bet lay:8 6']);
-    await show(page, after(scene('comeout', { round: 8 }), [3, 4], 'seven_out', { Maya: { pass: -10, 'odds:pass': -20, 'place:6': -12 } }));
+    await does(
+      ['#down', '#go'],
+      ['odds:pass', 'odds:come:10', 'field', 'place:6', 'place:8', 'hard:8'].map((bet) => `take_down ${bet}`),
+    );
+    await does(
+      ['#more', '#tab-numbers', '#across', '#board [data-bet="lay:8"]', '#more'],
+      ['bet place:4 5', 'bet place:5 5', 'bet place:10 5', 'bet lay:8 6'],
+    );
+    await show(
+      page,
+      after(scene('comeout', { round: 8 }), [3, 4], 'seven_out', {
+        Maya: { pass: -10, 'odds:pass': -20, 'place:6': -12 },
+      }),
+    );
     await does(['#undo', '#repeat'], ['bet pass 10', 'bet place:6 12']);
     await show(page, scene('comeout', { round: 8, shooter: 0 }));
     await touch(page, '#menu');
@@ -75,10 +94,16 @@ test('refusals are plain sentences, and appear only after a try', () =>
     const latest = await messages(page);
     assert.equal(await page.locator('#toast').textContent(), '');
     await touch(page, spot('pass'));
-    assert.deepEqual([await latest(), await sent(page)], ['That bet opens again after a 9 or a 7. Try Come instead.', []]);
+    assert.deepEqual(
+      [await latest(), await sent(page)],
+      ['That bet opens again after a 9 or a 7. Try Come instead.', []],
+    );
     await setNode(page, { refusal: 'any wording', cause: { code: 'wrong_round', value: '14' } });
     await touch(page, spot('come'));
-    assert.deepEqual([await latest(), await page.locator(`${spot('come')} .stake`).count()], ['Too late for that roll. Not placed: 5 on Come.', 0]);
+    assert.deepEqual(
+      [await latest(), await page.locator(`${spot('come')} .stake`).count()],
+      ['Too late for that roll. Not placed: 5 on Come.', 0],
+    );
     await setNode(page, { refusal: 'any wording', cause: { code: 'no_account' } });
     await show(page, scene('point', { isWatching: true }));
     await touch(page, '#go');
@@ -89,16 +114,23 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
   screens.open(scene('point'), { size: SIZES.phone }, async (page) => {
     await touch(page, '#explain');
     await touch(page, spot('place:8'));
-    await page.locator('#details', { hasText: /WinsIf an 8 is rolled before a 7.*6 chips win7Pays7 to 6House edge1.515 %.*Your bet12Also on itBert 6/ }).waitFor();
+    await page
+      .locator('#details', {
+        hasText:
+          /WinsIf an 8 is rolled before a 7.*6 chips win7Pays7 to 6House edge1.515 %.*Your bet12Also on itBert 6/,
+      })
+      .waitFor();
     await tap(page.getByRole('button', { name: 'Turn off' }));
     await setNode(page, { refusal: 'the stake must be a multiple of 6, so that it can be paid exactly' });
     await page.locator('#details input').fill('7');
     await page.keyboard.press('Enter');
     const error = page.locator('#details [role="alert"]', { hasText: 'The stake must be a multiple of 6' });
-    assert.ok(await error.evaluate((line) => {
-      const { x, y, width, height } = line.getBoundingClientRect();
-      return document.elementFromPoint(x + width / 2, y + height / 2) === line;
-    }));
+    assert.ok(
+      await error.evaluate((line) => {
+        const { x, y, width, height } = line.getBoundingClientRect();
+        return document.elementFromPoint(x + width / 2, y + height / 2) === line;
+      }),
+    );
     assert.deepEqual(await sent(page), ['set_working place:8 false', 'bet place:8 7']);
     await audit(page);
     await page.keyboard.press('Escape');
@@ -106,7 +138,11 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
     const [x, y] = await centre(page, spot('field'));
     const session = await page.context().newCDPSession(page);
     const timestamp = Date.now() / 1000;
-    await session.send('Input.dispatchTouchEvent', { type: 'touchStart', touchPoints: [{ x, y }], timestamp: timestamp - 1 });
+    await session.send('Input.dispatchTouchEvent', {
+      type: 'touchStart',
+      touchPoints: [{ x, y }],
+      timestamp: timestamp - 1,
+    });
     await session.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [], timestamp });
     await page.locator('#details[open]', { hasText: 'Even; 2 and 12 pay extra' }).waitFor();
     assert.deepEqual(await sent(page), []);
@@ -115,7 +151,8 @@ test('a bet is explained on request, and its sheet shows its own errors', () =>
 test('keys act on the focused spot wherever the mouse rests, and a press survives a redraw', () =>
   screens.open(scene('point'), { size: SIZES.laptop }, async (page) => {
     await page.mouse.move(...(await centre(page, spot('place:9'))), { steps: 10 });
-    for (let presses = 0; presses < 30 && !(await page.locator('.spot:focus').count()); presses += 1) await page.keyboard.press('Tab');
+    for (let presses = 0; presses < 30 && !(await page.locator('.spot:focus').count()); presses += 1)
+      await page.keyboard.press('Tab');
     for (const key of ['ArrowUp', 'ArrowUp', 'Delete', 'ArrowUp']) await page.keyboard.press(key);
     for (let repeats = 0; repeats < 3; repeats += 1) await page.keyboard.down('Enter');
     await page.keyboard.up('Enter');
@@ -157,7 +194,8 @@ const spy = (page) =>
 /** @param {Page} page */
 const seen = (page) => page.evaluate(() => /** @type {any} */ (window).seen);
 
-const threeRollsLater = () => after(scene('point', { round: 10 }), [4, 4], 'point_stays', { Maya: { 'place:8': 14 }, Bert: { 'place:8': 7 } });
+const threeRollsLater = () =>
+  after(scene('point', { round: 10 }), [4, 4], 'point_stays', { Maya: { 'place:8': 14 }, Bert: { 'place:8': 7 } });
 
 test('every roll tumbles, however quickly they come, and then the chips move', () =>
   screens.open(scene('point'), { size: SIZES.small, motion: true, prepare: spy }, async (page) => {
@@ -165,21 +203,34 @@ test('every roll tumbles, however quickly they come, and then the chips move', (
     await show(page, threeRollsLater());
     await page.locator('#dice[data-round="9"][aria-label="Dice: 4 and 4, 8"]').waitFor();
     const { tumbles, flights, landed, sounds, buzzes } = await seen(page);
-    assert.deepEqual({ tumbles, flights, landed, buzzes }, { tumbles: 3, flights: 2, landed: ['6', '7', '8', '9'], buzzes: 4 });
+    assert.deepEqual(
+      { tumbles, flights, landed, buzzes },
+      { tumbles: 3, flights: 2, landed: ['6', '7', '8', '9'], buzzes: 4 },
+    );
     assert.ok(sounds > 0);
-    assert.equal(await page.locator('#call').textContent(), 'Dice: 4 and 4, 8. Hard eight. You won 14. Your balance is 546.');
+    assert.equal(
+      await page.locator('#call').textContent(),
+      'Dice: 4 and 4, 8. Hard eight. You won 14. Your balance is 546.',
+    );
   }));
 
 test('taps while the dice tumble send nothing for the next roll', () =>
   screens.open(scene('point'), { size: SIZES.small, motion: true }, async (page) => {
-    await page.evaluate((answers) => new Promise((resolve) => {
-      const tapAll = () => ['#felt [data-bet="field"]', '#press', '#go'].forEach((part) => /** @type {HTMLElement} */ (document.querySelector(part)).click());
-      new MutationObserver((_, observer) => {
-        observer.disconnect();
-        resolve(tapAll());
-      }).observe(/** @type {Element} */ (document.getElementById('play')), { attributeFilter: ['data-tumbling'] });
-      void (/** @type {any} */ (window).node.set(answers));
-    }), threeRollsLater());
+    await page.evaluate(
+      (answers) =>
+        new Promise((resolve) => {
+          const tapAll = () =>
+            ['#felt [data-bet="field"]', '#press', '#go'].forEach((part) =>
+              /** @type {HTMLElement} */ (document.querySelector(part)).click(),
+            );
+          new MutationObserver((_, observer) => {
+            observer.disconnect();
+            resolve(tapAll());
+          }).observe(/** @type {Element} */ (document.getElementById('play')), { attributeFilter: ['data-tumbling'] });
+          void (/** @type {any} */ (window).node.set(answers));
+        }),
+      threeRollsLater(),
+    );
     await page.locator('#dice[data-round="9"]').waitFor();
     assert.deepEqual(await sent(page), []);
     await touch(page, spot('field'));
@@ -209,31 +260,65 @@ test('reduced motion shows the result without animation, and mute outlasts a rel
     await touch(page, spot('field'));
     await show(page, threeRollsLater());
     assert.deepEqual(await seen(page), { tumbles: 0, flights: 0, sounds: 0, buzzes: 0, landed: ['6', '7', '8', '9'] });
-    assert.deepEqual(await page.evaluate(() => [document.getElementById('words')?.textContent, document.getAnimations().length]), ['Hard eight', 0]);
+    assert.deepEqual(
+      await page.evaluate(() => [document.getElementById('words')?.textContent, document.getAnimations().length]),
+      ['Hard eight', 0],
+    );
   }));
 
 test('the guide follows a first hand, and can be skipped and restarted', () => {
-  const at = (/** @type {'comeout' | 'point'} */ phase, /** @type {number} */ round, /** @type {Record<string, number>} */ bets = {}) =>
-    scene(phase, { players: [{ name: 'Maya', bets }], shooter: 0, round });
+  const at = (
+    /** @type {'comeout' | 'point'} */ phase,
+    /** @type {number} */ round,
+    /** @type {Record<string, number>} */ bets = {},
+  ) => scene(phase, { players: [{ name: 'Maya', bets }], shooter: 0, round });
   return screens.open(at('point', 7), { size: SIZES.small, isNew: true }, async (page) => {
-    const step = () => page.evaluate(() => {
-      const line = /** @type {Element} */ (document.getElementById('guide'));
-      return [line.scrollHeight > line.clientHeight ? 'clipped' : line.textContent, document.querySelector('[data-hinted]')?.getAttribute('data-bet') ?? ''];
-    });
+    const step = () =>
+      page.evaluate(() => {
+        const line = /** @type {Element} */ (document.getElementById('guide'));
+        return [
+          line.scrollHeight > line.clientHeight ? 'clipped' : line.textContent,
+          document.querySelector('[data-hinted]')?.getAttribute('data-bet') ?? '',
+        ];
+      });
     const first = ['New to craps? Tap the pass line to bet with the shooter.', 'pass'];
     /** @type {[import('./scenes.js').Answers, ...string[]][]} */
     const hand = [
       [at('point', 7), 'The pass line is closed for now. Tap Come, which works the same way.', 'come'],
       [at('point', 7, { come: 5 }), 'On Come, 7 or 11 wins and 2, 3 or 12 loses. Other numbers move the bet.', ''],
       [at('point', 7, { 'come:4': 5 }), 'Your come bet wins if another 4 comes before a 7.', ''],
-      [after(at('point', 7), [2, 2], 'point_stays', { Maya: { 'come:4': 5 } }), 'Your come bet won, so tap Come to go again.', 'come'],
+      [
+        after(at('point', 7), [2, 2], 'point_stays', { Maya: { 'come:4': 5 } }),
+        'Your come bet won, so tap Come to go again.',
+        'come',
+      ],
       [after(at('comeout', 8), [3, 4], 'seven_out'), ...first],
       [at('comeout', 8, { pass: 5 }), 'Press Roll: a 7 or 11 wins at once, and a 2, 3 or 12 loses.', ''],
-      [after(at('comeout', 9), [5, 6], 'natural', { Maya: { pass: 5 } }), 'That 11 won at once, so tap the pass line to go again.', 'pass'],
-      [after(at('comeout', 10), [1, 2], 'craps', { Maya: { pass: -5 } }), 'A 3 on the first roll loses, so tap the pass line to try again.', 'pass'],
-      [after(at('point', 11, { pass: 5 }), [4, 5], 'point_set'), 'The point is 9: you win if another 9 comes before a 7, so press Roll.', ''],
-      [after(at('point', 12, { pass: 5 }), [4, 4], 'point_stays'), 'Only 9 or 7 decides your bet, and you can add pass odds, which have no house edge.', 'odds:pass'],
-      [after(at('comeout', 13), [3, 6], 'point_made', { Maya: { pass: 5 } }), 'The 9 came before a 7, so you won your first hand of craps!', ''],
+      [
+        after(at('comeout', 9), [5, 6], 'natural', { Maya: { pass: 5 } }),
+        'That 11 won at once, so tap the pass line to go again.',
+        'pass',
+      ],
+      [
+        after(at('comeout', 10), [1, 2], 'craps', { Maya: { pass: -5 } }),
+        'A 3 on the first roll loses, so tap the pass line to try again.',
+        'pass',
+      ],
+      [
+        after(at('point', 11, { pass: 5 }), [4, 5], 'point_set'),
+        'The point is 9: you win if another 9 comes before a 7, so press Roll.',
+        '',
+      ],
+      [
+        after(at('point', 12, { pass: 5 }), [4, 4], 'point_stays'),
+        'Only 9 or 7 decides your bet, and you can add pass odds, which have no house edge.',
+        'odds:pass',
+      ],
+      [
+        after(at('comeout', 13), [3, 6], 'point_made', { Maya: { pass: 5 } }),
+        'The 9 came before a 7, so you won your first hand of craps!',
+        '',
+      ],
     ];
     for (const [answers, ...expected] of hand) {
       await show(page, answers);

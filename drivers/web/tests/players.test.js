@@ -20,31 +20,47 @@ before(async () => (screens = await Screens.start()));
 after(() => screens?.close());
 
 /** Saves a picture if `BITCRAPS_SHOTS` names a folder. @param {Page} page @param {string} name */
-const shoot = (page, name) => process.env.BITCRAPS_SHOTS && page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `${name}-${page.viewportSize()?.width}.png`) });
+const shoot = (page, name) =>
+  process.env.BITCRAPS_SHOTS &&
+  page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `${name}-${page.viewportSize()?.width}.png`) });
 
 /** Returns and forgets the payments sent. @param {Page} page */
-const paid = (page) => page.evaluate(() => /** @type {any} */ (window).node.sent.splice(0).map((/** @type {any} */ { to, amount }) => `${amount} to ${to}`));
+const paid = (page) =>
+  page.evaluate(() =>
+    /** @type {any} */ (window).node.sent.splice(0).map((/** @type {any} */ { to, amount }) => `${amount} to ${to}`),
+  );
 
 /** @param {Page} page @param {number} seat @param {string} text */
-const says = (page, seat, text) => page.evaluate(([from, text]) => /** @type {any} */ (window).node.say(1, text, from), [keyOf(seat), text]);
+const says = (page, seat, text) =>
+  page.evaluate(([from, text]) => /** @type {any} */ (window).node.say(1, text, from), [keyOf(seat), text]);
 
 /** Holds back the timers that end messages until `held` is run, so that a slow machine cannot miss one. @param {Page} page */
-const holdTimers = (page) => page.addInitScript(() => {
-  const [start, held] = [setTimeout, /** @type {(() => void)[]} */ ([])];
-  Object.assign(window, { held, setTimeout: (/** @type {() => void} */ run, ms = 0) => (ms >= 3000 ? held.push(run) + 1e6 : start(run, ms)) });
-});
+const holdTimers = (page) =>
+  page.addInitScript(() => {
+    const [start, held] = [setTimeout, /** @type {(() => void)[]} */ ([])];
+    Object.assign(window, {
+      held,
+      setTimeout: (/** @type {() => void} */ run, ms = 0) => (ms >= 3000 ? held.push(run) + 1e6 : start(run, ms)),
+    });
+  });
 
 test('members appear on the rail before they sit, unless they are removed or have played and left', () => {
   const answers = scene('comeout', { players: [], hosting: { removed: [keyOf(3)] } });
   const names = ['Maya', 'Host', 'Bert', 'Removed', 'Gone', ''];
-  const players = names.map((name, index) => ({ player: { peer: keyOf(index) }, bought_in: 500, net: name === 'Gone' ? 5 : 0 }));
+  const players = names.map((name, index) => ({
+    player: { peer: keyOf(index) },
+    bought_in: 500,
+    net: name === 'Gone' ? 5 : 0,
+  }));
   const game = { table: 1, tonight: { players }, overall: { players } };
   return screens.open(answers, { size: SIZES.small }, async (page) => {
     await show(page, { ...answers, game, names: Object.fromEntries(names.map((name, index) => [keyOf(index), name])) });
     await page.locator('#rail', { hasText: 'Bert' }).waitFor();
     assert.deepEqual(await page.locator('#rail [data-state="arrived"] bdi').allTextContents(), ['You', 'Bert']);
     // A name comes after the buy-in, and the node does not report it.
-    await page.evaluate((key) => (/** @type {any} */ (window).node.answers.names[key] = 'Late'), keyOf(5));
+    await page.evaluate((key) => {
+      /** @type {any} */ (window).node.answers.names[key] = 'Late';
+    }, keyOf(5));
     await page.locator('#rail', { hasText: 'Late' }).waitFor();
     assert.deepEqual([await sent(page), (await measure(page)).faults], [[], []]);
     await shoot(page, 'arrivals');
@@ -55,7 +71,14 @@ test('an avatar opens a player’s chips and bets, and a double tap sends chips 
   screens.open(scene('point'), { size: SIZES.small }, async (page) => {
     await button(page, 'Bert: chips and bets').press('Enter');
     await page.locator('#player-sheet', { hasText: '546 chips' }).waitFor();
-    assert.deepEqual(await page.locator('.player-bets > *').allTextContents(), ['Hard 6', '2', 'Pass line', '10', 'Place 8', '6']);
+    assert.deepEqual(await page.locator('.player-bets > *').allTextContents(), [
+      'Hard 6',
+      '2',
+      'Pass line',
+      '10',
+      'Place 8',
+      '6',
+    ]);
     await audit(page);
     await shoot(page, 'player');
     await page.locator('#field-gift').fill('25');
@@ -73,7 +96,10 @@ test('a payment that is on its way is not sent again from a reopened sheet', () 
       await page.getByLabel(`Chips to send to ${name}`).fill('25');
       await page.keyboard.press('Enter');
     }
-    assert.deepEqual(await paid(page), [2, 1].map((seat) => `25 to address of ${keyOf(seat)}`));
+    assert.deepEqual(
+      await paid(page),
+      [2, 1].map((seat) => `25 to address of ${keyOf(seat)}`),
+    );
     await page.getByText('The payment to Bert is still on its way.').waitFor();
   }));
 
@@ -81,12 +107,16 @@ test('an avatar’s sheet warns of a player with the name of a member who has le
   const answers = scene('comeout', { players: [{ name: 'Maya' }, { name: 'Anna' }, { name: 'Bert' }] });
   const players = [{ player: { peer: keyOf(3) }, bought_in: 500, net: 5 }];
   const game = { table: 1, tonight: { players }, overall: { players } };
-  return screens.open({ ...answers, game, names: { ...answers.names, [keyOf(3)]: 'Bert' } }, { size: SIZES.small }, async (page) => {
-    await page.locator(`[data-player="${keyOf(2)}"] button`).click();
-    await page.locator('#field-gift').waitFor();
-    assert.equal(await page.locator('#player-sheet h2').textContent(), 'Bert#1212');
-    await page.getByText('Another player has a name like this.').waitFor();
-  });
+  return screens.open(
+    { ...answers, game, names: { ...answers.names, [keyOf(3)]: 'Bert' } },
+    { size: SIZES.small },
+    async (page) => {
+      await page.locator(`[data-player="${keyOf(2)}"] button`).click();
+      await page.locator('#field-gift').waitFor();
+      assert.equal(await page.locator('#player-sheet h2').textContent(), 'Bert#1212');
+      await page.getByText('Another player has a name like this.').waitFor();
+    },
+  );
 });
 
 test('a typed name is paid only if it cannot mean another player, and a picked player is paid by key', () => {
@@ -104,7 +134,7 @@ test('a typed name is paid only if it cannot mean another player, and a picked p
     const to = (/** @type {number} */ seat) => `7 to address of ${keyOf(seat)}`;
     for (const [typed, outcome] of Object.entries({
       ' zoe': to(1),
-      'анна': to(7),
+      анна: to(7),
       'cleo#1212': to(2),
       [address]: `7 to ${address}`,
       Cleo: '“Cleo” could be mistaken. Pick Cleo#1212 or C1eo#1313 from the list.',
@@ -126,19 +156,46 @@ test('a typed name is paid only if it cannot mean another player, and a picked p
 
 test('chat and reactions appear at the avatar as text, stay on the rail, and go away', async () => {
   const long = `<i>Come on, shooter!</i> ${'Z\u0301\u0302\u0303 wwwwwwwwww'.repeat(20)}`;
-  for (const [size, hash] of /** @type {const} */ ([[SIZES.small, ''], [SIZES.sideways, ''], [SIZES.laptop, '&tv']])) {
-    await screens.open(scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(4)] } }), { size, hash, prepare: holdTimers }, async (page) => {
-      for (const [seat, text] of /** @type {const} */ ([[4, 'muted'], [4, '🔥'], [2, 'first'], [0, '👍'], [0, '🎉'], [1, long]])) await says(page, seat, text);
-      await page.locator('#bubbles', { hasText: 'Come on' }).waitFor();
-      assert.deepEqual(await page.locator('#bubbles p').allTextContents(), ['🎉', `Anna ${long}`]);
-      const [rail, bubble, face] = await Promise.all(['#rail', '.speech', `[data-player="${keyOf(1)}"] .avatar`].map((selector) => page.locator(selector).boundingBox()));
-      assert.ok(rail && bubble && face && bubble.y >= rail.y && bubble.y + bubble.height <= rail.y + rail.height && Math.abs(bubble.x - face.x - face.width - 9) < 1);
-      await shoot(page, 'bubbles');
-      await show(page, scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(1)] } }));
-      assert.deepEqual(await page.locator('#bubbles p').allTextContents(), ['🎉']);
-      await page.evaluate('held.forEach((run) => run())');
-      assert.equal(await page.locator('#bubbles p').count(), 0);
-    });
+  for (const [size, hash] of /** @type {const} */ ([
+    [SIZES.small, ''],
+    [SIZES.sideways, ''],
+    [SIZES.laptop, '&tv'],
+  ])) {
+    await screens.open(
+      scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(4)] } }),
+      { size, hash, prepare: holdTimers },
+      async (page) => {
+        for (const [seat, text] of /** @type {const} */ ([
+          [4, 'muted'],
+          [4, '🔥'],
+          [2, 'first'],
+          [0, '👍'],
+          [0, '🎉'],
+          [1, long],
+        ]))
+          await says(page, seat, text);
+        await page.locator('#bubbles', { hasText: 'Come on' }).waitFor();
+        assert.deepEqual(await page.locator('#bubbles p').allTextContents(), ['🎉', `Anna ${long}`]);
+        const [rail, bubble, face] = await Promise.all(
+          ['#rail', '.speech', `[data-player="${keyOf(1)}"] .avatar`].map((selector) =>
+            page.locator(selector).boundingBox(),
+          ),
+        );
+        assert.ok(
+          rail &&
+            bubble &&
+            face &&
+            bubble.y >= rail.y &&
+            bubble.y + bubble.height <= rail.y + rail.height &&
+            Math.abs(bubble.x - face.x - face.width - 9) < 1,
+        );
+        await shoot(page, 'bubbles');
+        await show(page, scene('point', { players: FRIENDS.slice(0, 5), hosting: { muted: [keyOf(1)] } }));
+        assert.deepEqual(await page.locator('#bubbles p').allTextContents(), ['🎉']);
+        await page.evaluate('held.forEach((run) => run())');
+        assert.equal(await page.locator('#bubbles p').count(), 0);
+      },
+    );
   }
 });
 
@@ -146,7 +203,10 @@ test('a reaction is one ordinary chat line, and the standings are one tap away o
   screens.open(scene('point'), { size: SIZES.small }, async (page) => {
     await tap(page.locator('#chat'));
     await shoot(page, 'reactions');
-    await button(page, 'Hooray').evaluate((/** @type {HTMLElement} */ reaction) => [reaction.click(), reaction.click()]);
+    await button(page, 'Hooray').evaluate((/** @type {HTMLElement} */ reaction) => [
+      reaction.click(),
+      reaction.click(),
+    ]);
     await page.locator('#chat-sheet').waitFor({ state: 'hidden' });
     assert.deepEqual(await page.evaluate('node.lines.map(({ text }) => text)'), ['🎉']);
     await tap(page.locator('#menu'));
@@ -159,7 +219,9 @@ test('a reaction is one ordinary chat line, and the standings are one tap away o
 test('a shooter whose dice the host passes on is not told of a removal, unless it lasts', () =>
   screens.open(scene('point', { shooter: 0 }), { size: SIZES.small, prepare: holdTimers }, async (page) => {
     await show(page, scene('point', { isWatching: true, hosting: { removed: [keyOf(0)] } }));
-    await page.locator('#toast', { hasText: /^The host passed the dice on, which freed your seat\. .* Returned to you: / }).waitFor();
+    await page
+      .locator('#toast', { hasText: /^The host passed the dice on, which freed your seat\. .* Returned to you: / })
+      .waitFor();
     await page.locator('#go[data-action="sit"]').waitFor();
     await shoot(page, 'skipped');
     await page.evaluate('held.forEach((run) => run())');

@@ -52,7 +52,9 @@ async function kill(index) {
 /** Waits until two running validators have a subscribed page, and returns them. */
 async function linkedNodes() {
   for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(200)) {
-    const all = await Promise.all(running().map(async (index) => ((await command(index, 'status')).subscribers ? [index] : [])));
+    const all = await Promise.all(
+      running().map(async (index) => ((await command(index, 'status')).subscribers ? [index] : [])),
+    );
     if (all.flat().length >= 2) return all.flat();
   }
   return assert.fail('the page is not linked to two nodes');
@@ -76,7 +78,10 @@ before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'bitcraps-reach-'));
   await writeFile(join(folder, 'rules.json'), JSON.stringify({ window_ms: 100, shooter_ms: 3_600_000 }));
   for (const name of ['gateway-a', 'gateway-b']) {
-    const gateway = await start(node(join(folder, name), '--json', 'gateway', '--plain-http', '127.0.0.1:0'), '"ready"');
+    const gateway = await start(
+      node(join(folder, name), '--json', 'gateway', '--plain-http', '127.0.0.1:0'),
+      '"ready"',
+    );
     const { via, listen } = JSON.parse(gateway.line);
     gateways.push({ running: gateway, via, host: listen });
   }
@@ -84,19 +89,46 @@ before(async () => {
   await command(0, 'network', 'new', ...cards.flatMap((card) => ['--validator', card]));
   const ports = new Set();
   while (ports.size < 2 * VALIDATORS.length) ports.add(await freePort());
-  const [peers, webs] = [[...ports].slice(0, VALIDATORS.length).map((port) => `127.0.0.1:${port}`), [...ports].slice(VALIDATORS.length)];
+  const [peers, webs] = [
+    [...ports].slice(0, VALIDATORS.length).map((port) => `127.0.0.1:${port}`),
+    [...ports].slice(VALIDATORS.length),
+  ];
   for (const index of VALIDATORS) {
-    const genesis = index ? ['--genesis', join(folder, 'node-0', 'genesis'), '--peers', peers.slice(0, index).join()] : [];
-    const flags = ['--listen', peers[index] ?? '', '--web', `127.0.0.1:${webs[index]}`, '--lan', 'off', '--via', gateways.map(({ via }) => via).join(), ...genesis];
-    nodes.push({ running: null, command: node(join(folder, `node-${index}`), '--json', 'node', ...flags), web: webs[index] });
+    const genesis = index
+      ? ['--genesis', join(folder, 'node-0', 'genesis'), '--peers', peers.slice(0, index).join()]
+      : [];
+    const flags = [
+      '--listen',
+      peers[index] ?? '',
+      '--web',
+      `127.0.0.1:${webs[index]}`,
+      '--lan',
+      'off',
+      '--via',
+      gateways.map(({ via }) => via).join(),
+      ...genesis,
+    ];
+    nodes.push({
+      running: null,
+      command: node(join(folder, `node-${index}`), '--json', 'node', ...flags),
+      web: webs[index],
+    });
   }
 
   const files = await pageFiles();
-  const types = /** @type {Record<string, string>} */ ({ html: 'text/html', js: 'text/javascript', css: 'text/css', svg: 'image/svg+xml' });
+  const types = /** @type {Record<string, string>} */ ({
+    html: 'text/html',
+    js: 'text/javascript',
+    css: 'text/css',
+    svg: 'image/svg+xml',
+  });
   site = createServer(async (request, response) => {
     const name = request.url?.startsWith(BASE) ? request.url.slice(BASE.length) || 'index.html' : '';
     const path = request.method === 'GET' && files.get(name);
-    if (path) response.writeHead(200, { 'content-type': types[name.replace(/.*\./, '')] ?? 'application/octet-stream' }).end(await readFile(path));
+    if (path)
+      response
+        .writeHead(200, { 'content-type': types[name.replace(/.*\./, '')] ?? 'application/octet-stream' })
+        .end(await readFile(path));
     else response.writeHead(404).end();
   });
   await new Promise((resolve) => site.listen(0, '127.0.0.1', () => resolve(null)));
@@ -152,9 +184,14 @@ test('a page from a static host plays through gateways, and outlives a node and 
   const [victim = 0] = await linkedNodes();
   await betDuring(page, () => kill(victim), 5);
   await linkedNodes();
-  const used = gateways.find(({ host }) => sockets.some((socket) => !socket.isClosed() && new URL(socket.url()).host === host));
+  const used = gateways.find(({ host }) =>
+    sockets.some((socket) => !socket.isClosed() && new URL(socket.url()).host === host),
+  );
   await betDuring(page, () => used?.running.stop('SIGKILL') ?? assert.fail('no gateway is in use'), 10);
-  assert.deepEqual(sockets.filter((socket) => new URL(socket.url()).pathname !== '/relay'), []);
+  assert.deepEqual(
+    sockets.filter((socket) => new URL(socket.url()).pathname !== '/relay'),
+    [],
+  );
 
   // Without a ticket, the page returns to this game, by the routes that it has stored.
   await page.goto('about:blank');
@@ -175,34 +212,60 @@ test('a page from a static host plays through gateways, and outlives a node and 
 /** Returns the routes of a page from `server`, with one gateway in its ticket. @param {string | null} server */
 function routesAt(server, profile = new Profile(temporaryStore())) {
   const routes = new Routes(profile, server === null ? null : new URL(server));
-  routes.addTicket({ gateways: [{ url: 'https://named.example/', token: 'T' }], nodes: [{ link: 'link', door: 'ticket' }] });
+  routes.addTicket({
+    gateways: [{ url: 'https://named.example/', token: 'T' }],
+    nodes: [{ link: 'link', door: 'ticket' }],
+  });
   return routes;
 }
 
 test('peers can add only page endpoints at the gateways of a ticket, and addresses near the page', () => {
-  const addresses = ['127.0.0.1:1', '0x7f.1:2', '192.168.1.3:7713', 'pi.local:7713', '192.0.2.1:7713', '10.0.0.1.other.example:80', '[2001:db8::1]:80', '0.0.0.0:1'];
-  const entries = [...addresses.map((address) => ({ peer: 'p', address })), ...['named', 'other'].map((name) => ({ peer: 'p', url: `https://${name}.example/`, door: 'heard' }))];
+  const addresses = [
+    '127.0.0.1:1',
+    '0x7f.1:2',
+    '192.168.1.3:7713',
+    'pi.local:7713',
+    '192.0.2.1:7713',
+    '10.0.0.1.other.example:80',
+    '[2001:db8::1]:80',
+    '0.0.0.0:1',
+  ];
+  const entries = [
+    ...addresses.map((address) => ({ peer: 'p', address })),
+    ...['named', 'other'].map((name) => ({ peer: 'p', url: `https://${name}.example/`, door: 'heard' })),
+  ];
   const learned = (/** @type {string | null} */ server) => {
     const routes = routesAt(server);
     routes.addDirectory(entries);
-    return routes.all.filter(({ peer }) => peer).map(({ url }) => url.split('/')[2]).reverse();
+    return routes.all
+      .filter(({ peer }) => peer)
+      .map(({ url }) => url.split('/')[2])
+      .reverse();
   };
   assert.deepEqual(learned('http://127.0.0.1:7713/'), [...addresses.slice(0, 4), 'named.example']);
   assert.deepEqual(learned('http://192.168.1.2:7713/'), [...addresses.slice(2, 4), 'named.example']);
-  for (const server of ['http://craps.example/', 'https://192.168.1.2/', null]) assert.deepEqual(learned(server), ['named.example']);
+  for (const server of ['http://craps.example/', 'https://192.168.1.2/', null])
+    assert.deepEqual(learned(server), ['named.example']);
 });
 
 test('a flood of page endpoints displaces neither those of the ticket nor one that has worked', () => {
   const profile = new Profile(temporaryStore());
   const routes = routesAt(null, profile);
-  const hear = (/** @type {string} */ door) => routes.addDirectory([{ peer: 'liar', url: 'https://named.example/', door }]);
+  const hear = (/** @type {string} */ door) =>
+    routes.addDirectory([{ peer: 'liar', url: 'https://named.example/', door }]);
   hear('worked');
   routes.prove(routes.all[0] ?? assert.fail(), 'honest');
   hear('worked');
   for (let door = 0; door < 100; door += 1) hear(`flood-${door}`);
   const { all } = new Routes(profile, null);
   assert.equal(all.length, 48);
-  assert.deepEqual(all.filter(({ door }) => !door?.startsWith('flood')).map(({ door, peer }) => [door, peer]), [['worked', 'honest'], ['ticket', undefined]]);
+  assert.deepEqual(
+    all.filter(({ door }) => !door?.startsWith('flood')).map(({ door, peer }) => [door, peer]),
+    [
+      ['worked', 'honest'],
+      ['ticket', undefined],
+    ],
+  );
 });
 
 test('a ticket displaces neither a gateway that has worked nor its token', () => {
@@ -212,13 +275,19 @@ test('a ticket displaces neither a gateway that has worked nor its token', () =>
   first.prove(route, 'honest');
   const open = (/** @type {string[]} */ names, /** @type {string} */ token) => {
     const routes = new Routes(profile, null);
-    routes.addTicket({ gateways: names.map((name) => ({ url: `https://${name}.example/`, token })), nodes: [{ link: 'other', door: 'other' }] });
+    routes.addTicket({
+      gateways: names.map((name) => ({ url: `https://${name}.example/`, token })),
+      nodes: [{ link: 'other', door: 'other' }],
+    });
     return routes;
   };
   open(['a', 'b', 'c', 'd'], 'wrong');
   assert.equal(open(['named', 'e', 'f', 'g'], 'wrong').tokenFor(route), 'wrong');
   const later = new Routes(profile, null);
-  assert.deepEqual(later.all.filter(({ isProved }) => isProved), [route]);
+  assert.deepEqual(
+    later.all.filter(({ isProved }) => isProved),
+    [route],
+  );
   const { gateways: shared } = later.forTicket();
   assert.deepEqual([shared.length, shared[0]], [4, 'https://named.example/?token=T']);
   open(['named'], 'rotated').prove(route, 'honest');
@@ -226,14 +295,31 @@ test('a ticket displaces neither a gateway that has worked nor its token', () =>
 });
 
 test('each network at one address has its own key, and a key from a node’s page stays in use', () => {
-  const store = temporaryStore((name) => ({ 'bitcraps.key': 'released', 'bitcraps.network': 'old', 'bitcraps.keys': 'private' })[name] ?? null);
+  const store = temporaryStore(
+    (name) => ({ 'bitcraps.key': 'released', 'bitcraps.network': 'old', 'bitcraps.keys': 'private' })[name] ?? null,
+  );
   const open = (/** @type {string} */ network, isServed = false) => {
     const profile = new Profile(store);
     profile.select(network, isServed);
     if (profile.read('key') === null) profile.write('key', `of ${network}`);
     return [profile.read('key'), profile.read('keys')];
   };
-  const keys = [['of a', null], ['released', 'private'], ['of b', null], ['of a', null], ['released', 'private']];
-  assert.deepEqual(['a', 'old', 'b', 'a', 'old'].map((network) => open(network)), keys);
-  assert.deepEqual([open('a', true), open('new', true)], [['of a', null], ['released', null]]);
+  const keys = [
+    ['of a', null],
+    ['released', 'private'],
+    ['of b', null],
+    ['of a', null],
+    ['released', 'private'],
+  ];
+  assert.deepEqual(
+    ['a', 'old', 'b', 'a', 'old'].map((network) => open(network)),
+    keys,
+  );
+  assert.deepEqual(
+    [open('a', true), open('new', true)],
+    [
+      ['of a', null],
+      ['released', null],
+    ],
+  );
 });

@@ -31,7 +31,8 @@ const codeOf = (page) => page.locator('#return-code', { hasText: /\w{3}-\w{3}-\w
 /** @param {Page} page */
 const keyOf = (page) => page.evaluate(() => localStorage.getItem('bitcraps.key'));
 /** The names of the players whose keys the host has. @returns {Promise<string[]>} */
-const copies = async () => (await night.command('game', 'key-copies')).players.map((/** @type {{called: string}} */ { called }) => called);
+const copies = async () =>
+  (await night.command('game', 'key-copies')).players.map((/** @type {{called: string}} */ { called }) => called);
 
 /** Joins in a new browser. @param {string} link @param {string} name */
 async function join(link, name) {
@@ -53,7 +54,15 @@ test('the host returns a key at a new address and in another browser, and an imp
   /** @type {string[]} */
   const traffic = [];
   maya.on('request', (request) => traffic.push(request.postData() ?? ''));
-  maya.on('response', (response) => response.url().endsWith('/keys') && void response.text().then((text) => traffic.push(text), () => {}));
+  maya.on(
+    'response',
+    (response) =>
+      response.url().endsWith('/keys') &&
+      void response.text().then(
+        (text) => traffic.push(text),
+        () => {},
+      ),
+  );
   await joinAs(maya, night.link, 'Maya');
   await night.command('transfer', 'Maya', '77');
   await hasChips(maya, 577);
@@ -139,7 +148,10 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await button(sam, 'Switch to Sam, with 200 chips').click();
   await sam.locator('#switch-key').click();
   await hasChips(sam, 200);
-  assert.deepEqual((await copies()).filter((name) => name === 'Rita' || name === 'Sam'), ['Sam']);
+  assert.deepEqual(
+    (await copies()).filter((name) => name === 'Rita' || name === 'Sam'),
+    ['Sam'],
+  );
 });
 
 test('a copy that another device removed stays removed, and a stale tab cannot switch keys', async () => {
@@ -168,10 +180,13 @@ test('a copy that another device removed stays removed, and a stale tab cannot s
   await button(first, 'Use this key').click();
   await first.locator('#switch-key').waitFor();
   // A newer tab announces itself like this. Channels get a message in the order of their creation.
-  await first.evaluate(() => new Promise((resolve) => {
-    new BroadcastChannel('bitcraps').onmessage = () => resolve(null);
-    new BroadcastChannel('bitcraps').postMessage('open');
-  }));
+  await first.evaluate(
+    () =>
+      new Promise((resolve) => {
+        new BroadcastChannel('bitcraps').onmessage = () => resolve(null);
+        new BroadcastChannel('bitcraps').postMessage('open');
+      }),
+  );
   await first.locator('#switch-key').dispatchEvent('click');
   await first.locator('#recovery [role="alert"]', { hasText: /reload|again/i }).waitFor({ state: 'attached' });
   assert.equal(await keyOf(first), key);
@@ -179,7 +194,13 @@ test('a copy that another device removed stays removed, and a stale tab cannot s
 
 test('a browser without storage keeps its key until the player accepts a return link', async () => {
   const page = await arrive(browser, 'about:blank', PHONE);
-  await page.addInitScript(() => Object.defineProperty(window, 'localStorage', { get: () => { throw new Error('blocked'); } }));
+  await page.addInitScript(() =>
+    Object.defineProperty(window, 'localStorage', {
+      get: () => {
+        throw new Error('blocked');
+      },
+    }),
+  );
   await joinAs(page, await night.voucher(), 'Uma');
   await hasChips(page, 500);
   await page.evaluate(() => void (location.hash = `table=1&key=${'09'.repeat(32)}`));
@@ -196,7 +217,10 @@ test('a key that an older page stored still loads, and is uploaded only on reque
   await page.evaluate(() => localStorage.setItem('bitcraps.key', '07'.repeat(32)));
   await joinAs(page, await night.voucher(), 'Olga');
   await hasChips(page, 500);
-  assert.equal((await night.command('balance', 'Olga')).peer, 'ea4a6c63e29c520abef5507b132ec5f9954776aebebe7b92421eea691446d22c');
+  assert.equal(
+    (await night.command('balance', 'Olga')).peer,
+    'ea4a6c63e29c520abef5507b132ec5f9954776aebebe7b92421eea691446d22c',
+  );
   await choose(page, 'Key and recovery');
   await page.locator('#copy-state', { hasText: 'no spare key' }).waitFor();
   assert.ok(!(await copies()).includes('Olga'));
@@ -209,7 +233,8 @@ test('players join without a copy if the operator turns copies off, or the serve
   await night.command('game', 'key-copies', 'off');
   for (const name of ['Nina', 'Otto']) {
     const page = await arrive(browser, 'about:blank', PHONE);
-    if (name === 'Otto') await page.route('**/keys', (route) => route.fulfill({ status: 405, body: 'only GET and HEAD are allowed' }));
+    if (name === 'Otto')
+      await page.route('**/keys', (route) => route.fulfill({ status: 405, body: 'only GET and HEAD are allowed' }));
     await joinAs(page, await night.voucher(), name);
     await hasChips(page, 500);
     await choose(page, 'Key and recovery');

@@ -11,7 +11,10 @@ import { Network } from './network.js';
 
 test('the node has every code that the page words', async () => {
   const source = await readFile(new URL('../../api/src/cause.rs', import.meta.url), 'utf8');
-  assert.deepEqual(Object.keys(words.refusals).filter((code) => !source.includes(`("${code}"`)), []);
+  assert.deepEqual(
+    Object.keys(words.refusals).filter((code) => !source.includes(`("${code}"`)),
+    [],
+  );
 });
 
 test('a sentence depends on the cause, and falls back to the message', () => {
@@ -29,21 +32,28 @@ test('a real node reports causes', async (t) => {
   const page = await browser.newPage();
   // A document of the page's origin that starts no node of its own.
   await page.goto(new URL('/network.json', link).href);
-  const causes = await page.evaluate(async ({ table, link }) => {
-    const load = (/** @type {string} */ path) => import(new URL(path, location.href).href);
-    const { PageNode } = await load('node/node.js');
-    const { causeOf } = await load('node/server.js');
-    const { execute } = await load('ui/forms.js');
-    const node = await PageNode.open({ ticket: link });
-    await node.claim();
-    await execute(node, { type: 'sit', table });
-    const seat = await node.seat(table);
-    const closed = seat.closed.find((/** @type {{bets: string[]}} */ { bets }) => bets.includes('come')).cause;
-    const bet = await execute(node, { type: 'bet', table, round: 9, bet: 'pass', amount: 5 }).catch(causeOf);
-    let chat = null;
-    while (!chat) chat = await node.say(table, 'hello').then(() => null, (/** @type {unknown} */ error) => causeOf(error) ?? String(error));
-    return { closed, roll: seat.cannot_roll_cause, bet, chat };
-  }, { table, link });
+  const causes = await page.evaluate(
+    async ({ table, link }) => {
+      const load = (/** @type {string} */ path) => import(new URL(path, location.href).href);
+      const { PageNode } = await load('node/node.js');
+      const { causeOf } = await load('node/server.js');
+      const { execute } = await load('ui/forms.js');
+      const node = await PageNode.open({ ticket: link });
+      await node.claim();
+      await execute(node, { type: 'sit', table });
+      const seat = await node.seat(table);
+      const closed = seat.closed.find((/** @type {{bets: string[]}} */ { bets }) => bets.includes('come')).cause;
+      const bet = await execute(node, { type: 'bet', table, round: 9, bet: 'pass', amount: 5 }).catch(causeOf);
+      let chat = null;
+      while (!chat)
+        chat = await node.say(table, 'hello').then(
+          () => null,
+          (/** @type {unknown} */ error) => causeOf(error) ?? String(error),
+        );
+      return { closed, roll: seat.cannot_roll_cause, bet, chat };
+    },
+    { table, link },
+  );
   assert.deepEqual(causes, {
     closed: { code: 'puck_off' },
     roll: { code: 'shooter_needs_line_bet' },

@@ -23,7 +23,8 @@ const size = SIZES.small;
 /** @param {string} bet */
 const spot = (bet) => `#felt [data-bet="${bet}"]`;
 /** @param {Page} page @param {object} changes */
-const setNode = (page, changes) => page.evaluate((changes) => void Object.assign(/** @type {any} */ (window).node, changes), changes);
+const setNode = (page, changes) =>
+  page.evaluate((changes) => void Object.assign(/** @type {any} */ (window).node, changes), changes);
 /** @param {Page} page */
 const mainButton = (page) => page.locator('#go > *').allTextContents();
 
@@ -68,7 +69,8 @@ async function taps(page, selector, count, gapMs = 150) {
 
 test('a shooter who cannot afford a line bet passes the dice, but never in a loop', () =>
   withClock(scene('comeout', { shooter: 0 }), async (page, pass) => {
-    const broke = (/** @type {Parameters<typeof scene>[1]} */ options = {}) => scene('comeout', { shooter: 0, seat: { balance: 0 }, ...options });
+    const broke = (/** @type {Parameters<typeof scene>[1]} */ options = {}) =>
+      scene('comeout', { shooter: 0, seat: { balance: 0 }, ...options });
     assert.deepEqual(await pass(20_000), []);
     assert.deepEqual(await pass(20_000, broke({ players: [{ name: 'Maya' }] })), []);
     assert.deepEqual(await pass(20_000, broke({ hosting: { away: [1, 2, 3, 4, 5].map(keyOf) } })), []);
@@ -78,11 +80,19 @@ test('a shooter who cannot afford a line bet passes the dice, but never in a loo
     // Everybody else is broke too, and the dice come back.
     assert.deepEqual(await pass(20_000, broke()), []);
     assert.deepEqual(await mainButton(page), ['Pass the dice', 'No chips for a line bet']);
-    assert.deepEqual(await pass(2000, broke({ players: [{ name: 'Maya' }, { name: 'Anna', bets: { pass: 5 } }] })), ['pass_dice']);
+    assert.deepEqual(await pass(2000, broke({ players: [{ name: 'Maya' }, { name: 'Anna', bets: { pass: 5 } }] })), [
+      'pass_dice',
+    ]);
 
     await setNode(page, { member: { host: keyOf(1), buy_in: 500, bought: 500, wants_rebuy: false } });
     const canRoll = { balance: 0, cannot_roll: null, cannot_roll_cause: null };
-    assert.deepEqual(await pass(20_000, scene('point', { shooter: 0, players: [{ name: 'Maya' }, { name: 'Anna', bets: { pass: 5 } }], seat: canRoll })), []);
+    assert.deepEqual(
+      await pass(
+        20_000,
+        scene('point', { shooter: 0, players: [{ name: 'Maya' }, { name: 'Anna', bets: { pass: 5 } }], seat: canRoll }),
+      ),
+      [],
+    );
     assert.equal(await page.locator('#go').getAttribute('data-action'), 'roll');
   }));
 
@@ -102,7 +112,11 @@ test('a re-buy brings back a player who is away', () =>
 
 test('a player who stays ready gets time to bet, can stop, and does not stay for ever', () =>
   withClock(scene('point'), async (page, pass) => {
-    const at = (/** @type {number} */ round, ready = false) => scene('point', { round, players: [{ name: 'Maya', ready, bets: { pass: 5 } }, { name: 'Anna' }, { name: 'Bert' }] });
+    const at = (/** @type {number} */ round, ready = false) =>
+      scene('point', {
+        round,
+        players: [{ name: 'Maya', ready, bets: { pass: 5 } }, { name: 'Anna' }, { name: 'Bert' }],
+      });
     const stay = async (/** @type {number} */ round) => {
       await pass(1000, at(round, true));
       assert.deepEqual(await mainButton(page), ['You’re ready', 'Tap to stay ready']);
@@ -119,7 +133,10 @@ test('a player who stays ready gets time to bet, can stop, and does not stay for
     assert.deepEqual([await pass(20_000), await mainButton(page)], [[], ['Ready', 'Bert has the dice']]);
 
     await stay(9);
-    assert.deepEqual([await pass(20_000, scene('point', { round: 10, seat: { away: true } })), await pass(20_000, at(11))], [[], []]);
+    assert.deepEqual(
+      [await pass(20_000, scene('point', { round: 10, seat: { away: true } })), await pass(20_000, at(11))],
+      [[], []],
+    );
 
     await stay(11);
     await pass(31 * 60_000);
@@ -133,7 +150,10 @@ test('the main button ignores taps and keys for a moment after its meaning chang
     await pass(0);
     await click();
     assert.equal((await pass(0)).length, 6);
-    assert.deepEqual([await page.locator('#go').getAttribute('data-action'), await page.locator('#go').getAttribute('aria-disabled')], ['roll', 'true']);
+    assert.deepEqual(
+      [await page.locator('#go').getAttribute('data-action'), await page.locator('#go').getAttribute('aria-disabled')],
+      ['roll', 'true'],
+    );
     for (let count = 0; count < 4; count += 1) {
       await click();
       assert.deepEqual(await pass(200), []);
@@ -166,19 +186,30 @@ test('a double tap acts once, and a series of taps on a spot stacks chips', () =
     // The first tap closes a sheet, which uncovers the spot.
     await page.locator(spot('field')).click({ button: 'right' });
     await page.locator('#details[open]').waitFor();
-    await page.locator('#details').evaluate((sheet) => sheet.addEventListener('click', () => /** @type {HTMLDialogElement} */ (sheet).close(), { once: true }));
+    await page
+      .locator('#details')
+      .evaluate((sheet) =>
+        sheet.addEventListener('click', () => /** @type {HTMLDialogElement} */ (sheet).close(), { once: true }),
+      );
     assert.deepEqual(await taps(page, spot('place:6'), 3), []);
     assert.equal(await page.locator('#details[open]').count(), 0);
 
     await setNode(page, { isSlow: true });
     await page.locator(spot('field')).click({ button: 'right' });
-    for (const name of ['Bet', 'Bet', 'Take down', 'Take down']) await page.locator('#details').getByRole('button', { name, exact: true }).click();
+    for (const name of ['Bet', 'Bet', 'Take down', 'Take down'])
+      await page.locator('#details').getByRole('button', { name, exact: true }).click();
     assert.deepEqual(await sent(page), ['bet field 5', 'take_down field']);
   }));
 
 test('chips above the balance are disabled, and every way of going all in asks first', () =>
   screens.open(scene('point'), { size }, async (page) => {
-    const tray = () => page.locator('#tray input').evaluateAll((/** @type {HTMLInputElement[]} */ inputs) => inputs.filter(({ disabled }) => !disabled).map(({ value, checked }) => (checked ? `(${value})` : value)).join(' '));
+    const tray = () =>
+      page.locator('#tray input').evaluateAll((/** @type {HTMLInputElement[]} */ inputs) =>
+        inputs
+          .filter(({ disabled }) => !disabled)
+          .map(({ value, checked }) => (checked ? `(${value})` : value))
+          .join(' '),
+      );
     const withBalance = (/** @type {number} */ balance) => show(page, scene('point', { seat: { balance } }));
     const asks = async (/** @type {string} */ selector, /** @type {string} */ answer) => {
       await page.locator(selector).click();
@@ -204,7 +235,10 @@ test('chips above the balance are disabled, and every way of going all in asks f
     await asks('#across', '');
     assert.equal(await page.locator('#all-in .sheet-body').textContent(), 'That is all your chips: 5 on Place 4.');
     await audit(page);
-    await show(page, after(scene('comeout', { round: 8, seat: { balance: 10 } }), [3, 4], 'seven_out', { Maya: { pass: -10 } }));
+    await show(
+      page,
+      after(scene('comeout', { round: 8, seat: { balance: 10 } }), [3, 4], 'seven_out', { Maya: { pass: -10 } }),
+    );
     assert.equal(await page.locator('#all-in[open]').count(), 0);
     await asks('#repeat', 'no');
     assert.deepEqual(await sent(page), []);
@@ -212,7 +246,8 @@ test('chips above the balance are disabled, and every way of going all in asks f
 
 test('one tap turns all switchable bets off, and one turns them on', () =>
   screens.open(scene('point'), { size }, async (page) => {
-    const calls = (/** @type {boolean} */ on) => ['place:6', 'place:8', 'odds:come:10', 'hard:8'].map((bet) => `set_working ${bet} ${on}`);
+    const calls = (/** @type {boolean} */ on) =>
+      ['place:6', 'place:8', 'odds:come:10', 'hard:8'].map((bet) => `set_working ${bet} ${on}`);
     await page.getByRole('button', { name: 'All off' }).click();
     assert.deepEqual(await sent(page), calls(false));
     const answers = scene('point');
@@ -237,21 +272,35 @@ test('a late Ready is dropped silently, and the summary of an absence names a la
 
 test('the shooter’s turn shows without sound or animation', () =>
   screens.open(scene('point'), { size }, async (page) => {
-    const look = () => page.locator('#wood, #cloth, #notice').evaluateAll((parts) => parts.map((part) => getComputedStyle(part)).map((style) => style.boxShadow + style.backgroundColor));
+    const look = () =>
+      page
+        .locator('#wood, #cloth, #notice')
+        .evaluateAll((parts) =>
+          parts.map((part) => getComputedStyle(part)).map((style) => style.boxShadow + style.backgroundColor),
+        );
     const waiting = await look();
     await show(page, scene('point', { shooter: 0 }));
-    assert.deepEqual((await look()).filter((style) => waiting.includes(style)), []);
+    assert.deepEqual(
+      (await look()).filter((style) => waiting.includes(style)),
+      [],
+    );
     assert.deepEqual((await measure(page)).faults, []);
     await audit(page);
   }));
 
 test('every text of the main button fits the smallest phone', () =>
   screens.open(scene('point'), { size }, async (page) => {
-    const clipped = await page.locator('#go').evaluate((button, states) => states.flatMap((texts) => texts.filter((text, index) => {
-      const line = /** @type {Element} */ (button.children[index]);
-      line.textContent = text.replace('{who}', 'Maya').replace('{n}', '100');
-      return line.scrollWidth > line.clientWidth;
-    })), Object.values(words.go));
+    const clipped = await page.locator('#go').evaluate(
+      (button, states) =>
+        states.flatMap((texts) =>
+          texts.filter((text, index) => {
+            const line = /** @type {Element} */ (button.children[index]);
+            line.textContent = text.replace('{who}', 'Maya').replace('{n}', '100');
+            return line.scrollWidth > line.clientWidth;
+          }),
+        ),
+      Object.values(words.go),
+    );
     assert.deepEqual(clipped, []);
   }));
 
@@ -266,18 +315,27 @@ test('the screen stays on while seated and in the TV view', async () => {
     await page.evaluate(() => void (location.hash += '&tv'));
     await page.waitForFunction(isAwake);
   };
-  const countLocks = (/** @type {Page} */ page) => page.addInitScript(() => {
-    const page = /** @type {any} */ (Object.assign(window, { locks: 0 }));
-    navigator.wakeLock.request = async () => {
-      page.locks += 1;
-      return /** @type {any} */ (Object.assign(new EventTarget(), { release: () => (page.locks -= 1) }));
-    };
-  });
-  await screens.open(scene('point'), { size, prepare: countLocks }, (page) => check(page, () => /** @type {any} */ (window).locks === 1));
+  const countLocks = (/** @type {Page} */ page) =>
+    page.addInitScript(() => {
+      const page = /** @type {any} */ (Object.assign(window, { locks: 0 }));
+      navigator.wakeLock.request = async () => {
+        page.locks += 1;
+        return /** @type {any} */ (Object.assign(new EventTarget(), { release: () => (page.locks -= 1) }));
+      };
+    });
+  await screens.open(scene('point'), { size, prepare: countLocks }, (page) =>
+    check(page, () => /** @type {any} */ (window).locks === 1),
+  );
 
-  const withoutLock = (/** @type {Page} */ page) => page.addInitScript(() => Reflect.deleteProperty(Navigator.prototype, 'wakeLock'));
+  const withoutLock = (/** @type {Page} */ page) =>
+    page.addInitScript(() => Reflect.deleteProperty(Navigator.prototype, 'wakeLock'));
   await screens.open(scene('point'), { size, prepare: withoutLock }, (page) =>
-    check(page, () => [...document.querySelectorAll('video')].some((video) => !video.paused && video.muted && video.videoWidth > 0 && video.checkVisibility())));
+    check(page, () =>
+      [...document.querySelectorAll('video')].some(
+        (video) => !video.paused && video.muted && video.videoWidth > 0 && video.checkVisibility(),
+      ),
+    ),
+  );
 
   const likeSafari = async (/** @type {Page} */ page) => {
     await withoutLock(page);
@@ -286,8 +344,17 @@ test('the screen stays on while seated and in the TV view', async () => {
   await screens.open(scene('point'), { size, prepare: likeSafari }, async (page) => {
     await page.locator('video').waitFor({ state: 'attached' });
     await touch(page, spot('field'));
-    assert.deepEqual(await page.locator('video').evaluate((/** @type {any} */ { paused, muted, srcObject }) =>
-      [paused, muted, srcObject.getAudioTracks().length, /** @type {any} */ (navigator).audioSession.type]), [false, false, 1, 'ambient']);
+    assert.deepEqual(
+      await page
+        .locator('video')
+        .evaluate((/** @type {any} */ { paused, muted, srcObject }) => [
+          paused,
+          muted,
+          srcObject.getAudioTracks().length,
+          /** @type {any} */ (navigator).audioSession.type,
+        ]),
+      [false, false, 1, 'ambient'],
+    );
   });
 });
 

@@ -16,13 +16,17 @@ import { gzipSync } from 'node:zlib';
 /** Where a file is; `BITCRAPS_WEB_BUILT` names another folder for what is built, as it does for `build`. @param {string} path */
 export function pathOf(path) {
   const built = process.env.BITCRAPS_WEB_BUILT;
-  return built && path.startsWith('built/') ? join(built, path.slice('built/'.length)) : new URL(`../${path}`, import.meta.url);
+  return built && path.startsWith('built/')
+    ? join(built, path.slice('built/'.length))
+    : new URL(`../${path}`, import.meta.url);
 }
 
 /** The page's files, each by its name in the browser. */
 export async function pageFiles() {
   const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
-  return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, pathOf(path)]));
+  return new Map(
+    [...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, pathOf(path)]),
+  );
 }
 
 /** Returns the compressed size of `index.html` and of each file that it needs without `import()`. */
@@ -33,7 +37,9 @@ export async function firstFiles() {
   for (const name of sizes.keys()) {
     const text = await readFile(files.get(name) ?? name, 'utf8');
     sizes.set(name, gzipSync(text, { level: 9 }).length);
-    for (const [, path = ''] of text.matchAll(/(?:^import '| from '|(?:src|href)="|url\(['"]?)([\w./-]+\.(?:js|css|svg))/gm)) {
+    for (const [, path = ''] of text.matchAll(
+      /(?:^import '| from '|(?:src|href)="|url\(['"]?)([\w./-]+\.(?:js|css|svg))/gm,
+    )) {
       const needed = posix.join(name, '..', path);
       if (!sizes.has(needed)) sizes.set(needed, 0);
     }
@@ -52,16 +58,20 @@ export async function fromSource(port, own = 0) {
     delete headers['accept-encoding'];
     // A new connection each time, closed at once: the node admits only so many from one address.
     headers.connection = 'close';
-    const asked = ask({ host: '127.0.0.1', port, path: request.url, method: request.method, headers, agent: false }, async (answer) => {
-      const body = path && (await readFile(path));
-      const { etag, 'content-length': length, ...others } = answer.headers;
-      // A file that the node does not have yet gets its type here.
-      if (body && answer.statusCode === 404) response.writeHead(200, { 'content-type': name.endsWith('.css') ? 'text/css' : 'text/javascript' });
-      else response.writeHead(answer.statusCode ?? 500, body ? others : answer.headers);
-      void etag, length;
-      if (body) response.end(body);
-      else answer.pipe(response);
-    });
+    const asked = ask(
+      { host: '127.0.0.1', port, path: request.url, method: request.method, headers, agent: false },
+      async (answer) => {
+        const body = path && (await readFile(path));
+        const { etag, 'content-length': length, ...others } = answer.headers;
+        // A file that the node does not have yet gets its type here.
+        if (body && answer.statusCode === 404)
+          response.writeHead(200, { 'content-type': name.endsWith('.css') ? 'text/css' : 'text/javascript' });
+        else response.writeHead(answer.statusCode ?? 500, body ? others : answer.headers);
+        (void etag, length);
+        if (body) response.end(body);
+        else answer.pipe(response);
+      },
+    );
     asked.on('error', () => response.destroy());
     response.on('close', () => asked.destroy());
     request.pipe(asked);

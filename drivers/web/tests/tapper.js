@@ -15,16 +15,57 @@ import { PATIENCE, singleTap } from './people.js';
 /** @typedef {{point: [number, number], name: string}} Target */
 
 /** The actions in each 100. They are shuffled like cards, so that a short run has every kind. */
-const DECK = { spot: 26, dock: 10, go: 5, header: 4, menu: 7, avatar: 2, control: 17, point: 7, type: 6, double: 9, triple: 2, hold: 1, rotate: 1, reload: 1, drop: 1, outage: 1 };
+const DECK = {
+  spot: 26,
+  dock: 10,
+  go: 5,
+  header: 4,
+  menu: 7,
+  avatar: 2,
+  control: 17,
+  point: 7,
+  type: 6,
+  double: 9,
+  triple: 2,
+  hold: 1,
+  rotate: 1,
+  reload: 1,
+  drop: 1,
+  outage: 1,
+};
 const CONTROLS = 'button, input, textarea, summary, a[href]';
 /** What an action aims at, in order of preference. Any control is the last resort. @type {Record<string, string[]>} */
 const TARGETS = {
-  spot: ['.spot', '.entries button'], hold: ['.spot'], dock: ['#dock :is(button, label)', '.sheet-close'], go: ['#go', '.sheet-close'],
-  header: ['#top button'], menu: ['#menu', '#menu-more'], avatar: ['#rail button'],
+  spot: ['.spot', '.entries button'],
+  hold: ['.spot'],
+  dock: ['#dock :is(button, label)', '.sheet-close'],
+  go: ['#go', '.sheet-close'],
+  header: ['#top button'],
+  menu: ['#menu', '#menu-more'],
+  avatar: ['#rail button'],
 };
 const FIELDS = 'textarea, input:not([type="radio"], [type="checkbox"], [type="file"], [readonly])';
 /** None is a key or a return link, with which the page would play as somebody else. */
-const TEXTS = ['1', '5', '30', ' 12 ', '0', '-3', '2.5', '1e3', '99999999999999999999', 'all', 'Anna', 'Maya', 'Аnna', ' ', '🎲', '\u202eevil', '<img src=x onerror=alert(1)>', 'w'.repeat(600)];
+const TEXTS = [
+  '1',
+  '5',
+  '30',
+  ' 12 ',
+  '0',
+  '-3',
+  '2.5',
+  '1e3',
+  '99999999999999999999',
+  'all',
+  'Anna',
+  'Maya',
+  'Аnna',
+  ' ',
+  '🎲',
+  '\u202eevil',
+  '<img src=x onerror=alert(1)>',
+  'w'.repeat(600),
+];
 /** The controls that lead back to the table, in the order in which a player would try them. */
 const EXITS = ['.sheet-close', '#loading-again', '#bar button', '#join-go', '#leave-tv', '#more[aria-expanded="true"]'];
 /** Signs of a bug in a message. Forms catch exceptions and show them. */
@@ -69,11 +110,17 @@ export class Tapper {
       for (const end of ends) end.onClose(() => void tapper.#close(ends));
     });
     // Opening a table is the one action that is left out: the player would go there, and no longer play at the host's.
-    await page.addInitScript(() => addEventListener('submit', (event) => {
-      if (!(/** @type {Element} */ (event.target).closest('#owned'))) return;
-      event.preventDefault();
-      event.stopPropagation();
-    }, { capture: true }));
+    await page.addInitScript(() =>
+      addEventListener(
+        'submit',
+        (event) => {
+          if (!(/** @type {Element} */ (event.target).closest('#owned'))) return;
+          event.preventDefault();
+          event.stopPropagation();
+        },
+        { capture: true },
+      ),
+    );
     return tapper;
   }
 
@@ -99,7 +146,11 @@ export class Tapper {
     else if (kind === 'type') await this.#type(choice, x, y);
     else {
       const target = await this.#find(kind === 'point' ? [] : [...(TARGETS[kind] ?? []), CONTROLS], choice, x, y);
-      if (target) await this.#touch(target, { count: { double: 2, triple: 3 }[kind], holdMs: kind === 'hold' ? HOLD_MS : undefined });
+      if (target)
+        await this.#touch(target, {
+          count: { double: 2, triple: 3 }[kind],
+          holdMs: kind === 'hold' ? HOLD_MS : undefined,
+        });
       if (target && kind === 'double') this.counts.doubleTaps += 1;
     }
   }
@@ -130,7 +181,8 @@ export class Tapper {
 
   /** Returns `null` if the page reloads meanwhile. @template A, R @param {(argument: A) => R} script @param {A} argument @returns {Promise<R | null>} */
   #evaluate(script, argument) {
-    return this.#page.evaluate(/** @type {(argument: any) => R} */ (script), argument)
+    return this.#page
+      .evaluate(/** @type {(argument: any) => R} */ (script), argument)
       .catch((error) => (/context was destroyed|navigat/i.test(error.message) ? null : Promise.reject(error)));
   }
 
@@ -146,7 +198,11 @@ export class Tapper {
       const start = Date.now() - TOUCH_MS;
       const send = async (/** @type {'touchStart' | 'touchEnd'} */ type, /** @type {number} */ at) => {
         if (at > Date.now()) await sleep(at - Date.now());
-        await this.#session.send('Input.dispatchTouchEvent', { type, touchPoints: type === 'touchStart' ? [{ x: point[0], y: point[1] }] : [], timestamp: at / 1000 });
+        await this.#session.send('Input.dispatchTouchEvent', {
+          type,
+          touchPoints: type === 'touchStart' ? [{ x: point[0], y: point[1] }] : [],
+          timestamp: at / 1000,
+        });
       };
       for (let index = 0; index < count; index += 1) {
         const at = start + DOUBLE_TAP_GAP_MS * index;
@@ -158,7 +214,11 @@ export class Tapper {
 
   /** Replaces a field's text and presses the keyboard's Enter. Without a field, it first tries another sheet. @param {number} choice @param {number} x @param {number} y */
   async #type(choice, x, y) {
-    for (let taps = 0; !(await this.#evaluate((fields) => document.activeElement?.matches(fields), FIELDS)); taps += 1) {
+    for (
+      let taps = 0;
+      !(await this.#evaluate((fields) => document.activeElement?.matches(fields), FIELDS));
+      taps += 1
+    ) {
       const target = taps < 3 && (await this.#find([FIELDS, '.sheet-close', '#chat, #rail button'], choice, 0.5, y));
       if (!target) return;
       await this.#touch(target);
@@ -180,7 +240,9 @@ export class Tapper {
   async #reload() {
     await this.#reconnect();
     // A reload by the page itself can replace this one.
-    await this.#page.reload().catch((error) => (/ERR_ABORTED|interrupted|not attached/i.test(error.message) ? null : Promise.reject(error)));
+    await this.#page
+      .reload()
+      .catch((error) => (/ERR_ABORTED|interrupted|not attached/i.test(error.message) ? null : Promise.reject(error)));
     this.counts.reloads += 1;
   }
 
@@ -210,7 +272,9 @@ export class Tapper {
     assert.doesNotMatch(seen.text, GARBLED);
     if (seen.sheet) this.sheets.add(seen.sheet);
     if (seen.stakes) {
-      this.counts.bets += Object.entries(seen.stakes).filter(([bet, amount]) => amount > (this.#stakes[bet] ?? 0)).length;
+      this.counts.bets += Object.entries(seen.stakes).filter(
+        ([bet, amount]) => amount > (this.#stakes[bet] ?? 0),
+      ).length;
       this.#stakes = seen.stakes;
     }
     return seen;
@@ -226,23 +290,31 @@ export class Tapper {
  */
 function pick({ selectors, choice, x, y }) {
   const scope = document.elementFromPoint(0, 0)?.closest('dialog') ?? document;
-  const visible = (/** @type {string} */ selector) => [...scope.querySelectorAll(selector)].filter((element) => element.checkVisibility({ visibilityProperty: true }));
+  const visible = (/** @type {string} */ selector) =>
+    [...scope.querySelectorAll(selector)].filter((element) => element.checkVisibility({ visibilityProperty: true }));
   const elements = selectors.map(visible).find(({ length }) => length) ?? [];
   const element = elements[Math.floor(choice * elements.length)];
   if (element?.closest('#board, dialog')) element.scrollIntoView({ block: 'nearest' });
   const box = element?.getBoundingClientRect() ?? new DOMRect(0, 0, innerWidth, innerHeight);
   const point = /** @type {[number, number]} */ ([box.x + x * box.width, box.y + y * box.height]);
   const hit = document.elementFromPoint(...point)?.closest('button, label, summary, [id]');
-  return { point, name: hit?.getAttribute('data-bet') ?? `${hit?.id ? `#${hit.id}` : hit?.localName} ${hit?.getAttribute('aria-label') ?? hit?.textContent.trim().slice(0, 24)}` };
+  return {
+    point,
+    name:
+      hit?.getAttribute('data-bet') ??
+      `${hit?.id ? `#${hit.id}` : hit?.localName} ${hit?.getAttribute('aria-label') ?? hit?.textContent.trim().slice(0, 24)}`,
+  };
 }
 
 /** Runs in the page. Finds the first control whose centre is on screen and not covered. @param {string[]} selectors @returns {Target | undefined} */
 function reachable(selectors) {
-  return selectors.flatMap((name) => [...document.querySelectorAll(name)].flatMap((element) => {
-    const { x, y, width, height } = element.getBoundingClientRect();
-    const point = /** @type {[number, number]} */ ([x + width / 2, y + height / 2]);
-    return element.contains(document.elementFromPoint(...point)) ? [{ point, name }] : [];
-  }))[0];
+  return selectors.flatMap((name) =>
+    [...document.querySelectorAll(name)].flatMap((element) => {
+      const { x, y, width, height } = element.getBoundingClientRect();
+      const point = /** @type {[number, number]} */ ([x + width / 2, y + height / 2]);
+      return element.contains(document.elementFromPoint(...point)) ? [{ point, name }] : [];
+    }),
+  )[0];
 }
 
 /** Runs in the page. */
@@ -254,9 +326,16 @@ function look() {
   const isDrawn = Boolean(document.querySelector('#play[data-round]'));
   const spots = [...document.querySelectorAll('#felt [data-up]')];
   return {
-    isAtTable: isDrawn && ['#felt [data-bet="field"]', '#go', '#menu'].every(isReachable) && !document.querySelector('#bar button'),
+    isAtTable:
+      isDrawn &&
+      ['#felt [data-bet="field"]', '#go', '#menu'].every(isReachable) &&
+      !document.querySelector('#bar button'),
     sheet: document.elementFromPoint(0, 0)?.closest('dialog')?.id,
-    stakes: isDrawn && Object.fromEntries(spots.map((spot) => [spot.getAttribute('data-bet'), Number(spot.getAttribute('data-up'))])),
-    text: [...document.querySelectorAll('#top, #stage, #banner, #dock, #bar, dialog[open]')].map(({ textContent }) => textContent).join('\n'),
+    stakes:
+      isDrawn &&
+      Object.fromEntries(spots.map((spot) => [spot.getAttribute('data-bet'), Number(spot.getAttribute('data-up'))])),
+    text: [...document.querySelectorAll('#top, #stage, #banner, #dock, #bar, dialog[open]')]
+      .map(({ textContent }) => textContent)
+      .join('\n'),
   };
 }

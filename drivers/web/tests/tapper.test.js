@@ -45,9 +45,13 @@ const onPage = (page) =>
     return {
       balance: number(document.querySelector('#purse b')),
       inPlay: number(document.querySelector('#purse small')),
-      felt: Object.fromEntries(all('#felt .spot').map((spot) => [spot.getAttribute('data-bet'), Number(spot.getAttribute('data-up'))])),
+      felt: Object.fromEntries(
+        all('#felt .spot').map((spot) => [spot.getAttribute('data-bet'), Number(spot.getAttribute('data-up'))]),
+      ),
       sending: all('#felt [data-sent]').length,
-      listed: all('#player-sheet[open] dt').map((name) => `${name.textContent} ${number(name.nextElementSibling)}`).sort(),
+      listed: all('#player-sheet[open] dt')
+        .map((name) => `${name.textContent} ${number(name.nextElementSibling)}`)
+        .sort(),
     };
   });
 
@@ -74,7 +78,10 @@ test(`${ACTIONS} random actions with seed ${SEED} cause no error and no dead end
   const night = await Night.start(['--bots', '1'], { window_ms: 3000, shooter_ms: 3000 });
   t.after(() => night.close());
   const page = await arrive(browser, 'about:blank', SIZES.small);
-  page.on('console', (message) => message.type() === 'error' && !NETWORK_ERROR.test(message.text()) && wrong.push(message.text()));
+  page.on(
+    'console',
+    (message) => message.type() === 'error' && !NETWORK_ERROR.test(message.text()) && wrong.push(message.text()),
+  );
   const tapper = await Tapper.attach(page, SEED);
   await joinAs(page, night.link, 'Maya');
   await atTable(page);
@@ -85,7 +92,10 @@ test(`${ACTIONS} random actions with seed ${SEED} cause no error and no dead end
 
   const seen = { rolls: 0, comparisons: 0, comparedBets: 0 };
   const totals = () => ({ ...tapper.counts, sheets: tapper.sheets.size, ...seen });
-  const missing = () => Object.entries(totals()).filter(([, count]) => !count).map(([name]) => name);
+  const missing = () =>
+    Object.entries(totals())
+      .filter(([, count]) => !count)
+      .map(([name]) => name);
   try {
     while (tapper.counts.actions < ACTIONS + (missing().length ? EXTRA_ACTIONS : 0)) {
       for (let count = 1; count <= COMPARISON_ACTIONS; count += 1) {
@@ -104,10 +114,19 @@ test(`${ACTIONS} random actions with seed ${SEED} cause no error and no dead end
   } catch (error) {
     t.diagnostic(`BITCRAPS_SEED=${SEED} BITCRAPS_ACTIONS=${ACTIONS} node --test tests/tapper.test.js`);
     for (const line of tapper.log.slice(-40)) t.diagnostic(line.slice(0, 200));
-    t.diagnostic(`${page.url().slice(0, 60)} shows: ${await page.locator('body').innerText().then((text) => text.replace(/\s+/g, ' '), String)}`);
+    t.diagnostic(
+      `${page.url().slice(0, 60)} shows: ${await page
+        .locator('body')
+        .innerText()
+        .then((text) => text.replace(/\s+/g, ' '), String)}`,
+    );
     throw error;
   } finally {
-    t.diagnostic(Object.entries(totals()).map(([name, count]) => `${name} ${count}`).join(', '));
+    t.diagnostic(
+      Object.entries(totals())
+        .map(([name, count]) => `${name} ${count}`)
+        .join(', '),
+    );
     t.diagnostic(`sheets: ${[...tapper.sheets].sort().join(' ')}`);
   }
 });

@@ -30,7 +30,11 @@ let night;
 
 /** Sends a WebDriver command. @param {string} path @param {object} [body] @param {string} [method] @returns {Promise<any>} */
 async function send(path, body, method = body ? 'POST' : 'GET') {
-  const response = await fetch(base + path, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(PATIENCE) });
+  const response = await fetch(base + path, {
+    method,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(PATIENCE),
+  });
   const { value } = await response.json();
   if (!response.ok) throw new Error(`${path}: ${value.error}: ${value.message}`);
   return value;
@@ -45,7 +49,8 @@ before(async () => {
   const port = await freePort();
   base = `http://127.0.0.1:${port}`;
   driver = spawn(find('webkit2gtk-driver', 'WebKitWebDriver'), [`--port=${port}`], { stdio: 'ignore', env });
-  for (const end = Date.now() + PATIENCE; Date.now() < end && !(await send('/status').catch(() => null)); ) await sleep(100);
+  for (const end = Date.now() + PATIENCE; Date.now() < end && !(await send('/status').catch(() => null));)
+    await sleep(100);
   base += `/session/${(await send('/session', { capabilities: { alwaysMatch: { proxy: { proxyType: 'direct' } } } })).sessionId}`;
 });
 after(async () => {
@@ -58,13 +63,14 @@ after(async () => {
 const evaluate = (run, ...args) => send('/execute/sync', { script: `return (${run})(...arguments)`, args });
 
 /** WebDriver has no console, so the page collects its errors from now on. */
-const collectErrors = () => evaluate(() => {
-  const { errors } = Object.assign(window, { errors: /** @type {string[]} */ ([]) });
-  addEventListener('error', ({ message }) => errors.push(message));
-  addEventListener('unhandledrejection', ({ reason }) => errors.push(String(reason)));
-  addEventListener('securitypolicyviolation', ({ violatedDirective }) => errors.push(violatedDirective));
-  console.error = (error) => errors.push(String(error));
-});
+const collectErrors = () =>
+  evaluate(() => {
+    const { errors } = Object.assign(window, { errors: /** @type {string[]} */ ([]) });
+    addEventListener('error', ({ message }) => errors.push(message));
+    addEventListener('unhandledrejection', ({ reason }) => errors.push(String(reason)));
+    addEventListener('securitypolicyviolation', ({ violatedDirective }) => errors.push(violatedDirective));
+    console.error = (error) => errors.push(String(error));
+  });
 
 const hasNoErrors = async () => assert.deepEqual(await evaluate(() => /** @type {any} */ (window).errors), []);
 
@@ -72,24 +78,36 @@ test('a player joins, bets, rolls, checks the proof and reloads in WebKit, over 
   // The window's size includes its toolbar.
   const { width, height } = await send('/window/rect');
   const [innerWidth, innerHeight] = await evaluate(() => [window.innerWidth, window.innerHeight]);
-  await send('/window/rect', { width: SIZES.laptop.width + width - innerWidth, height: SIZES.laptop.height + height - innerHeight });
+  await send('/window/rect', {
+    width: SIZES.laptop.width + width - innerWidth,
+    height: SIZES.laptop.height + height - innerHeight,
+  });
   await send('/url', { url: night.link.replace('127.0.0.1', INSECURE_HOST) });
   await collectErrors();
   assert.equal(await evaluate(() => isSecureContext), false);
   assert.ok(await evaluate(() => matchMedia('(prefers-reduced-motion: reduce)').matches));
-  await playAlone({
-    name: 'webkit',
-    evaluate,
-    click(x, y) {
-      const actions = [{ type: 'pointerMove', x, y }, { type: 'pointerDown', button: 0 }, { type: 'pointerUp', button: 0 }];
-      return send('/actions', { actions: [{ type: 'pointer', id: 'mouse', parameters: { pointerType: 'mouse' }, actions }] });
+  await playAlone(
+    {
+      name: 'webkit',
+      evaluate,
+      click(x, y) {
+        const actions = [
+          { type: 'pointerMove', x, y },
+          { type: 'pointerDown', button: 0 },
+          { type: 'pointerUp', button: 0 },
+        ];
+        return send('/actions', {
+          actions: [{ type: 'pointer', id: 'mouse', parameters: { pointerType: 'mouse' }, actions }],
+        });
+      },
+      type: async (text) => send(`/element/${Object.values(await send('/element/active'))[0]}/value`, { text }),
+      async reload() {
+        await hasNoErrors();
+        await send('/refresh', {});
+        await collectErrors();
+      },
+      screenshot: async (path) => writeFile(path, await send('/screenshot'), 'base64'),
     },
-    type: async (text) => send(`/element/${Object.values(await send('/element/active'))[0]}/value`, { text }),
-    async reload() {
-      await hasNoErrors();
-      await send('/refresh', {});
-      await collectErrors();
-    },
-    screenshot: async (path) => writeFile(path, await send('/screenshot'), 'base64'),
-  }, night).finally(hasNoErrors);
+    night,
+  ).finally(hasNoErrors);
 });

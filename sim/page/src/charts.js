@@ -102,12 +102,14 @@ function drawLatency(scene) {
     const label = power < 6 ? formatDuration(10 ** power) : `${formatCount(10 ** (power - 6))} s`;
     drawText(context, label, LEFT - 6, y(power), { align: 'right' });
   }
-  clipped(scene, BANDS.latency, () => samples.forEach((item, index) => {
-    if (item.at < viewport.from || item.at > viewport.to) return;
-    const [x, height] = [viewport.x(item.at), y(powers[index] ?? low)];
-    drawShape(context, kindOf(item.kind), x, height, samples.length > 1500 ? 1.6 : 2.6);
-    addTarget(scene, item, x, height);
-  }));
+  clipped(scene, BANDS.latency, () =>
+    samples.forEach((item, index) => {
+      if (item.at < viewport.from || item.at > viewport.to) return;
+      const [x, height] = [viewport.x(item.at), y(powers[index] ?? low)];
+      drawShape(context, kindOf(item.kind), x, height, samples.length > 1500 ? 1.6 : 2.6);
+      addTarget(scene, item, x, height);
+    }),
+  );
 }
 
 /**
@@ -131,7 +133,10 @@ function drawTraffic(scene) {
   drawText(context, 'Frames', 10, top + 8, { colour: COLOURS.text, bold: true });
   drawText(context, `peak ${formatCount(Math.round((peak * 1e6) / (group * interval)))}/s`, 10, top + 22);
   for (const { index, sent, undelivered } of bars) {
-    for (const [colour, frames] of /** @type {const} */ ([['#a8b1bd', sent], [COLOURS.danger, undelivered]])) {
+    for (const [colour, frames] of /** @type {const} */ ([
+      ['#a8b1bd', sent],
+      [COLOURS.danger, undelivered],
+    ])) {
       if (frames === 0) continue;
       const height = clamp((frames / peak) * (bottom - top), 1, bottom - top);
       context.fillStyle = colour;

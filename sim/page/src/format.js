@@ -31,7 +31,12 @@ export function formatTime(micros, resolution = 1) {
  */
 export function formatDuration(micros) {
   /** @type {[number, string][]} */
-  const units = [[36e8, 'h'], [6e7, 'min'], [1e6, 's'], [1e3, 'ms']];
+  const units = [
+    [36e8, 'h'],
+    [6e7, 'min'],
+    [1e6, 's'],
+    [1e3, 'ms'],
+  ];
   const [size, unit] = units.find(([size]) => micros >= size) ?? [1, 'µs'];
   return `${Number((micros / size).toPrecision(3))} ${unit}`;
 }

@@ -24,7 +24,8 @@ export function showHeader(run) {
     byId('violation').hidden = false;
     byId('violation-text').append(
       element('strong', '', `${violation.check} check failed${where}, ${formatTime(violation.at)}: `),
-      violation.message);
+      violation.message,
+    );
   }
   /** @param {Percentiles} it */
   const median = (it) => (it.count === 0 ? '–' : formatDuration(it.p50_us));
@@ -38,8 +39,7 @@ export function showHeader(run) {
     [median(header.timing.to_dice), 'to dice (median)'],
     [formatDuration(end), 'simulated'],
   ];
-  byId('totals').append(...totals.map(([value, label]) =>
-    element('li', '', element('b', '', value), ' ', label)));
+  byId('totals').append(...totals.map(([value, label]) => element('li', '', element('b', '', value), ' ', label)));
   const warnings = header.vacuous.map((fault) => `Enabled, but never happened: ${fault}.`);
   if (header.settled === 0) {
     warnings.unshift('No roll was settled: this run says nothing about dice or payouts.');
@@ -82,8 +82,10 @@ function omissions({ header, messages, complete, end, latencies }) {
     sentences.push(`The fields of the oldest ${plural(messages.abridged, 'message')} are left out.`);
   }
   if (sentences.length > 0) {
-    sentences.push('For another window, save the run with --save run.sim, then: '
-      + 'bitcraps-sim show run.sim --messages FIRST..LAST (in ms).');
+    sentences.push(
+      'For another window, save the run with --save run.sim, then: ' +
+        'bitcraps-sim show run.sim --messages FIRST..LAST (in ms).',
+    );
   }
   const group = Math.max(...latencies.map((it) => it.group));
   if (group > 1) sentences.push(`Each latency point is the slowest of up to ${group}.`);
@@ -120,8 +122,7 @@ export function showLegend(run, hidden, onChange) {
     return element('span', '', box, label);
   };
   /** @type {(title: Node | string, entries: HTMLElement[]) => void} */
-  const addGroup = (title, entries) =>
-    byId('legend').append(element('b', '', title), element('div', '', ...entries));
+  const addGroup = (title, entries) => byId('legend').append(element('b', '', title), element('div', '', ...entries));
   const lags = HEAT.map(([least, colour], index) => {
     const most = (HEAT[index + 1]?.[0] ?? Infinity) - 1;
     const range = most === Infinity ? `${least}+` : `${least}–${most}`;
@@ -129,10 +130,12 @@ export function showLegend(run, hidden, onChange) {
   });
   const roles = new Set(run.rows.map((node) => run.role(node)));
   addGroup('Lanes', [
-    element('span', '', 'Blocks behind:'), ...lags,
+    element('span', '', 'Blocks behind:'),
+    ...lags,
     swatch(`repeating-linear-gradient(135deg, ${COLOURS.partition} 0 1.5px, #fff 0 5px)`, 'partitioned'),
     swatch(COLOURS.down, 'down', 'flat'),
-    ...Object.entries(ROLE_COLOURS).filter(([role]) => roles.has(role))
+    ...Object.entries(ROLE_COLOURS)
+      .filter(([role]) => roles.has(role))
       .map(([role, colour]) => swatch(colour, role, 'upright')),
     swatch(COLOURS.danger, 'hostile', 'upright'),
   ]);
@@ -158,6 +161,12 @@ export function showLegend(run, hidden, onChange) {
     if (group === 'Messages') {
       entries.push(element('span', '', symbol({ shape: 'cross', colour: COLOURS.danger }), 'not delivered'));
     }
-    addGroup(toggle(kinds.map(([key]) => key), group), entries);
+    addGroup(
+      toggle(
+        kinds.map(([key]) => key),
+        group,
+      ),
+      entries,
+    );
   }
 }

@@ -21,47 +21,62 @@ export const COLOURS = {
  * @type {[lag: number, colour: string][]}
  */
 export const HEAT = [
-  [0, '#f7f9fc'], [1, '#bcd6f3'], [2, '#8ab4e8'], [4, '#5a8dd5'], [8, '#3a5fbf'], [32, '#35277f'],
+  [0, '#f7f9fc'],
+  [1, '#bcd6f3'],
+  [2, '#8ab4e8'],
+  [4, '#5a8dd5'],
+  [8, '#3a5fbf'],
+  [32, '#35277f'],
 ];
 
 /** @type {[group: string, kinds: [key: string, label: string, colour: string, shape: Shape][]][]} */
 const GROUPS = [
-  ['Events', [
-    ['entered', 'view entered', '#7b8797', 'tick'],
-    ['propose', 'proposes', '#8b3fd1', 'triangle'],
-    ['notarize', 'votes notarize', '#1d74d8', 'ring'],
-    ['finalize', 'votes finalize', '#15924b', 'ring'],
-    ['nullify', 'votes nullify', '#e2570c', 'cross'],
-    ['finalized', 'block final', '#15924b', 'dot'],
-    ['rolled', 'dice shown', '#c99400', 'square'],
-    ['process', 'start or stop', '#1f2937', 'tick'],
-    ['note', 'note', '#0e8f9c', 'diamond'],
-    ['fault', 'fault', '#b45309', 'diamond'],
-  ]],
-  ['Messages', [
-    ['message-proposal', 'proposal', '#8b3fd1', 'line'],
-    ['message-notarize', 'notarize', '#1d74d8', 'line'],
-    ['message-finalize', 'finalize', '#15924b', 'line'],
-    ['message-nullify', 'nullify', '#e2570c', 'line'],
-    ['message-dice', 'dice', '#c99400', 'line'],
-    ['message-transaction', 'transaction', '#d6409f', 'line'],
-    ['message-sync', 'sync', '#0e8f9c', 'line'],
-    ['message-link', 'link and gossip control', '#a8b1bd', 'line'],
-    ['message-encrypted', 'encrypted', '#64748b', 'line'],
-    ['message-other', 'other', '#7c5a3a', 'line'],
-  ]],
-  ['Latency', [
-    ['block', 'block: proposal to final', '#15924b', 'dot'],
-    ['to-final', 'time to final: command to block', '#1d74d8', 'ring'],
-    ['to-dice', 'time to dice: throw to dice', '#c99400', 'square'],
-  ]],
+  [
+    'Events',
+    [
+      ['entered', 'view entered', '#7b8797', 'tick'],
+      ['propose', 'proposes', '#8b3fd1', 'triangle'],
+      ['notarize', 'votes notarize', '#1d74d8', 'ring'],
+      ['finalize', 'votes finalize', '#15924b', 'ring'],
+      ['nullify', 'votes nullify', '#e2570c', 'cross'],
+      ['finalized', 'block final', '#15924b', 'dot'],
+      ['rolled', 'dice shown', '#c99400', 'square'],
+      ['process', 'start or stop', '#1f2937', 'tick'],
+      ['note', 'note', '#0e8f9c', 'diamond'],
+      ['fault', 'fault', '#b45309', 'diamond'],
+    ],
+  ],
+  [
+    'Messages',
+    [
+      ['message-proposal', 'proposal', '#8b3fd1', 'line'],
+      ['message-notarize', 'notarize', '#1d74d8', 'line'],
+      ['message-finalize', 'finalize', '#15924b', 'line'],
+      ['message-nullify', 'nullify', '#e2570c', 'line'],
+      ['message-dice', 'dice', '#c99400', 'line'],
+      ['message-transaction', 'transaction', '#d6409f', 'line'],
+      ['message-sync', 'sync', '#0e8f9c', 'line'],
+      ['message-link', 'link and gossip control', '#a8b1bd', 'line'],
+      ['message-encrypted', 'encrypted', '#64748b', 'line'],
+      ['message-other', 'other', '#7c5a3a', 'line'],
+    ],
+  ],
+  [
+    'Latency',
+    [
+      ['block', 'block: proposal to final', '#15924b', 'dot'],
+      ['to-final', 'time to final: command to block', '#1d74d8', 'ring'],
+      ['to-dice', 'time to dice: throw to dice', '#c99400', 'square'],
+    ],
+  ],
   ['', [['violation', 'first violation', COLOURS.danger, 'cross']]],
 ];
 
 /** @type {Map<string, Kind>} */
 export const KINDS = new Map(
   GROUPS.flatMap(([group, kinds]) =>
-    kinds.map(([key, label, colour, shape]) => [key, { group, label, colour, shape }])),
+    kinds.map(([key, label, colour, shape]) => [key, { group, label, colour, shape }]),
+  ),
 );
 
 /** @param {string} key */

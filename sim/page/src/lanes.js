@@ -21,7 +21,10 @@ const MAJOR_EVENTS = new Set(['propose', 'nullify', 'rolled', 'fault']);
 const LABELLED_ROW = 11;
 
 export const ROLE_COLOURS = {
-  validator: '#7c8aa0', player: '#2fa463', 'light node': '#22c3d6', relay: '#b9a06b',
+  validator: '#7c8aa0',
+  player: '#2fa463',
+  'light node': '#22c3d6',
+  relay: '#b9a06b',
 };
 
 /**
@@ -60,9 +63,14 @@ export function drawLanes(scene, heat) {
     const row = run.rowOf(node);
     return row + 1 > viewport.firstRow && row < viewport.firstRow + viewport.visibleRows;
   };
-  const inView = scene.items.filter((it) =>
-    it.end >= viewport.from && it.at <= viewport.to && it.node !== null && it !== run.violation
-    && (isVisible(it.node) || (it.row !== undefined && isVisible(it.row[2]))));
+  const inView = scene.items.filter(
+    (it) =>
+      it.end >= viewport.from &&
+      it.at <= viewport.to &&
+      it.node !== null &&
+      it !== run.violation &&
+      (isVisible(it.node) || (it.row !== undefined && isVisible(it.row[2]))),
+  );
   const messages = inView.filter((it) => it.row);
   const events = inView.filter((it) => !it.row);
   const lanes = scene.node === null ? viewport.visibleRows : 1;
@@ -107,8 +115,7 @@ function drawBackground(scene, heat, isFaint) {
     const margin = count > 1 ? interval : 0;
     const left = viewport.x(Math.max(column * interval, viewport.from - margin));
     const right = viewport.x(Math.min((column + count) * interval, viewport.to + margin));
-    context.drawImage(heat, column, 0, count, heat.height,
-      left, viewport.y(0), right - left, heat.height * rowHeight);
+    context.drawImage(heat, column, 0, count, heat.height, left, viewport.y(0), right - left, heat.height * rowHeight);
   }
   context.globalAlpha = 1;
   if (rowHeight >= LABELLED_ROW) {
@@ -200,8 +207,7 @@ function drawLabels({ context, viewport, run, node: selected }) {
   const groups = [];
   run.rows.forEach((node, row) => {
     const last = groups.at(-1);
-    const isLike = last && run.role(last.node) === run.role(node)
-      && run.isHostile(last.node) === run.isHostile(node);
+    const isLike = last && run.role(last.node) === run.role(node) && run.isHostile(last.node) === run.isHostile(node);
     if (!isEach && isLike) last.count += 1;
     else groups.push({ node, first: row, count: 1 });
   });
@@ -218,7 +224,8 @@ function drawLabels({ context, viewport, run, node: selected }) {
     context.fillStyle = isHostile ? COLOURS.danger : ROLE_COLOURS[role];
     context.fillRect(LEFT - 8, top, 5, Math.max(1, bottom - top - 1));
     if (isEach && bottom - top < 8) continue;
-    const name = isEach ? `${isHostile ? 'hostile ' : ''}${role} ${node}`
+    const name = isEach
+      ? `${isHostile ? 'hostile ' : ''}${role} ${node}`
       : plural(count, `${isHostile ? 'hostile ' : ''}${role}`);
     const colour = isHostile ? COLOURS.danger : COLOURS.text;
     // The names of small groups move aside, so that they do not overlap.

@@ -71,9 +71,12 @@ class App {
   filter() {
     const { run, hidden, node } = this;
     const text = this.search.value.trim().toLowerCase();
-    this.items = run.items.filter((it) => !hidden.has(it.kind)
-      && (node === null || it.node === null || it.node === node || it.row?.[2] === node)
-      && (text === '' || run.line(it).toLowerCase().includes(text)));
+    this.items = run.items.filter(
+      (it) =>
+        !hidden.has(it.kind) &&
+        (node === null || it.node === null || it.node === node || it.row?.[2] === node) &&
+        (text === '' || run.line(it).toLowerCase().includes(text)),
+    );
     byId('node').hidden = node === null;
     byId('node').textContent = node === null ? '' : `Only ${run.name(node)} ✕`;
     this.invalidate();
@@ -152,7 +155,7 @@ class App {
 
   /** @param {number} y */
   nodeAt(y) {
-    return y < LANES_TOP ? null : this.run.rows[Math.floor(this.viewport.rowAt(y))] ?? null;
+    return y < LANES_TOP ? null : (this.run.rows[Math.floor(this.viewport.rowAt(y))] ?? null);
   }
 }
 
@@ -167,22 +170,26 @@ function listenToPointer(app) {
     viewport.showTime(at - viewport.span / 2, viewport.span);
     app.invalidate();
   };
-  canvas.addEventListener('wheel', (event) => {
-    event.preventDefault();
-    const pixels = event.deltaMode === WheelEvent.DOM_DELTA_PIXEL ? 1 : 30;
-    const [dx, dy] = [event.deltaX * pixels, event.deltaY * pixels];
-    if (event.shiftKey || event.offsetX < LEFT) {
-      // Browsers turn the wheel into a horizontal one while Shift is held.
-      const row = viewport.rowAt(Math.max(event.offsetY, LANES_TOP));
-      viewport.zoomRows(Math.exp((dy || dx) / 300), row);
-    } else if (Math.abs(dx) > Math.abs(dy)) {
-      viewport.pan(-dx, 0);
-    } else {
-      viewport.zoomTime(Math.exp(dy / 300), viewport.timeAt(event.offsetX));
-    }
-    byId('tooltip').hidden = true;
-    app.invalidate();
-  }, { passive: false });
+  canvas.addEventListener(
+    'wheel',
+    (event) => {
+      event.preventDefault();
+      const pixels = event.deltaMode === WheelEvent.DOM_DELTA_PIXEL ? 1 : 30;
+      const [dx, dy] = [event.deltaX * pixels, event.deltaY * pixels];
+      if (event.shiftKey || event.offsetX < LEFT) {
+        // Browsers turn the wheel into a horizontal one while Shift is held.
+        const row = viewport.rowAt(Math.max(event.offsetY, LANES_TOP));
+        viewport.zoomRows(Math.exp((dy || dx) / 300), row);
+      } else if (Math.abs(dx) > Math.abs(dy)) {
+        viewport.pan(-dx, 0);
+      } else {
+        viewport.zoomTime(Math.exp(dy / 300), viewport.timeAt(event.offsetX));
+      }
+      byId('tooltip').hidden = true;
+      app.invalidate();
+    },
+    { passive: false },
+  );
   canvas.addEventListener('pointerdown', ({ button, offsetX: x, offsetY: y, pointerId }) => {
     if (button !== 0) return;
     canvas.setPointerCapture(pointerId);
@@ -236,8 +243,11 @@ function showTooltip(app, { offsetX: x, offsetY: y, clientX, clientY }) {
 function listenToKeys(app) {
   const { viewport, run } = app;
   /** @param {number} factor */
-  const zoomRows = (factor) => viewport.zoomRows(factor,
-    app.node === null ? viewport.firstRow + viewport.visibleRows / 2 : run.rowOf(app.node) + 0.5);
+  const zoomRows = (factor) =>
+    viewport.zoomRows(
+      factor,
+      app.node === null ? viewport.firstRow + viewport.visibleRows / 2 : run.rowOf(app.node) + 0.5,
+    );
   /** @type {Record<string, () => void>} */
   const actions = {
     '+': () => app.zoom(0.5),

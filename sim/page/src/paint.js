@@ -48,8 +48,10 @@ export function drawShape(context, { shape, colour }, x, y, r) {
   context.lineWidth = 1.4;
   context.beginPath();
   /** @param {[number, number][]} corners */
-  const path = (...corners) => corners.forEach(([dx, dy], index) =>
-    (index === 0 ? context.moveTo(x + dx * r, y + dy * r) : context.lineTo(x + dx * r, y + dy * r)));
+  const path = (...corners) =>
+    corners.forEach(([dx, dy], index) =>
+      index === 0 ? context.moveTo(x + dx * r, y + dy * r) : context.lineTo(x + dx * r, y + dy * r),
+    );
   if (shape === 'dot' || shape === 'ring') context.arc(x, y, r * 0.9, 0, 2 * Math.PI);
   if (shape === 'square') context.rect(x - r, y - r, 2 * r, 2 * r);
   if (shape === 'diamond') path([0, -1.3], [1.1, 0], [0, 1.3], [-1.1, 0]);

@@ -27,11 +27,17 @@ export class Run {
     this.rowOfNode = new Map(this.rows.map((node, row) => [node, row]));
     /** For each node and column of the overview, how many blocks it is behind. */
     this.lags = data.overview.lags.map((runs) =>
-      Uint32Array.from(runs.flatMap(([lag, columns]) => Array(columns).fill(lag))));
+      Uint32Array.from(runs.flatMap(([lag, columns]) => Array(columns).fill(lag))),
+    );
     /** @type {Item | null} */
-    this.violation = data.violation && eventItem(
-      'violation', data.violation.at, data.violation.place,
-      `${data.violation.check}: ${data.violation.message}`);
+    this.violation =
+      data.violation &&
+      eventItem(
+        'violation',
+        data.violation.at,
+        data.violation.place,
+        `${data.violation.check}: ${data.violation.message}`,
+      );
     this.items = [...eventItems(data), ...data.messages.rows.map((row) => messageItem(data, row))];
     if (this.violation) this.items.push(this.violation);
     this.items.sort((one, other) => one.at - other.at);
@@ -87,14 +93,15 @@ export class Run {
     const lag = this.lags[node]?.[this.columnAt(at)] ?? 0;
     const height = (this.data.overview.columns[this.columnAt(at)]?.[0] ?? 0) - lag;
     const isDown = this.data.outages.some(([it, from, to]) => it === node && from <= at && at <= to);
-    const isCut = this.data.partitions.some((it) =>
-      it.from <= at && at <= it.to && it.nodes.includes(node));
+    const isCut = this.data.partitions.some((it) => it.from <= at && at <= it.to && it.nodes.includes(node));
     return [
       this.name(node),
       this.followsChain(node) && `height ${height}, ${lag === 0 ? 'up to date' : `${lag} behind`}`,
       isDown && 'down',
       isCut && 'partitioned',
-    ].filter(Boolean).join(' · ');
+    ]
+      .filter(Boolean)
+      .join(' · ');
   }
 
   /**
@@ -163,6 +170,6 @@ function sampleItems({ latencies: [blocks, toFinal, toDice] }) {
     { ...toDice, kind: 'to-dice', what: 'from a throw until its node shows the dice' },
   ];
   return series.flatMap(({ samples, kind, what }) =>
-    samples.map(([at, latency]) =>
-      ({ ...eventItem(kind, at, null, `${formatDuration(latency)} ${what}`), latency })));
+    samples.map(([at, latency]) => ({ ...eventItem(kind, at, null, `${formatDuration(latency)} ${what}`), latency })),
+  );
 }

@@ -28,14 +28,16 @@ export function showDetails(run, item) {
   byId('details').replaceChildren();
   if (!item) return;
   /** @type {[string, string][]} */
-  const facts = item.row ? messageFacts(run, item.row) : [
-    ['Time', formatTime(item.at)],
-    ['Node', item.node === null ? '' : run.name(item.node)],
-  ];
-  const terms = facts.filter(([, value]) => value)
+  const facts = item.row
+    ? messageFacts(run, item.row)
+    : [
+        ['Time', formatTime(item.at)],
+        ['Node', item.node === null ? '' : run.name(item.node)],
+      ];
+  const terms = facts
+    .filter(([, value]) => value)
     .flatMap(([name, value]) => [element('dt', '', name), element('dd', '', value)]);
-  byId('details').append(
-    element('h2', '', symbol(kindOf(item.kind)), item.text), element('dl', '', ...terms));
+  byId('details').append(element('h2', '', symbol(kindOf(item.kind)), item.text), element('dl', '', ...terms));
   const content = item.row && run.data.messages.contents[item.row[7]];
   if (content?.fields) byId('details').append(element('pre', '', indentFields(content.fields)));
   if (content?.topic === 'encrypted' && !run.data.header.clear) {
@@ -84,14 +86,22 @@ function messageFacts(run, [sent, from, to, bytes, delivery, transit, delays, , 
 export function showList(run, items, index, selected, onSelect) {
   const isSelected = selected !== null && items[index] === selected;
   const first = Math.max(0, Math.min(index - (isSelected ? LISTED_BEFORE : 0), items.length - 8));
-  byId('list').replaceChildren(...items.slice(first, first + LISTED).map((item) => {
-    const entry = element('li', item === selected ? 'selected' : '',
-      element('time', '', formatTime(item.at)), symbol(kindOf(item.kind)), run.line(item));
-    entry.title = run.line(item);
-    entry.addEventListener('click', () => onSelect(item));
-    return entry;
-  }));
+  byId('list').replaceChildren(
+    ...items.slice(first, first + LISTED).map((item) => {
+      const entry = element(
+        'li',
+        item === selected ? 'selected' : '',
+        element('time', '', formatTime(item.at)),
+        symbol(kindOf(item.kind)),
+        run.line(item),
+      );
+      entry.title = run.line(item);
+      entry.addEventListener('click', () => onSelect(item));
+      return entry;
+    }),
+  );
   byId('list').scrollTop = 0;
   byId('position').textContent = isSelected
-    ? `${formatCount(index + 1)} of ${formatCount(items.length)}` : plural(items.length, 'item');
+    ? `${formatCount(index + 1)} of ${formatCount(items.length)}`
+    : plural(items.length, 'item');
 }

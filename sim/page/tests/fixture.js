@@ -54,10 +54,13 @@ export function dataOf(name) {
   const page = read(name);
   const start = page.indexOf(DATA_START) + DATA_START.length;
   const end = page.indexOf('</script>', start);
-  return [JSON.parse(page.slice(start, end)), (other, data) => {
-    const json = JSON.stringify(data).replaceAll('<', '\\u003c');
-    write(other, page.slice(0, start) + json + page.slice(end));
-  }];
+  return [
+    JSON.parse(page.slice(start, end)),
+    (other, data) => {
+      const json = JSON.stringify(data).replaceAll('<', '\\u003c');
+      write(other, page.slice(0, start) + json + page.slice(end));
+    },
+  ];
 }
 
 /** Starts Chromium with one tab, which all tests share. */
@@ -104,8 +107,14 @@ export async function drawn(page) {
     const { from, to, firstRow, visibleRows } = plot.dataset;
     const { left, top } = plot.getBoundingClientRect();
     return {
-      left, top, width: plot.clientWidth, height: plot.clientHeight,
-      from: Number(from), to: Number(to), firstRow: Number(firstRow), visibleRows: Number(visibleRows),
+      left,
+      top,
+      width: plot.clientWidth,
+      height: plot.clientHeight,
+      from: Number(from),
+      to: Number(to),
+      firstRow: Number(firstRow),
+      visibleRows: Number(visibleRows),
     };
   });
   const viewport = Object.assign(new Viewport(0, 0), shown);
@@ -129,7 +138,7 @@ export function colourAt(page, point) {
     const { left, top } = plot.getBoundingClientRect();
     const copy = new OffscreenCanvas(1, 1).getContext('2d');
     copy?.drawImage(plot, -Math.floor(x - left), -Math.floor(y - top));
-    const channels = [...copy?.getImageData(0, 0, 1, 1).data.slice(0, 3) ?? []];
+    const channels = [...(copy?.getImageData(0, 0, 1, 1).data.slice(0, 3) ?? [])];
     return `#${channels.map((it) => it.toString(16).padStart(2, '0')).join('')}`;
   }, point);
 }
@@ -143,5 +152,6 @@ export function colourAt(page, point) {
 export async function details(page) {
   await drawn(page);
   return page.$$eval('#details dt', (terms) =>
-    Object.fromEntries(terms.map((it) => [it.textContent, it.nextElementSibling?.textContent ?? ''])));
+    Object.fromEntries(terms.map((it) => [it.textContent, it.nextElementSibling?.textContent ?? ''])),
+  );
 }

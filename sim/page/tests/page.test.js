@@ -144,7 +144,13 @@ test('the keys step through the events that pass the filters', async (t) => {
   await page.getByLabel('block final').check();
   const times = steps.filter(([, node, kind]) => node === 2 && kind === 'finalized').map(([at]) => at);
   /** @type {[string, number][]} */
-  const presses = [['n', 0], ['p', 0], ['n', 1], ['n', 2], ['p', 1]];
+  const presses = [
+    ['n', 0],
+    ['p', 0],
+    ['n', 1],
+    ['n', 2],
+    ['p', 1],
+  ];
   for (const [key, index] of presses) {
     await page.keyboard.press(key);
     assert.deepEqual(await details(page), { Time: formatTime(times[index] ?? NaN), Node: 'validator 2' });
@@ -161,7 +167,11 @@ test('partitions, crashes and latencies are drawn where they happened', async (t
   await page.mouse.move(...plot.point(1_800_000, 0));
   assert.match(await page.innerText('#tooltip'), /validator 0 · height \d+, \d+ behind · partitioned$/);
 
-  const [{ latencies: [blocks, toFinal] }] = dataOf('passed.html');
+  const [
+    {
+      latencies: [blocks, toFinal],
+    },
+  ] = dataOf('passed.html');
   assert.ok(blocks.samples.length > 0 && toFinal.samples.length > 0);
   await page.getByLabel('Latency', { exact: true }).uncheck();
   await page.getByLabel('block: proposal to final').check();
@@ -169,7 +179,7 @@ test('partitions, crashes and latencies are drawn where they happened', async (t
   let text = '';
   for (let y = BANDS.latency.bottom; y > BANDS.latency.top && text === ''; y -= 12) {
     await page.mouse.move(x, plot.top + y);
-    text = await page.textContent('#tooltip') ?? '';
+    text = (await page.textContent('#tooltip')) ?? '';
   }
   assert.match(text, /from a proposal until the block is final/);
 });
@@ -195,7 +205,13 @@ test('at 500 nodes, roles are grouped and a single lagging node is visible', asy
   assert.equal(await colourAt(page, plot.point(300_000, 447)), HEAT[0]?.[1]);
 
   /** @type {[number, RegExp][]} */
-  const rows = [[100, /^validator \d+:/], [250, /^validator \d+ \(hostile\)/], [350, /^player/], [450, /^light node/], [495, /^relay/]];
+  const rows = [
+    [100, /^validator \d+:/],
+    [250, /^validator \d+ \(hostile\)/],
+    [350, /^player/],
+    [450, /^light node/],
+    [495, /^relay/],
+  ];
   for (const [row, name] of rows) {
     await page.mouse.move(plot.left + 40, plot.point(0, row)[1]);
     assert.match(await page.innerText('#tooltip'), name);
@@ -216,7 +232,7 @@ test('text from the run stays text, and the offered file can be downloaded', asy
   save('markup.html', data);
   await open(t, page, 'markup.html');
   // Steps to the first message.
-  for (let step = 0; step < 20 && await page.locator('#details pre').count() === 0; step++) {
+  for (let step = 0; step < 20 && (await page.locator('#details pre').count()) === 0; step++) {
     await page.keyboard.press('n');
     await drawn(page);
   }

@@ -31,11 +31,14 @@ import { chips, say, text } from '../text/format.js';
 /** @typedef {{bet: string, amount: number}} Stake */
 
 /** Whether a player may turn a bet on or off. @param {string} bet */
-export const canBeCalled = (bet) => /^(place|place_to_lose|buy|lay|hard|yes|no|odds:(come|dont_come|put)):|^big[68]$/.test(bet);
+export const canBeCalled = (bet) =>
+  /^(place|place_to_lose|buy|lay|hard|yes|no|odds:(come|dont_come|put)):|^big[68]$/.test(bet);
 
 /** Whether a line bet must stay up until it is decided. @param {string} bet @param {number | null} point @param {Rules} rules */
 export const isContract = (bet, point, rules) =>
-  (bet === 'pass' && point !== null) || bet.startsWith('come:') || (bet.startsWith('put:') && Boolean(rules.put_is_contract));
+  (bet === 'pass' && point !== null) ||
+  bet.startsWith('come:') ||
+  (bet.startsWith('put:') && Boolean(rules.put_is_contract));
 
 /** Compares names so that `place:10` comes after `place:9`. */
 export const inOrder = new Intl.Collator('en', { numeric: true }).compare;
@@ -74,10 +77,18 @@ export const HARDWAYS = ['hard:4', 'hard:10', 'hard:6', 'hard:8'];
 export const PROPS = ['two', 'boxcars', 'three', 'yo', 'any7', 'any_craps', 'horn', 'c_and_e'];
 
 /** The key of a number in the per-number rules. @param {number} number */
-export const pairOf = (number) => ['', 'six_eight', 'five_nine', 'four_ten', 'three_eleven', 'two_twelve'][Math.abs(number - 7)] ?? '';
+export const pairOf = (number) =>
+  ['', 'six_eight', 'five_nine', 'four_ten', 'three_eleven', 'two_twelve'][Math.abs(number - 7)] ?? '';
 
 /** @type {Record<string, string>} */
-const PROP_RULES = { any7: 'any_seven', any_craps: 'any_craps', two: 'two_twelve', boxcars: 'two_twelve', three: 'three_eleven', yo: 'three_eleven' };
+const PROP_RULES = {
+  any7: 'any_seven',
+  any_craps: 'any_craps',
+  two: 'two_twelve',
+  boxcars: 'two_twelve',
+  three: 'three_eleven',
+  yo: 'three_eleven',
+};
 
 /** The ratio that the main felt prints for a bet. It is known even while the bet is closed. @param {string} bet @param {Rules} rules */
 export function printedRatio(bet, rules) {
@@ -92,8 +103,14 @@ export const numbersOf = ({ crapless }) => (crapless ? [2, 3, 4, 5, 6, 8, 9, 10,
 export const BOARDS = {
   centre: { hard: HARDWAYS, props: PROPS },
   numbers: {
-    buy: ['buy'], lay: ['lay'], place_to_lose: ['place_to_lose'], put: ['put'], yes: ['yes'], no: ['no'],
-    big: ['big6', 'big8'], behind: ['odds:come', 'odds:dont_come', 'odds:put'],
+    buy: ['buy'],
+    lay: ['lay'],
+    place_to_lose: ['place_to_lose'],
+    put: ['put'],
+    yes: ['yes'],
+    no: ['no'],
+    big: ['big6', 'big8'],
+    behind: ['odds:come', 'odds:dont_come', 'odds:put'],
   },
   roll: {
     hop: ['hop'],

@@ -57,11 +57,17 @@ export class Details {
   /** Explains a spot's bet, and the player's other bets that lie there. @param {import('./spot.js').Spot} spot */
   open({ bet, covers }) {
     const { wagers } = this;
-    const others = covers.filter((other) => other !== bet && (wagers.stake(other) || (other.startsWith('odds:') && wagers.choice(other))));
+    const others = covers.filter(
+      (other) => other !== bet && (wagers.stake(other) || (other.startsWith('odds:') && wagers.choice(other))),
+    );
     this.#updates = [];
     this.#sheet.title = nameOf(bet);
     const rules = h('button', { type: 'button', onclick: () => openRules(this.game.rules) }, details.rules);
-    this.#sheet.open(this.#section(bet), ...others.flatMap((other) => [h('h3', {}, nameOf(other)), this.#section(other)]), rules);
+    this.#sheet.open(
+      this.#section(bet),
+      ...others.flatMap((other) => [h('h3', {}, nameOf(other)), this.#section(other)]),
+      rules,
+    );
   }
 
   /** @param {string} bet */
@@ -70,9 +76,18 @@ export class Details {
     /** @type {import('../../types.js').OddsView | undefined} */
     let odds;
     const standing = () => game.seat?.bets.find((up) => up.bet === bet);
-    const [help, facts, obstacle] = [h('div', { class: 'stack explanation' }), h('dl', { class: 'facts' }), h('p', { class: 'quiet' })];
+    const [help, facts, obstacle] = [
+      h('div', { class: 'stack explanation' }),
+      h('dl', { class: 'facts' }),
+      h('p', { class: 'quiet' }),
+    ];
     const amount = h('input', {
-      type: 'number', inputmode: 'numeric', min: 1, required: true, 'aria-label': details.amount, value: wagers.fit(bet, wagers.chip) || wagers.chip,
+      type: 'number',
+      inputmode: 'numeric',
+      min: 1,
+      required: true,
+      'aria-label': details.amount,
+      value: wagers.fit(bet, wagers.chip) || wagers.chip,
     });
     const form = h('form', { class: 'row' }, amount, h('button', { class: 'primary' }, details.bet));
     form.addEventListener('submit', async (event) => {
@@ -87,12 +102,26 @@ export class Details {
       const said = explain(bet, game.rules, game.seat?.point ?? null);
       const isOpen = Boolean(wagers.fit(bet, 1));
       const isFixed = Boolean(up) && isContract(bet, game.seat?.point ?? null, game.rules);
-      redraw(help, said ?? odds?.help ?? '', () => (said ? [
-        h('dl', {}, h('dt', { class: 'good' }, details.wins), h('dd', {}, said.wins), h('dt', { class: 'bad' }, details.loses), h('dd', {}, said.loses)),
-        h('p', { class: 'quiet' }, said.notes.join(' ')),
-      ] : [odds?.help]));
+      redraw(help, said ?? odds?.help ?? '', () =>
+        said
+          ? [
+              h(
+                'dl',
+                {},
+                h('dt', { class: 'good' }, details.wins),
+                h('dd', {}, said.wins),
+                h('dt', { class: 'bad' }, details.loses),
+                h('dd', {}, said.loses),
+              ),
+              h('p', { class: 'quiet' }, said.notes.join(' ')),
+            ]
+          : [odds?.help],
+      );
       redraw(facts, rows, () => rows.flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]));
-      tell(obstacle, isFixed ? say(words.did.contract, { bet: nameOf(bet) }) : isOpen || up ? '' : wagers.obstacle(bet));
+      tell(
+        obstacle,
+        isFixed ? say(words.did.contract, { bet: nameOf(bet) }) : isOpen || up ? '' : wagers.obstacle(bet),
+      );
       tell(turn, up?.working ? details.turnOff : details.turnOn);
       mark(form, { hidden: !isOpen });
       mark(down, { hidden: !up || isFixed });
@@ -102,11 +131,21 @@ export class Details {
     amount.addEventListener('input', update);
     update();
     // Computing the odds blocks the page for a moment, so the sheet is drawn first.
-    requestAnimationFrame(() => setTimeout(async () => {
-      odds = await this.#odds(bet);
-      update();
-    }));
-    return h('div', { class: 'stack', 'data-details': bet }, help, facts, obstacle, form, h('div', { class: 'row' }, down, turn));
+    requestAnimationFrame(() =>
+      setTimeout(async () => {
+        odds = await this.#odds(bet);
+        update();
+      }),
+    );
+    return h(
+      'div',
+      { class: 'stack', 'data-details': bet },
+      help,
+      facts,
+      obstacle,
+      form,
+      h('div', { class: 'row' }, down, turn),
+    );
   }
 
   /** @param {string} bet */
@@ -134,7 +173,11 @@ export class Details {
     const stake = wagers.fit(bet, wanted) || Math.max(Math.ceil(wanted / limits.unit) * limits.unit, limits.minimum);
     return winnings(bet, stake, game.rules, (point) => this.#pays(bet, point)).map(({ when, stake, least, most }) => [
       `${when && `${when}: `}${stake === 1 ? details.chipWins : say(details.chipsWin, { n: chips(stake) })}`,
-      least < most ? say(details.between, { least: chips(least), most: chips(most) }) : most ? chips(most) : details.returned,
+      least < most
+        ? say(details.between, { least: chips(least), most: chips(most) })
+        : most
+          ? chips(most)
+          : details.returned,
     ]);
   }
 
@@ -145,11 +188,17 @@ export class Details {
     const up = game.seat?.bets.find((one) => one.bet === bet);
     const edge = odds?.per_bet_made.percent ?? '';
     const limits = choice && { unit: choice.unit, minimum: chips(choice.minimum), maximum: chips(choice.maximum) };
-    const others = (game.scene?.players ?? []).filter(({ isYou }) => !isYou)
-      .flatMap(({ name, bets }) => bets.filter((one) => one.bet === bet).map(({ amount }) => `${name} ${chips(amount)}`));
+    const others = (game.scene?.players ?? [])
+      .filter(({ isYou }) => !isYou)
+      .flatMap(({ name, bets }) =>
+        bets.filter((one) => one.bet === bet).map(({ amount }) => `${name} ${chips(amount)}`),
+      );
     const rows = [
       [details.pays, capital(this.#pays(bet))],
-      [edge.startsWith('-') ? details.yourEdge : details.edge, edge && (Number(edge) ? say(details.percent, { n: edge.replace('-', '') }) : details.none)],
+      [
+        edge.startsWith('-') ? details.yourEdge : details.edge,
+        edge && (Number(edge) ? say(details.percent, { n: edge.replace('-', '') }) : details.none),
+      ],
       [details.limits, limits && say(limits.unit > 1 ? details.steps : details.range, limits)],
       [details.price, choice && choice.minimum_price > choice.minimum ? chips(choice.minimum_price) : ''],
       [details.yours, up && (up.working ? chips(up.amount) : say(details.off, { n: chips(up.amount) }))],

@@ -61,25 +61,38 @@ export class Felt {
     this.#spots = [];
     this.#shelves.clear();
     const barred = () => words.felt.bar[bar];
-    const arm = (/** @type {string} */ bet) => h('div', { class: `arm arm-${bet}`, 'aria-hidden': 'true', 'data-print': nameOf(bet) });
+    const arm = (/** @type {string} */ bet) =>
+      h('div', { class: `arm arm-${bet}`, 'aria-hidden': 'true', 'data-print': nameOf(bet) });
     const totals = [2, 3, 4, field.five_for_nine ? 5 : 9, 10, 11, 12];
     const layout = h(
-      'div', { id: 'layout', class: crapless ? 'crapless' : '' },
-      this.#add('pass', { kind: 'line pass', note: () => '' }), arm('pass'),
+      'div',
+      { id: 'layout', class: crapless ? 'crapless' : '' },
+      this.#add('pass', { kind: 'line pass', note: () => '' }),
+      arm('pass'),
       this.#add('odds:pass', { kind: 'line odds', note: passOdds }),
-      ...(crapless ? [] : [
-        this.#add('dont_pass', { kind: 'side dont-pass', note: barred }), arm('dont_pass'),
-        this.#add('odds:dont_pass', { kind: 'side lay', note: (game) => payout(game, 'odds:dont_pass') || words.felt.afterPoint }),
-        this.#add('dont_come', { kind: 'side dont-come', note: barred }),
-      ]),
+      ...(crapless
+        ? []
+        : [
+            this.#add('dont_pass', { kind: 'side dont-pass', note: barred }),
+            arm('dont_pass'),
+            this.#add('odds:dont_pass', {
+              kind: 'side lay',
+              note: (game) => payout(game, 'odds:dont_pass') || words.felt.afterPoint,
+            }),
+            this.#add('dont_come', { kind: 'side dont-come', note: barred }),
+          ]),
       this.#add('come', { kind: 'line come', note: () => '' }),
       this.#add('field', { kind: 'line field-bet', print: fieldPrint(field, totals), note: () => '', totals }),
       ...numbersOf(rules).map((number) => this.#box(number)),
     );
     const cells = (/** @type {string[]} */ bets) => bets.map((bet) => this.#add(bet, { kind: 'cell' }));
     const centre = h(
-      'div', { id: 'centre' },
-      h('h3', {}, words.felt.hardways), ...cells(HARDWAYS), h('h3', {}, words.felt.oneRoll), ...cells(PROPS),
+      'div',
+      { id: 'centre' },
+      h('h3', {}, words.felt.hardways),
+      ...cells(HARDWAYS),
+      h('h3', {}, words.felt.oneRoll),
+      ...cells(PROPS),
     );
     put(this.element, layout, centre);
     keepTabStop(this.element);
@@ -97,12 +110,20 @@ export class Felt {
     const covers = ['place', 'buy', 'lay', 'place_to_lose'].map((stem) => `${stem}:${number}`);
     const place = this.#add(`place:${number}`, { kind: 'place', print: String(number), covers, totals: [number] });
     const shelf = new Spot(`odds:come:${number}`, {
-      kind: 'shelf', print: '', note: () => '', name: say(words.felt.shelf, { n: number }),
+      kind: 'shelf',
+      print: '',
+      note: () => '',
+      name: say(words.felt.shelf, { n: number }),
       covers: FLAT.flatMap((flat) => [`${flat}:${number}`, `odds:${flat}:${number}`]),
     });
     this.#spots.push(shelf);
     this.#shelves.set(number, shelf);
-    const box = h('div', { class: `box${Math.abs(number - 7) > 3 ? ' outer' : ''}`, 'data-number': number }, place, shelf.element);
+    const box = h(
+      'div',
+      { class: `box${Math.abs(number - 7) > 3 ? ' outer' : ''}`, 'data-number': number },
+      place,
+      shelf.element,
+    );
     box.style.gridArea = `n${number}`;
     return box;
   }
@@ -124,7 +145,10 @@ export class Felt {
     home.prepend(puck);
     if (!from) return;
     const to = puck.getBoundingClientRect();
-    puck.animate({ translate: [`${from.x - to.x}px ${from.y - to.y}px`, '0 0'] }, { duration: 450, easing: 'ease-in-out' });
+    puck.animate(
+      { translate: [`${from.x - to.x}px ${from.y - to.y}px`, '0 0'] },
+      { duration: 450, easing: 'ease-in-out' },
+    );
   }
 }
 

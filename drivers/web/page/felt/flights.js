@@ -23,26 +23,36 @@ const FLIGHT_MS = 750;
 export function settle(roll, players, { spot, seat, isTv }) {
   if (!mayAnimate()) return;
   const house = byId('dice');
-  const flights = players.toSorted((a, b) => Number(b.isYou) - Number(a.isYou)).flatMap((player) => {
-    const { bets = [], moved = [] } = roll.results[player.key] ?? {};
-    const piece = (/** @type {number} */ amount) => (player.isYou && !isTv ? chip(amount) : marker(player));
-    return [
-      ...moved.map(({ from, to, stake }) => ({ piece: piece(stake), from: spot(from), to: spot(to) })),
-      ...bets.map(({ bet, result, net, stake }) =>
-        ({ piece: piece(result === 'win' ? net : stake), from: spot(bet), to: result === 'lose' ? house : seat(player.key) })),
-    ];
-  });
+  const flights = players
+    .toSorted((a, b) => Number(b.isYou) - Number(a.isYou))
+    .flatMap((player) => {
+      const { bets = [], moved = [] } = roll.results[player.key] ?? {};
+      const piece = (/** @type {number} */ amount) => (player.isYou && !isTv ? chip(amount) : marker(player));
+      return [
+        ...moved.map(({ from, to, stake }) => ({ piece: piece(stake), from: spot(from), to: spot(to) })),
+        ...bets.map(({ bet, result, net, stake }) => ({
+          piece: piece(result === 'win' ? net : stake),
+          from: spot(bet),
+          to: result === 'lose' ? house : seat(player.key),
+        })),
+      ];
+    });
   // Measuring everything first costs one layout instead of one for each chip.
-  const paths = flights.flatMap(({ piece, from, to }) => (from && to ? [{ piece, from: centre(from), to: centre(to) }] : []));
+  const paths = flights.flatMap(({ piece, from, to }) =>
+    from && to ? [{ piece, from: centre(from), to: centre(to) }] : [],
+  );
   paths.slice(0, MAX_FLIGHTS).forEach(({ piece, from, to }, index) => {
     const element = h('span', { class: 'flight' }, piece);
     byId('flights').append(element);
-    const animation = element.animate([
-      { translate: from, scale: 0.8, opacity: 0 },
-      { translate: from, scale: 1.2, opacity: 1, offset: 0.2, easing: 'ease-in-out' },
-      { translate: to, scale: 0.9, opacity: 1, offset: 0.9 },
-      { translate: to, scale: 0.6, opacity: 0 },
-    ], { duration: FLIGHT_MS, delay: index * 45, fill: 'both' });
+    const animation = element.animate(
+      [
+        { translate: from, scale: 0.8, opacity: 0 },
+        { translate: from, scale: 1.2, opacity: 1, offset: 0.2, easing: 'ease-in-out' },
+        { translate: to, scale: 0.9, opacity: 1, offset: 0.9 },
+        { translate: to, scale: 0.6, opacity: 0 },
+      ],
+      { duration: FLIGHT_MS, delay: index * 45, fill: 'both' },
+    );
     animation.onfinish = animation.oncancel = () => element.remove();
   });
 }

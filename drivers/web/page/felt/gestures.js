@@ -43,7 +43,10 @@ export function listen(group, { tap, explain, down }) {
   // iOS has no `contextmenu` event, so a long touch is measured here.
   let touchedAt = Infinity;
   group.addEventListener('touchstart', (event) => (touchedAt = event.timeStamp), { passive: true });
-  group.addEventListener('touchend', (event) => event.cancelable && event.timeStamp - touchedAt > HOLD_MS && run(event, explain));
+  group.addEventListener(
+    'touchend',
+    (event) => event.cancelable && event.timeStamp - touchedAt > HOLD_MS && run(event, explain),
+  );
   group.addEventListener('pointercancel', () => (touchedAt = Infinity));
   group.addEventListener('contextmenu', (event) => run(event, explain));
   group.addEventListener('focusin', (event) => {
@@ -67,7 +70,9 @@ function neighbour(group, from, [dx, dy]) {
   const scored = visibleSpots(group).map((spot) => {
     const b = spot.getBoundingClientRect();
     const gap = dx ? (dx > 0 ? b.left - a.right : a.left - b.right) : dy > 0 ? b.top - a.bottom : a.top - b.bottom;
-    const overlap = dx ? Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) : Math.min(a.right, b.right) - Math.max(a.left, b.left);
+    const overlap = dx
+      ? Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top)
+      : Math.min(a.right, b.right) - Math.max(a.left, b.left);
     const offset = Math.abs(dx ? b.top + b.bottom - a.top - a.bottom : b.left + b.right - a.left - a.right);
     // Neighbours share their border, so they overlap by a few pixels.
     return { spot, score: gap < -4 ? Infinity : gap + (overlap > 4 ? 0 : 10_000 - overlap) + offset / 100 };

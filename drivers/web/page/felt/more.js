@@ -31,7 +31,9 @@ export class MoreBets {
     this.element = element;
     put(element, h('div', { id: 'boards' }, this.#puck, this.#tabs), this.#panel);
     this.choose = tabs(this.#tabs, {
-      label: words.more.label, panel: this.#panel, tabs: Object.entries(words.more.tabs),
+      label: words.more.label,
+      panel: this.#panel,
+      tabs: Object.entries(words.more.tabs),
       choose: (board) => {
         this.#board = board;
         if (this.#view) this.show(this.#view);
@@ -50,12 +52,17 @@ export class MoreBets {
     this.#view = view;
     const { seat } = view.game;
     if (!seat) return;
-    const offered = new Set([...seat.choices.map(({ bet }) => bet), ...seat.closed.flatMap(({ bets }) => bets), ...seat.bets.map(({ bet }) => bet)]);
+    const offered = new Set([
+      ...seat.choices.map(({ bet }) => bet),
+      ...seat.closed.flatMap(({ bets }) => bets),
+      ...seat.bets.map(({ bet }) => bet),
+    ]);
     const built = `${this.#board} ${seat.table} ${offered.size}`;
     if (built !== this.#built) this.#build([...offered].sort(inOrder), view.wagers);
     this.#built = built;
     for (const spot of this.#spots) spot.show(view);
-    for (const tab of this.#tabs.children) mark(tab, { 'data-up': seat.bets.some(({ bet }) => `tab-${placeOf(bet)?.[0]}` === tab.id) });
+    for (const tab of this.#tabs.children)
+      mark(tab, { 'data-up': seat.bets.some(({ bet }) => `tab-${placeOf(bet)?.[0]}` === tab.id) });
     tell(this.#puck, String(seat.point ?? words.stage.off));
     mark(this.#puck, { 'data-on': seat.point !== null });
   }
@@ -68,19 +75,44 @@ export class MoreBets {
       const bets = places.filter(({ place }) => place === `${this.#board},${group}`).map(({ bet }) => bet);
       if (!bets.length) return [];
       const isNumbered = NUMBERED.includes(group);
-      const spots = bets.sort((a, b) => order.indexOf(a) - order.indexOf(b))
-        .map((bet) => new Spot(bet, { kind: isNumbered ? 'cell number' : 'cell', print: isNumbered ? numberOf(bet) : undefined }));
+      const spots = bets
+        .sort((a, b) => order.indexOf(a) - order.indexOf(b))
+        .map(
+          (bet) =>
+            new Spot(bet, { kind: isNumbered ? 'cell number' : 'cell', print: isNumbered ? numberOf(bet) : undefined }),
+        );
       this.#spots.push(...spots);
-      const cells = h('div', { class: bets.some(diceOf) ? 'cells narrow' : 'cells' }, ...spots.map(({ element }) => element));
+      const cells = h(
+        'div',
+        { class: bets.some(diceOf) ? 'cells narrow' : 'cells' },
+        ...spots.map(({ element }) => element),
+      );
       return [h('h3', {}, words.more.groups[group]), cells];
     });
     const { across, acrossNote, inside, insideNote } = words.more;
-    const spread = (/** @type {string} */ id, /** @type {string} */ label, /** @type {string} */ note, /** @type {number[] | undefined} */ numbers) =>
-      h('button', { id, type: 'button', onclick: () => wagers.makeAll(wagers.across(numbers)) }, label, h('small', {}, note));
+    const spread = (
+      /** @type {string} */ id,
+      /** @type {string} */ label,
+      /** @type {string} */ note,
+      /** @type {number[] | undefined} */ numbers,
+    ) =>
+      h(
+        'button',
+        { id, type: 'button', onclick: () => wagers.makeAll(wagers.across(numbers)) },
+        label,
+        h('small', {}, note),
+      );
     put(
       this.#panel,
-      this.#board === 'numbers' && h('div', { id: 'spreads' }, spread('across', across, acrossNote, undefined), spread('inside', inside, insideNote, [5, 6, 8, 9])),
-      ...groups, !groups.length && h('p', {}, words.more.none),
+      this.#board === 'numbers' &&
+        h(
+          'div',
+          { id: 'spreads' },
+          spread('across', across, acrossNote, undefined),
+          spread('inside', inside, insideNote, [5, 6, 8, 9]),
+        ),
+      ...groups,
+      !groups.length && h('p', {}, words.more.none),
     );
     keepTabStop(this.#panel);
   }

@@ -32,7 +32,8 @@ const spots = new WeakMap();
 
 /** The spot that contains an element. @param {EventTarget | null} target */
 export function spotAt(target) {
-  const button = target instanceof Element && (target.closest('.spot') ?? target.closest('.arm')?.previousElementSibling);
+  const button =
+    target instanceof Element && (target.closest('.spot') ?? target.closest('.arm')?.previousElementSibling);
   return button ? spots.get(button) : undefined;
 }
 
@@ -48,7 +49,14 @@ export function payout(game, bet) {
 /** @param {number | null} point @param {boolean} isLaid */
 export function trueOdds(point, isLaid) {
   if (point === null) return '';
-  const [a = 1, b = 1] = [[6, 5], [3, 2], [2, 1], [3, 1], [6, 1]][Math.abs(point - 7) - 1] ?? [];
+  const [a = 1, b = 1] =
+    [
+      [6, 5],
+      [3, 2],
+      [2, 1],
+      [3, 1],
+      [6, 1],
+    ][Math.abs(point - 7) - 1] ?? [];
   return say(words.felt.ratio, isLaid ? { a: b, b: a } : { a, b });
 }
 
@@ -84,9 +92,18 @@ export class Spot {
     this.covers = covers;
     this.bet = bet;
     this.element = h(
-      'button', { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1 },
-      h('span', { class: 'print', 'aria-hidden': 'true' }, typeof print === 'string' ? h('strong', {}, print) : print, this.#note),
-      this.#spoken, this.#friends, this.#own, this.#gain,
+      'button',
+      { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1 },
+      h(
+        'span',
+        { class: 'print', 'aria-hidden': 'true' },
+        typeof print === 'string' ? h('strong', {}, print) : print,
+        this.#note,
+      ),
+      this.#spoken,
+      this.#friends,
+      this.#own,
+      this.#gain,
     );
     tell(this.#spoken, options.name ?? nameOf(bet));
     spots.set(this.element, this);
@@ -98,16 +115,25 @@ export class Spot {
     const { element, covers } = this;
     tell(this.#note, this.#options.note?.(game) ?? words.felt.notes[this.bet] ?? shortPayout(game, this.bet));
     const own = (isTv ? [] : covers.filter((bet) => wagers.stake(bet))).map((bet) => ({
-      bet, amount: wagers.stake(bet), sent: wagers.sent(bet), isOff: game.seat?.bets.find((up) => up.bet === bet)?.working === false,
+      bet,
+      amount: wagers.stake(bet),
+      sent: wagers.sent(bet),
+      isOff: game.seat?.bets.find((up) => up.bet === bet)?.working === false,
     }));
-    const friends = (game.scene?.players ?? []).filter(({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)));
+    const friends = (game.scene?.players ?? []).filter(
+      ({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)),
+    );
     this.#showChips(own);
     if (!isTv || !showStakes(this.#friends, friends, covers)) this.#showMarkers(friends);
     this.#showResult(view);
     const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
     mark(element, {
-      'data-bet': this.bet, 'data-up': wagers.up(this.bet) || null, 'data-sent': wagers.sent(this.bet) || null,
-      'data-chips': own.length || null, 'data-closed': isClosed, 'data-hinted': covers.some((bet) => hinted.includes(bet)),
+      'data-bet': this.bet,
+      'data-up': wagers.up(this.bet) || null,
+      'data-sent': wagers.sent(this.bet) || null,
+      'data-chips': own.length || null,
+      'data-closed': isClosed,
+      'data-hinted': covers.some((bet) => hinted.includes(bet)),
     });
     const { felt } = words;
     const pays = payout(game, this.bet);
@@ -115,8 +141,13 @@ export class Spot {
       this.#options.name ?? nameOf(this.bet),
       pays && say(felt.pays, { pays }),
       ...own.flatMap(({ bet, amount, sent, isOff }) => [
-        amount > sent && say(bet === covers[0] && !this.#options.name ? felt.up : felt.upOn, { bet: nameOf(bet), n: chips(amount - sent) }),
-        sent && say(felt.sent, { n: chips(sent) }), isOff && felt.isOff,
+        amount > sent &&
+          say(bet === covers[0] && !this.#options.name ? felt.up : felt.upOn, {
+            bet: nameOf(bet),
+            n: chips(amount - sent),
+          }),
+        sent && say(felt.sent, { n: chips(sent) }),
+        isOff && felt.isOff,
       ]),
       ...friends.map(({ name }) => name),
       isClosed && felt.closed,
@@ -126,26 +157,38 @@ export class Spot {
 
   /** @param {{bet: string, amount: number, sent: number, isOff: boolean}[]} own */
   #showChips(own) {
-    redraw(this.#own, own, () => own.map(({ bet, amount, sent, isOff }) => {
-      const hasCaption = this.covers.length > 1 && (own.length > 1 || bet !== this.covers[0] || this.#options.name);
-      const caption = hasCaption && words.felt.captions[bet.startsWith('odds:') ? 'odds' : stemOf(bet)];
-      return h(
-        'span', { class: `stake${sent ? ' sent' : ''}${isOff ? ' off' : ''}` },
-        chip(amount), isOff && h('b', { class: 'off-tag' }, words.stage.off), caption && h('small', {}, caption),
-      );
-    }));
+    redraw(this.#own, own, () =>
+      own.map(({ bet, amount, sent, isOff }) => {
+        const hasCaption = this.covers.length > 1 && (own.length > 1 || bet !== this.covers[0] || this.#options.name);
+        const caption = hasCaption && words.felt.captions[bet.startsWith('odds:') ? 'odds' : stemOf(bet)];
+        return h(
+          'span',
+          { class: `stake${sent ? ' sent' : ''}${isOff ? ' off' : ''}` },
+          chip(amount),
+          isOff && h('b', { class: 'off-tag' }, words.stage.off),
+          caption && h('small', {}, caption),
+        );
+      }),
+    );
   }
 
   /** @param {import('../../types.js').Person[]} friends */
   #showMarkers(friends) {
     const shown = friends.length > MAX_MARKERS ? friends.slice(0, MAX_MARKERS - 1) : friends;
-    redraw(this.#friends, friends.map(({ name, colour }) => [name, colour]), () =>
-      [...shown.map(marker), ...(shown === friends ? [] : [crowd(friends.length - shown.length)])].map((piece) => h('span', {}, piece)));
+    redraw(
+      this.#friends,
+      friends.map(({ name, colour }) => [name, colour]),
+      () =>
+        [...shown.map(marker), ...(shown === friends ? [] : [crowd(friends.length - shown.length)])].map((piece) =>
+          h('span', {}, piece),
+        ),
+    );
   }
 
   /** @param {View} view */
   #showResult({ roll, isTv }) {
-    const here = (/** @type {import('../../types.js').RollResult['bets']} */ bets) => bets.filter(({ bet }) => this.covers.includes(bet));
+    const here = (/** @type {import('../../types.js').RollResult['bets']} */ bets) =>
+      bets.filter(({ bet }) => this.covers.includes(bet));
     const own = here(roll && !isTv ? roll.own.bets : []);
     const net = own.reduce((sum, bet) => sum + bet.net, 0);
     const all = Object.values(roll?.results ?? {}).flatMap(({ bets }) => here(bets));

@@ -30,15 +30,23 @@ export function showStakes(pile, players, covers) {
   const style = getComputedStyle(pile);
   const [columns = 0, rows = 0] = ['--columns', '--rows'].map((name) => Number(style.getPropertyValue(name)));
   if (!columns) return false;
-  const [dos = [], donts = []] = [false, true].map((side) => players.map(({ name, colour, bets }) => ({
-    name, colour, amount: sumOf(bets.filter(({ bet }) => covers.includes(bet) && isDont(bet) === side)),
-  })).filter(({ amount }) => amount));
+  const [dos = [], donts = []] = [false, true].map((side) =>
+    players
+      .map(({ name, colour, bets }) => ({
+        name,
+        colour,
+        amount: sumOf(bets.filter(({ bet }) => covers.includes(bet) && isDont(bet) === side)),
+      }))
+      .filter(({ amount }) => amount),
+  );
   // In a number's box, which takes both sides, a don't bet is labelled and fills a row.
   const isShared = !covers.every(isDont);
   const dontRows = isShared ? Math.min(donts.length, Math.max(1, rows - Math.ceil(dos.length / columns))) : rows;
   redraw(pile, [dos, donts, columns, rows], () => [
     ...tags(dos, (rows - dontRows) * columns, ''),
-    ...(isShared ? tags(donts, dontRows, 'dont wide', words.felt.captions.dont_come) : tags(donts, rows * columns, 'dont')),
+    ...(isShared
+      ? tags(donts, dontRows, 'dont wide', words.felt.captions.dont_come)
+      : tags(donts, rows * columns, 'dont')),
   ]);
   return true;
 }
@@ -48,7 +56,13 @@ function tags(stakes, slots, kind, label) {
   const shown = stakes.length > slots ? stakes.toSorted((a, b) => b.amount - a.amount).slice(0, slots - 1) : stakes;
   const rest = stakes.filter((stake) => !shown.includes(stake));
   const tag = (/** @type {string} */ colour, /** @type {string} */ who, /** @type {string} */ amount) =>
-    h('span', { class: `tag ${kind} ${colour}` }, h('i', {}, who), h('b', { 'data-length': amount.length }, amount), label && h('em', {}, label));
+    h(
+      'span',
+      { class: `tag ${kind} ${colour}` },
+      h('i', {}, who),
+      h('b', { 'data-length': amount.length }, amount),
+      label && h('em', {}, label),
+    );
   return [
     ...shown.map((stake) => tag(colourOf(stake), initialOf(stake), short(stake.amount))),
     rest.length > 0 && tag('rest', `+${rest.length}`, short(sumOf(rest))),

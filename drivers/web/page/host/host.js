@@ -47,7 +47,10 @@ export class HostTools extends EventTarget {
     this.game = game;
     if (!hostLink.isHeld) return;
     hostLink.addEventListener('change', () => this.#changed());
-    void hostLink.read().catch(() => {}).then(() => hostLink.follow());
+    void hostLink
+      .read()
+      .catch(() => {})
+      .then(() => hostLink.follow());
   }
 
   /** Whether this page was opened with a valid host link. */
@@ -68,8 +71,13 @@ export class HostTools extends EventTarget {
 
   #news() {
     const { game, returns = [] } = hostLink.state ?? {};
-    const tell = (/** @type {string} */ pattern, /** @type {Player[]} */ players = []) => players.map(({ called }) => say(pattern, { name: called }));
-    return [...tell(words.wantsIn, game?.waiting), ...tell(words.wantsRebuy, game?.rebuys), ...tell(words.wantsKey, returns)];
+    const tell = (/** @type {string} */ pattern, /** @type {Player[]} */ players = []) =>
+      players.map(({ called }) => say(pattern, { name: called }));
+    return [
+      ...tell(words.wantsIn, game?.waiting),
+      ...tell(words.wantsRebuy, game?.rebuys),
+      ...tell(words.wantsKey, returns),
+    ];
   }
 
   #changed() {
@@ -90,8 +98,12 @@ export class HostTools extends EventTarget {
     redraw(this.#requests, [game?.waiting, game?.rebuys, state.returns.length], () => [
       h('h3', {}, words.requests),
       this.pending === 0 && h('p', { class: 'quiet' }, words.noRequests),
-      ...(game?.waiting ?? []).map((player) => this.#row(say(words.wantsIn, { name: player.called }), player, ['admit', 'decline'])),
-      ...(game?.rebuys ?? []).map((player) => this.#row(say(words.wantsRebuy, { name: player.called }), player, ['rebuy', 'decline'])),
+      ...(game?.waiting ?? []).map((player) =>
+        this.#row(say(words.wantsIn, { name: player.called }), player, ['admit', 'decline']),
+      ),
+      ...(game?.rebuys ?? []).map((player) =>
+        this.#row(say(words.wantsRebuy, { name: player.called }), player, ['rebuy', 'decline']),
+      ),
     ]);
     this.#drawReturns(state.returns);
     this.#drawRoom(game?.shortage);
@@ -103,16 +115,31 @@ export class HostTools extends EventTarget {
     redraw(this.#table, [game.is_open, game.paused, game.last_hand, shooter], () => [
       h('h3', {}, words.table),
       game.is_open
-        ? h('div', { class: 'row' }, this.#tool(game.paused ? 'resume' : 'pause'), game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'))
+        ? h(
+            'div',
+            { class: 'row' },
+            this.#tool(game.paused ? 'resume' : 'pause'),
+            game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
+          )
         : h('p', {}, words.closed),
       game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),
     ]);
     /** @param {Player} player @returns {Tool[]} */
-    const toolsFor = (player) => /** @type {Tool[]} */ (['give', includes(game.muted, player) ? 'unmute' : 'mute', includes(game.removed, player) ? 'readmit' : 'remove'])
-      .filter((tool) => !isOwn(player) || (tool !== 'mute' && tool !== 'remove'));
+    const toolsFor = (player) =>
+      /** @type {Tool[]} */ ([
+        'give',
+        includes(game.muted, player) ? 'unmute' : 'mute',
+        includes(game.removed, player) ? 'readmit' : 'remove',
+      ]).filter((tool) => !isOwn(player) || (tool !== 'mute' && tool !== 'remove'));
     redraw(this.#players, [game.players, game.buy_in, game.muted, game.removed, game.is_open], () => [
       h('h3', {}, words.players),
-      ...game.players.map((player) => this.#row(isOwn(player) ? say(words.you, { name: player.called }) : player.called, player, game.is_open ? toolsFor(player) : [])),
+      ...game.players.map((player) =>
+        this.#row(
+          isOwn(player) ? say(words.you, { name: player.called }) : player.called,
+          player,
+          game.is_open ? toolsFor(player) : [],
+        ),
+      ),
     ]);
     redraw(this.#link, [state.ticket, game.invitation, game.shortage?.room], () => this.#invitation(state, game));
   }
@@ -124,7 +151,9 @@ export class HostTools extends EventTarget {
     redraw(this.#room, [shortage], () => [
       h('h3', {}, words.room),
       h('p', {}, describe(shortage), ' ', shortage.absent.length ? words.forgetAbsent : words.noneAbsent),
-      ...shortage.absent.map((member) => this.#row(say(words.lastPlayed, { name: member.called, night: member.last_night }), member, ['forget'])),
+      ...shortage.absent.map((member) =>
+        this.#row(say(words.lastPlayed, { name: member.called, night: member.last_night }), member, ['forget']),
+      ),
     ]);
   }
 
@@ -139,15 +168,27 @@ export class HostTools extends EventTarget {
     }
     for (const { peer, called: name } of players.filter((player) => !this.#forms.has(player.peer))) {
       const send = async (/** @type {Record<string, string>} */ values) => {
-        await this.#use({ type: 'return_key', player: peer, code: values[`code-${peer}`] }, say(words.returned, { name }));
+        await this.#use(
+          { type: 'return_key', player: peer, code: values[`code-${peer}`] },
+          say(words.returned, { name }),
+        );
         this.#forms.get(peer)?.remove();
         this.#forms.delete(peer);
         this.#draw();
         this.#sheet?.body.focus({ preventScroll: true });
       };
-      const element = form(this.#alerts, say(words.giveBack, { name }), send,
+      const element = form(
+        this.#alerts,
+        say(words.giveBack, { name }),
+        send,
         h('p', {}, h('b', {}, say(words.wantsKey, { name })), ' ', say(words.checkCode, { name })),
-        field(say(words.code, { name }), { name: `code-${peer}`, autocapitalize: 'characters', spellcheck: 'false', maxlength: 16 }));
+        field(say(words.code, { name }), {
+          name: `code-${peer}`,
+          autocapitalize: 'characters',
+          spellcheck: 'false',
+          maxlength: 16,
+        }),
+      );
       element.classList.add('card');
       this.#forms.set(peer, element);
       this.#returns.append(element);
@@ -157,18 +198,45 @@ export class HostTools extends EventTarget {
   /** @param {HostState} state @param {HostedGame} game */
   #invitation({ page, ticket, is_group_ticket: isValid }, { invitation, shortage }) {
     const free = invitation ? invitation.places - invitation.taken : 0;
-    const until = new Date(invitation?.expires_ms ?? 0).toLocaleString(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' });
-    const terms = !isValid || !invitation ? words.revoked : invitation.expired ? words.expired : shortage ? describe(shortage) : free === 0 ? words.full
-      : say(invitation.needs_approval ? words.termsApproved : words.terms, { free, places: invitation.places, n: chips(invitation.buy_in), until });
+    const until = new Date(invitation?.expires_ms ?? 0).toLocaleString(undefined, {
+      weekday: 'short',
+      hour: 'numeric',
+      minute: '2-digit',
+    });
+    const terms =
+      !isValid || !invitation
+        ? words.revoked
+        : invitation.expired
+          ? words.expired
+          : shortage
+            ? describe(shortage)
+            : free === 0
+              ? words.full
+              : say(invitation.needs_approval ? words.termsApproved : words.terms, {
+                  free,
+                  places: invitation.places,
+                  n: chips(invitation.buy_in),
+                  until,
+                });
     return [
-      h('h3', {}, words.link), h('p', { id: 'link-terms' }, terms), ...(isValid ? [shortCode(ticket), ...shareable(this.game.node, 'group-link', `${page}#${ticket}`)] : []),
-      h('div', { class: 'row' }, ...(isValid ? [this.#tool('renew'), this.#confirmed('replace'), this.#confirmed('revoke')] : [this.#tool('replace')])),
+      h('h3', {}, words.link),
+      h('p', { id: 'link-terms' }, terms),
+      ...(isValid ? [shortCode(ticket), ...shareable(this.game.node, 'group-link', `${page}#${ticket}`)] : []),
+      h(
+        'div',
+        { class: 'row' },
+        ...(isValid
+          ? [this.#tool('renew'), this.#confirmed('replace'), this.#confirmed('revoke')]
+          : [this.#tool('replace')]),
+      ),
     ];
   }
 
   /** @param {string} label @param {Player} player @param {Tool[]} tools */
   #row(label, player, tools) {
-    const buttons = tools.map((tool) => (words.tools[tool].length > 2 ? this.#confirmed(tool, player) : this.#tool(tool, player)));
+    const buttons = tools.map((tool) =>
+      words.tools[tool].length > 2 ? this.#confirmed(tool, player) : this.#tool(tool, player),
+    );
     return h('div', { class: 'host-row' }, h('bdi', {}, label), h('div', { class: 'row' }, ...buttons));
   }
 
@@ -176,9 +244,13 @@ export class HostTools extends EventTarget {
   #tool(tool, player, finish) {
     const values = { name: player?.called ?? '', n: chips(hostLink.state?.game?.buy_in ?? 0) };
     const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
-    const request = tool === 'renew' || tool === 'replace' ? { type: 'renew', new_link: tool === 'replace' } : { type: tool, player: player?.peer };
+    const request =
+      tool === 'renew' || tool === 'replace'
+        ? { type: 'renew', new_link: tool === 'replace' }
+        : { type: tool, player: player?.peer };
     return action(this.#alerts, label, () => this.#use(request, done).then(finish), {
-      class: tool === 'admit' || tool === 'rebuy' ? 'primary' : null, 'aria-label': player && `${label}: ${player.called}`,
+      class: tool === 'admit' || tool === 'rebuy' ? 'primary' : null,
+      'aria-label': player && `${label}: ${player.called}`,
     });
   }
 
@@ -196,7 +268,12 @@ export class HostTools extends EventTarget {
     // The second half of a double tap is no confirmation.
     holder.addEventListener('click', (event) => event.detail > 1 && event.stopPropagation(), true);
     first.addEventListener('click', () => {
-      put(holder, h('span', { role: 'alert' }, say(words.tools[tool][2] ?? '', { name: player?.called ?? '' })), real, cancel);
+      put(
+        holder,
+        h('span', { role: 'alert' }, say(words.tools[tool][2] ?? '', { name: player?.called ?? '' })),
+        real,
+        cancel,
+      );
       cancel.focus();
     });
     cancel.addEventListener('click', reset);

@@ -23,7 +23,9 @@ function unescaped(link) {
 
 /** Splits a link's fragment, and drops the punctuation of the sentence around it. @param {string} link */
 function partsOf(link) {
-  const parts = unescaped(link).replace(/^[^#]*#/, '').split(/[#&?]/);
+  const parts = unescaped(link)
+    .replace(/^[^#]*#/, '')
+    .split(/[#&?]/);
   return parts.map((part) => part.trim().replace(/[^\w=]+$/, '')).filter(Boolean);
 }
 
@@ -31,7 +33,8 @@ function partsOf(link) {
 export function parseLink(link) {
   const parts = partsOf(link);
   const joined = parts.map((part) => part.toLowerCase().replace(/[\s>\u00ad\u200b]/g, ''));
-  const value = (/** @type {string} */ name) => joined.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
+  const value = (/** @type {string} */ name) =>
+    joined.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
   return {
     ticket: parts.find((part) => /ticket\d/i.test(part)) ?? null,
     /** The code of a short link. */
@@ -61,7 +64,9 @@ export function askForTv(isOn) {
 
 /** Removes parts of the fragment, and optionally names a table and a network in it. @param {RegExp} pattern @param {number | null} [table] @param {string | null} [game] */
 export function tidyAddress(pattern, table = null, game = null) {
-  const parts = ownParts().filter((part) => !pattern.test(part) && !(table && /^table=/i.test(part)) && !(game && /^game=/i.test(part)));
+  const parts = ownParts().filter(
+    (part) => !pattern.test(part) && !(table && /^table=/i.test(part)) && !(game && /^game=/i.test(part)),
+  );
   if (game) parts.unshift(`game=${game}`);
   if (table) parts.unshift(`table=${table}`);
   history.replaceState(null, '', location.pathname + location.search + (parts.length ? `#${parts.join('&')}` : ''));

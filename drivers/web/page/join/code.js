@@ -50,7 +50,8 @@ export class CodeEntry {
     }
     const server = await findServer(ROOT).catch(() => null);
     if (!server || arrival.ticket) this.#mayAsk = false;
-    else if (this.#mayAsk && (lasting.get('key') === null || lasting.get('genesis') === null)) await this.#ask(server.name);
+    else if (this.#mayAsk && (lasting.get('key') === null || lasting.get('genesis') === null))
+      await this.#ask(server.name);
   }
 
   /** Asks a browser that has only watched before. A valid code reloads the page. @param {PageNode | null} node `null` if it is shut out. */
@@ -69,7 +70,13 @@ export class CodeEntry {
     const offer = await retry(() => post('code', { type: 'probe' }), PROBE_RETRIES).catch(() => null);
     if (!offer && !this.#refusal) return;
     const input = h('input', {
-      id: 'join-code', autocomplete: 'off', autocapitalize: 'characters', autocorrect: 'off', enterkeyhint: 'go', spellcheck: 'false', 'aria-describedby': 'join-error',
+      id: 'join-code',
+      autocomplete: 'off',
+      autocapitalize: 'characters',
+      autocorrect: 'off',
+      enterkeyhint: 'go',
+      spellcheck: 'false',
+      'aria-describedby': 'join-error',
     });
     input.value = arrival.code?.toUpperCase() ?? '';
     const button = h('button', { id: 'join-code-go', class: 'primary' }, words.go);
@@ -88,9 +95,15 @@ export class CodeEntry {
           input.focus();
         }
       };
-      const form = h('form', { class: 'stack code-form', novalidate: true, onsubmit: submit },
-        h('div', { class: 'field' }, h('label', { for: input.id }, words.label), input), button);
-      const watch = !offer?.private && h('button', { id: 'join-watch', type: 'button', class: 'bare', onclick: resolve }, joinText.join.watch);
+      const form = h(
+        'form',
+        { class: 'stack code-form', novalidate: true, onsubmit: submit },
+        h('div', { class: 'field' }, h('label', { for: input.id }, words.label), input),
+        button,
+      );
+      const watch =
+        !offer?.private &&
+        h('button', { id: 'join-watch', type: 'button', class: 'bare', onclick: resolve }, joinText.join.watch);
       screen.show({ others: [form, watch], notes: [h('p', {}, words.where)] });
       input.focus();
     });

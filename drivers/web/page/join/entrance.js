@@ -23,7 +23,20 @@ import { CodeEntry } from './code.js';
 import { groupLink, rememberLink } from './group-link.js';
 import { inheritedKeys } from './inherited.js';
 import {
-  askToPersist, chooseHost, consentOf, copyState, describe, findHolders, inheritConsent, peerOf, reloadWithKey, setConsent, setCopy, switchKey, switchNotice, wasCopyRemoved,
+  askToPersist,
+  chooseHost,
+  consentOf,
+  copyState,
+  describe,
+  findHolders,
+  inheritConsent,
+  peerOf,
+  reloadWithKey,
+  setConsent,
+  setCopy,
+  switchKey,
+  switchNotice,
+  wasCopyRemoved,
 } from './keys.js';
 import { isGameRestored, watchRestore } from './restored.js';
 import { penaltyMs, watchShutOut } from './shut-out.js';
@@ -41,7 +54,8 @@ const SLOW_MS = 10_000;
 /** The stored values that a spectator's node does not share with the player's. */
 const OF_PLAYER = /\.(key|proof|claims)$/;
 /** The user agents of Android's and iOS's web views, and of apps that name themselves. */
-const EMBEDDED = /; wv\)|\bFB(AN|AV|_IAB)|Instagram|MicroMessenger|Snapchat|musical_ly|LinkedInApp|\bLine\/|(iPhone|iPad)(?!.*Safari\/)/;
+const EMBEDDED =
+  /; wv\)|\bFB(AN|AV|_IAB)|Instagram|MicroMessenger|Snapchat|musical_ly|LinkedInApp|\bLine\/|(iPhone|iPad)(?!.*Safari\/)/;
 
 const words = joinText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
@@ -58,12 +72,19 @@ let ticket = arrival.ticket;
  * @param {boolean} isSpectator A spectator gets a temporary key, so that the player's tab plays on.
  */
 async function openNode(isSpectator) {
-  if (!isSpectator && hostLink.isHeld && !ticket && !arrival.table) ticket = (await hostLink.read().catch(() => null))?.ticket ?? null;
-  const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
-  const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
+  if (!isSpectator && hostLink.isHeld && !ticket && !arrival.table)
+    ticket = (await hostLink.read().catch(() => null))?.ticket ?? null;
+  const shared = (/** @type {string} */ name) =>
+    OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', ''));
+  const node = await PageNode.open({
+    ticket,
+    network: arrival.game,
+    ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }),
+  });
   setScope(node.scope ?? '');
   const reload = () => {
-    if (undecidedSeed) history.replaceState(null, '', `#${[`key=${undecidedSeed}`, location.hash.slice(1)].filter(Boolean).join('&')}`);
+    if (undecidedSeed)
+      history.replaceState(null, '', `#${[`key=${undecidedSeed}`, location.hash.slice(1)].filter(Boolean).join('&')}`);
     reloadWithKey(node);
   };
   setReload(reload);
@@ -107,7 +128,12 @@ export async function enter(isSpectator) {
     // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
     if (window.top !== window) throw new Error(words.framed);
     // The secrets of other links have left the address, which the next browser would get. A home screen app has no other browser.
-    if (asksNameEarly && !arrival.host && EMBEDDED.test(navigator.userAgent) && !(/** @type {any} */ (navigator).standalone)) {
+    if (
+      asksNameEarly &&
+      !arrival.host &&
+      EMBEDDED.test(navigator.userAgent) &&
+      !(/** @type {any} */ (navigator).standalone)
+    ) {
       await (await later(() => import('./embedded.js'))).suggestBrowser(screen);
       screen.show({ asksName: true, button: words.connecting });
     }
@@ -134,11 +160,17 @@ export async function enter(isSpectator) {
     const shown = table ?? (await onlyTable(node));
     // With the table in the address, a spectator's reload asks for no code.
     if (code.isDeclined) tidyAddress(/^code=/i, shown);
-    return { node, lacksSpareKey, table: shown, greeting: isStale ? joinText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
+    return {
+      node,
+      lacksSpareKey,
+      table: shown,
+      greeting: isStale ? joinText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting,
+    };
   } catch (error) {
     if (node && isGameRestored(node)) screen.close();
     else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
-    else if (error instanceof WebAssembly.CompileError || error instanceof EvalError) screen.stop(words.noWasmTitle, words.blockedWasm);
+    else if (error instanceof WebAssembly.CompileError || error instanceof EvalError)
+      screen.stop(words.noWasmTitle, words.blockedWasm);
     else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error));
     else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);
     else screen.stop(words.failedTitle, sentence(error));
@@ -161,7 +193,9 @@ async function untilLoaded(screen, step) {
       if (!(error instanceof DownloadError)) throw error;
     }
     screen.error(words.notLoaded);
-    await new Promise((resolve) => screen.show({ asksName: asksNameEarly, button: words.again, submit: () => resolve(null) }));
+    await new Promise((resolve) =>
+      screen.show({ asksName: asksNameEarly, button: words.again, submit: () => resolve(null) }),
+    );
     screen.error('');
     screen.show({ asksName: asksNameEarly, button: words.connecting });
   }
@@ -202,7 +236,8 @@ async function onlyTable(node) {
 /** Finds a spectator's table. @param {PageNode} node @returns {Promise<Entry>} */
 async function watch(node) {
   // A screen that was here before shows its stored standings even if the host is offline.
-  if (arrival.table && arrival.ticket && groupLink()?.endsWith(arrival.ticket)) return { table: arrival.table, greeting: '' };
+  if (arrival.table && arrival.ticket && groupLink()?.endsWith(arrival.ticket))
+    return { table: arrival.table, greeting: '' };
   const offer = node.invitation && (await retry(() => node.offer()));
   await keepLink(node);
   return { table: arrival.table ?? offer?.table ?? null, greeting: '' };
@@ -264,21 +299,30 @@ class Entrance {
   /** Reads the invitation's state and acts on it. Returns `null` to start over. @returns {Promise<Entry | null>} */
   async #step() {
     const { node, screen } = this;
-    const slow = setTimeout(() => areSocketsBlocked() || screen.error(node.isGatewayFull ? words.gatewayFull : node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
+    const slow = setTimeout(
+      () =>
+        areSocketsBlocked() ||
+        screen.error(node.isGatewayFull ? words.gatewayFull : node.isStandalone ? words.slowRelayed : words.slow),
+      SLOW_MS,
+    );
     const [offer, own] = await Promise.all([retry(() => node.offer()), describe(node, node.key.peer)]);
     clearTimeout(slow);
     screen.error('');
     await keepLink(node);
     const [state, { table }] = [offer.claim?.state, offer];
-    const isIn = state === 'member' || state === 'joined' || state === 'received_before' || (state === 'none' && own.exists);
+    const isIn =
+      state === 'member' || state === 'joined' || state === 'received_before' || (state === 'none' && own.exists);
     if (isIn && (own.isNamed || this.#isRestored || state === 'none')) return { table, greeting: words.welcomeBack };
-    if (state === 'taken_before' && own.exists) return { table, greeting: this.#isRestored ? words.welcomeBack : words.refused.taken_before ?? '' };
+    if (state === 'taken_before' && own.exists)
+      return { table, greeting: this.#isRestored ? words.welcomeBack : (words.refused.taken_before ?? '') };
 
     await this.#describe(offer);
     if (!own.exists && (await this.#usesInheritedKey())) return null;
     const isCopied = await this.#willCopy(own.exists);
     const { validators, insecure_dealer: isDealt, trust } = node.condition;
-    const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
+    const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy]
+      .filter(Boolean)
+      .map((note) => h('p', {}, note));
     if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
     if (offer.claim && !isIn && state !== 'waiting') return this.#turnAway(offer.claim, table, notes);
 
@@ -309,7 +353,11 @@ class Entrance {
     const [key] = this.#hasOfferedInherited ? [] : inheritedKeys(node);
     if (!key) return false;
     this.#hasOfferedInherited = true;
-    const step = { status: say(words.inherited, key), button: words.useInherited, others: [this.#other('new', words.startAfresh)] };
+    const step = {
+      status: say(words.inherited, key),
+      button: words.useInherited,
+      others: [this.#other('new', words.startAfresh)],
+    };
     if ((await this.#ask({ ...step, notes: [h('p', {}, say(words.inheritedNote, key))] })) !== 'go') return false;
     await switchKey(node, key.seed);
     inheritConsent(node, key.scope);
@@ -334,8 +382,17 @@ class Entrance {
     const owner = host ?? scene?.host.key;
     chooseHost(node, owner);
     const inviter = owner ? await describe(node, owner) : null;
-    const lead = hostLink.isHeld ? words.hosting : inviter?.isNamed ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name }) : words.invited;
-    this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene ? await findPresent(node, scene) : [] });
+    const lead = hostLink.isHeld
+      ? words.hosting
+      : inviter?.isNamed
+        ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name })
+        : words.invited;
+    this.screen.describe({
+      lead,
+      host: inviter?.name,
+      title: scene?.table.name ?? node.condition.name,
+      players: scene ? await findPresent(node, scene) : [],
+    });
   }
 
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */
@@ -366,16 +423,22 @@ class Entrance {
       if (named.status === 'rejected') warnings.push(say(words.unnamed, { why: sentence(named.reason) }));
       lacksSpareKey = !this.#isRestored && (!isCopied || copied.status === 'rejected');
     }
-    if (claim.state === 'waiting' && hostLink.isHeld) await hostLink.use({ type: 'admit', player: node.key.peer }).catch(() => {});
+    if (claim.state === 'waiting' && hostLink.isHeld)
+      await hostLink.use({ type: 'admit', player: node.key.peer }).catch(() => {});
     while (claim.state === 'waiting') {
       screen.show({ status: words.waiting, isWaiting: true });
       await sleep(POLL_MS);
       claim = await node.claim();
     }
     const table = 'table' in claim ? claim.table : offer.table;
-    if (claim.state === 'member' || claim.state === 'received_before') return { table, lacksSpareKey, greeting: [words.welcomeBack, ...warnings].join(' ') };
+    if (claim.state === 'member' || claim.state === 'received_before')
+      return { table, lacksSpareKey, greeting: [words.welcomeBack, ...warnings].join(' ') };
     if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim, table);
-    return { table, lacksSpareKey, greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' ') };
+    return {
+      table,
+      lacksSpareKey,
+      greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' '),
+    };
   }
 
   /**
@@ -408,7 +471,16 @@ class Entrance {
   }
 
   #returning() {
-    return h('button', { id: 'join-return', type: 'button', class: 'bare', onclick: async () => (await this.#recover()).open(this.screen.name.value) }, words.returning);
+    return h(
+      'button',
+      {
+        id: 'join-return',
+        type: 'button',
+        class: 'bare',
+        onclick: async () => (await this.#recover()).open(this.screen.name.value),
+      },
+      words.returning,
+    );
   }
 
   async #recover() {

@@ -18,12 +18,17 @@ import { isSeed, peerOf, seedOf } from './keys.js';
 
 /** Lists the keys of other networks, each network's current one first. @param {PageNode} node @returns {ForeignKey[]} */
 function foreignKeys(node) {
-  const scopes = lasting.names().filter((name) => /^([\da-f]{64}\.)?key$/.test(name)).map((name) => name.slice(0, -'key'.length));
-  return scopes.filter((scope) => scope !== node.scope).flatMap((scope) => {
-    const { network = '', name: game = '' } = parseNetwork(lasting.get(`${scope}server`)) ?? {};
-    const seeds = [lasting.get(`${scope}key`), lasting.get(`${scope}former`)].join(' ').split(' ').filter(isSeed);
-    return network ? seeds.map((seed) => ({ seed, scope, network, game })) : [];
-  });
+  const scopes = lasting
+    .names()
+    .filter((name) => /^([\da-f]{64}\.)?key$/.test(name))
+    .map((name) => name.slice(0, -'key'.length));
+  return scopes
+    .filter((scope) => scope !== node.scope)
+    .flatMap((scope) => {
+      const { network = '', name: game = '' } = parseNetwork(lasting.get(`${scope}server`)) ?? {};
+      const seeds = [lasting.get(`${scope}key`), lasting.get(`${scope}former`)].join(' ').split(' ').filter(isSeed);
+      return network ? seeds.map((seed) => ({ seed, scope, network, game })) : [];
+    });
 }
 
 /**

@@ -37,7 +37,8 @@ let keeper = '';
 /** The session with the host, if no node serves the page. @type {KeySession | null} */
 let session = null;
 
-const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+const random = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /**
  * Chooses the host that a page at a gateway or static host deals with.
@@ -46,7 +47,8 @@ const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byt
  * @param {string | null | undefined} host From a ticket or a proof. Without one, the choice stays.
  */
 export function chooseHost(node, host) {
-  if (node.isStandalone && host && host !== session?.host) session = new KeySession(node.condition.network, host, () => node.endpointsOf(host));
+  if (node.isStandalone && host && host !== session?.host)
+    session = new KeySession(node.condition.network, host, () => node.endpointsOf(host));
 }
 
 /** @param {object} body */
@@ -75,7 +77,8 @@ export function consentOf(node) {
 
 /** Takes over the player's choices about the current key from another network. @param {PageNode} node @param {string} scope */
 export function inheritConsent(node, scope) {
-  for (const name of ['keepers', 'copies-seen']) ofGame.set(name, [lasting.get(scope + name), ofGame.get(name)].join(' ').trim());
+  for (const name of ['keepers', 'copies-seen'])
+    ofGame.set(name, [lasting.get(scope + name), ofGame.get(name)].join(' ').trim());
   // The key is not new here, so no host gets it by joining.
   const earlier = lasting.get(`${scope}copy`);
   consent = [`${node.key.peer} wanted`, `${node.key.peer} unwanted`].find((choice) => choice === earlier) ?? null;
@@ -97,7 +100,8 @@ function rememberCopy(peer, to) {
  * @param {PageNode} node
  * @param {{is_stored: boolean, to: string}} state
  */
-export const wasCopyRemoved = (node, state) => !state.is_stored && seenCopies().includes(`${node.key.peer}@${state.to}`);
+export const wasCopyRemoved = (node, state) =>
+  !state.is_stored && seenCopies().includes(`${node.key.peer}@${state.to}`);
 
 /** @param {string} player */
 async function fetchTerms(player) {
@@ -126,7 +130,14 @@ export async function setCopy(node, isWanted) {
     const state = await fetchTerms(node.key.peer);
     if (state.is_stored === isWanted) return;
     const { to, challenge } = state;
-    const message = node.tool({ tool: 'deposit', seed: seedOf(node), is_wanted: isWanted, to, challenge, entropy: random() });
+    const message = node.tool({
+      tool: 'deposit',
+      seed: seedOf(node),
+      is_wanted: isWanted,
+      to,
+      challenge,
+      entropy: random(),
+    });
     await ask({ type: 'deposit', message });
     if (isWanted) rememberCopy(node.key.peer, to);
   }, RETRIES);
@@ -149,7 +160,9 @@ export async function requestKey(node, player, show, isWanted) {
   const to = node.tool({ tool: 'recipient', secret });
   for (let since = null, token; isWanted(); await sleep(POLL_MS)) {
     /** @type {any} */
-    const answer = await ask({ type: 'return', player, to, since, token }).catch((error) => (hasCode(error, 'busy', 'unreachable', 'timed_out') ? null : Promise.reject(error)));
+    const answer = await ask({ type: 'return', player, to, since, token }).catch((error) =>
+      hasCode(error, 'busy', 'unreachable', 'timed_out') ? null : Promise.reject(error),
+    );
     if (!answer || !isWanted()) continue;
     if (answer.state === 'approved') {
       const seed = node.tool({ tool: 'open', secret, message: answer.message });
@@ -196,7 +209,12 @@ export function otherKeys(node) {
 export async function describe(node, peer) {
   const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
   const name = visible(chosen);
-  return { exists, balance, isNamed: Boolean(name), name: name || say(joinText.recovery.unnamed, { id: peer.slice(0, 6) }) };
+  return {
+    exists,
+    balance,
+    isNamed: Boolean(name),
+    name: name || say(joinText.recovery.unnamed, { id: peer.slice(0, 6) }),
+  };
 }
 
 /** Says what becomes of the current key if it is replaced by that of `peer`; empty if it has no account. @param {PageNode} node @param {string} peer */
@@ -218,7 +236,8 @@ export async function switchKey(node, seed) {
   const [current, { words }] = [seedOf(node), node.tool({ tool: 'key', seed })];
   if (seed === current) return;
   const former = [...new Set([...formerKeys(), current, ofGame.get('key') ?? current])];
-  if (!ofGame.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', joinText.recovery.storageFull);
+  if (!ofGame.set('former', former.join(' ')) && node.key.isKept)
+    throw new Refused('failed', joinText.recovery.storageFull);
   await node.key.restore(words);
   if (node.key.isKept) ofGame.set('former', former.filter((other) => other !== seed).join(' '));
   askToPersist();

@@ -14,7 +14,16 @@ import { h, tell } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
 import { parseLink } from './address.js';
-import { describe, findHolders, inheritConsent, peerOf, requestKey, setConsent, switchKey, switchNotice } from './keys.js';
+import {
+  describe,
+  findHolders,
+  inheritConsent,
+  peerOf,
+  requestKey,
+  setConsent,
+  switchKey,
+  switchNotice,
+} from './keys.js';
 
 /** @typedef {import('./keys.js').Holder} Holder */
 /** @typedef {import('../node/node.js').PageNode} PageNode */
@@ -44,17 +53,36 @@ export class Recovery {
   open(name = '') {
     const [sheet, { isStandalone }] = [this.#sheet, this.node];
     const find = async (/** @type {Record<string, string>} */ { former = '' }) => {
-      const holders = await findHolders(former).catch((error) => (hasCode(error, 'unsupported') ? null : Promise.reject(error)));
-      if (!holders) throw new Refused('unsupported', isStandalone ? words.standalone : say(words.unknown, { name: former }));
+      const holders = await findHolders(former).catch((error) =>
+        hasCode(error, 'unsupported') ? null : Promise.reject(error),
+      );
+      if (!holders)
+        throw new Refused('unsupported', isStandalone ? words.standalone : say(words.unknown, { name: former }));
       if (!holders[0]) throw new Refused('not_found', say(words.unknown, { name: former }));
       if (holders.length > 1) await this.offer(holders);
       else void this.#ask(holders[0]);
     };
     this.#show(
       h('p', {}, words.how),
-      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
-      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
-        field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }), h('p', { class: 'quiet' }, words.installed))),
+      form(
+        sheet,
+        words.ask,
+        find,
+        field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }),
+        h('p', { class: 'quiet' }, words.fullLabel),
+      ),
+      h(
+        'details',
+        {},
+        h('summary', {}, words.other),
+        form(
+          sheet,
+          words.use,
+          ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
+          field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }),
+          h('p', { class: 'quiet' }, words.installed),
+        ),
+      ),
     );
   }
 
@@ -69,14 +97,25 @@ export class Recovery {
     const accounts = await Promise.all(holders.map(({ peer }) => describe(this.node, peer)));
     this.#show(
       h('p', {}, newcomer ? say(words.known, { name: newcomer.name }) : words.which),
-      ...holders.map((holder, index) => action(
-        sheet, say(words.mine, { name: holder.called, n: chips(accounts[index]?.balance ?? 0) }), () => void this.#ask(holder), { class: index ? null : 'primary' },
-      )),
+      ...holders.map((holder, index) =>
+        action(
+          sheet,
+          say(words.mine, { name: holder.called, n: chips(accounts[index]?.balance ?? 0) }),
+          () => void this.#ask(holder),
+          { class: index ? null : 'primary' },
+        ),
+      ),
       holders.length > 1 && h('p', { class: 'quiet' }, words.fullLabel),
-      newcomer && action(sheet, words.namesake, () => {
-        sheet.close();
-        newcomer.join();
-      }, { id: 'join-new' }),
+      newcomer &&
+        action(
+          sheet,
+          words.namesake,
+          () => {
+            sheet.close();
+            newcomer.join();
+          },
+          { id: 'join-new' },
+        ),
     );
   }
 
@@ -97,10 +136,16 @@ export class Recovery {
       this.#sheet.close();
       this.onRestored();
     };
-    const warnings = [source === 'link' && peer !== node.key.peer && words.linkWarning, await switchNotice(node, peer)].filter(Boolean);
+    const warnings = [
+      source === 'link' && peer !== node.key.peer && words.linkWarning,
+      await switchNotice(node, peer),
+    ].filter(Boolean);
     if (!warnings.length) return finish();
     const { name, balance } = await describe(node, peer);
-    const confirm = action(this.#sheet, say(words.playAs, { name, n: chips(balance) }), finish, { class: 'primary', id: 'switch-key' });
+    const confirm = action(this.#sheet, say(words.playAs, { name, n: chips(balance) }), finish, {
+      class: 'primary',
+      id: 'switch-key',
+    });
     return this.#show(...warnings.map((warning) => h('p', { class: 'warning' }, warning)), confirm);
   }
 
@@ -133,7 +178,12 @@ export class Recovery {
   async #ask({ peer, called }) {
     const code = h('p', { id: 'return-code', class: 'code', role: 'status' });
     const command = h('code');
-    this.#show(h('p', {}, say(words.showCode, { name: called })), code, h('p', { class: 'quiet' }, words.hostEnters, ' ', command), h('p', { class: 'waiting' }, words.waiting));
+    this.#show(
+      h('p', {}, say(words.showCode, { name: called })),
+      code,
+      h('p', { class: 'quiet' }, words.hostEnters, ' ', command),
+      h('p', { class: 'waiting' }, words.waiting),
+    );
     const step = this.#step;
     const show = (/** @type {string} */ current) => {
       tell(code, current);

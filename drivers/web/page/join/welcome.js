@@ -22,22 +22,58 @@ const words = joinText.join;
 export class Welcome {
   #lead = h('p', { class: 'welcome-lead' });
   #title = h('h1', {}, 'BitCraps');
-  #about = h('p', { class: 'welcome-about' }, words.about, ' ', h('button', { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() }, words.rules));
+  #about = h(
+    'p',
+    { class: 'welcome-about' },
+    words.about,
+    ' ',
+    h('button', { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() }, words.rules),
+  );
   #players = h('div', { class: 'welcome-players' });
   #status = h('p', { id: 'join-state', role: 'status' });
   #error = h('p', { id: 'join-error', class: 'warning', role: 'alert' });
   #controls = h('div', { class: 'stack' });
   #notes = h('div', { class: 'welcome-notes' });
-  #element = h('main', { id: 'entrance' }, h('div', { class: 'welcome' },
-    h('div', { class: 'welcome-table' }, h('p', { class: 'welcome-brand' }, 'BitCraps'), pair([5, 4], 'red'), this.#lead, this.#title, this.#about, this.#players),
-    h('div', { class: 'welcome-form' }, this.#status, this.#error, this.#controls, this.#notes)));
+  #element = h(
+    'main',
+    { id: 'entrance' },
+    h(
+      'div',
+      { class: 'welcome' },
+      h(
+        'div',
+        { class: 'welcome-table' },
+        h('p', { class: 'welcome-brand' }, 'BitCraps'),
+        pair([5, 4], 'red'),
+        this.#lead,
+        this.#title,
+        this.#about,
+        this.#players,
+      ),
+      h('div', { class: 'welcome-form' }, this.#status, this.#error, this.#controls, this.#notes),
+    ),
+  );
 
   /** It lasts through all steps, so that the player can type while the page loads. */
-  name = h('input', { id: 'join-name', maxlength: 32, autocomplete: 'nickname', autocapitalize: 'words', enterkeyhint: 'go', spellcheck: 'false', 'aria-describedby': 'join-hint' });
+  name = h('input', {
+    id: 'join-name',
+    maxlength: 32,
+    autocomplete: 'nickname',
+    autocapitalize: 'words',
+    enterkeyhint: 'go',
+    spellcheck: 'false',
+    'aria-describedby': 'join-hint',
+  });
   #hint = h('p', { id: 'join-hint', 'aria-live': 'polite' });
   /** The names of the host and the players. @type {string[]} */
   #names = [];
-  #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, joinText.name.label), this.name, this.#hint);
+  #nameField = h(
+    'div',
+    { class: 'field' },
+    h('label', { for: 'join-name' }, joinText.name.label),
+    this.name,
+    this.#hint,
+  );
   #button = h('button', { id: 'join-go', class: 'primary' });
   #form = h('form', { class: 'stack', novalidate: true }, this.#nameField, this.#button);
   #others = h('div', { class: 'welcome-others' });
@@ -61,8 +97,17 @@ export class Welcome {
     tell(this.#title, title);
     const shown = players.length > SHOWN_PLAYERS ? players.slice(0, SHOWN_PLAYERS - 1) : players;
     const more = players.length - shown.length;
-    put(this.#players, players.length > 0 && h('p', { class: 'quiet' }, words.playing), players.length > 0 && h('ul', {},
-      ...shown.map((player) => h('li', {}, avatar(player), h('bdi', {}, player.name))), more > 0 && h('li', {}, say(words.more, { n: more }))));
+    put(
+      this.#players,
+      players.length > 0 && h('p', { class: 'quiet' }, words.playing),
+      players.length > 0 &&
+        h(
+          'ul',
+          {},
+          ...shown.map((player) => h('li', {}, avatar(player), h('bdi', {}, player.name))),
+          more > 0 && h('li', {}, say(words.more, { n: more })),
+        ),
+    );
   }
 
   async #explain() {

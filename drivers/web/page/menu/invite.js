@@ -38,10 +38,13 @@ export async function joinCode(node) {
 export function shortCode(link) {
   const paragraph = h('p', { class: 'short-code', hidden: true });
   const [open, type] = joinText.code.spoken;
-  post('code', { type: 'show', ticket: link }).then(({ address, code }) => {
-    put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
-    paragraph.hidden = false;
-  }, () => {});
+  post('code', { type: 'show', ticket: link }).then(
+    ({ address, code }) => {
+      put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
+      paragraph.hidden = false;
+    },
+    () => {},
+  );
   return paragraph;
 }
 
@@ -50,16 +53,25 @@ export function qrCode(node, link, label) {
   /** @type {string[]} */
   const rows = node.tool({ tool: 'qr', text: link });
   const size = rows.length + 2 * QUIET_ZONE;
-  const runs = rows.flatMap((row, y) => [...row.matchAll(/1+/g)].map(({ 0: { length }, index }) => `M${index + QUIET_ZONE} ${y + QUIET_ZONE}h${length}v1h-${length}z`));
-  return s('svg', { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': label, 'shape-rendering': 'crispEdges' },
-    s('rect', { width: size, height: size, fill: '#fff' }), s('path', { d: runs.join(''), fill: '#000' }));
+  const runs = rows.flatMap((row, y) =>
+    [...row.matchAll(/1+/g)].map(
+      ({ 0: { length }, index }) => `M${index + QUIET_ZONE} ${y + QUIET_ZONE}h${length}v1h-${length}z`,
+    ),
+  );
+  return s(
+    'svg',
+    { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': label, 'shape-rendering': 'crispEdges' },
+    s('rect', { width: size, height: size, fill: '#fff' }),
+    s('path', { d: runs.join(''), fill: '#000' }),
+  );
 }
 
 /** Shows a link for others to scan, copy or be sent. @param {PageNode} node @param {string} id @param {string} link */
 export function shareable(node, id, link) {
   const share = () => void navigator.share({ title: document.title, url: link }).catch(() => {});
   return [
-    qrCode(node, link, words.code), copyable(id, words.link, link),
+    qrCode(node, link, words.code),
+    copyable(id, words.link, link),
     'share' in navigator && h('button', { type: 'button', onclick: share }, words.share),
     isLoopback(link) && h('p', { class: 'warning' }, words.local),
   ];

@@ -7,7 +7,20 @@
  */
 
 import { inheritedKeys, sharedWith } from '../join/inherited.js';
-import { chooseHost, consentOf, copyState, describe, isKeeper, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from '../join/keys.js';
+import {
+  chooseHost,
+  consentOf,
+  copyState,
+  describe,
+  isKeeper,
+  otherKeys,
+  peerOf,
+  reloadWithKey,
+  returnLink,
+  setConsent,
+  setCopy,
+  wasCopyRemoved,
+} from '../join/keys.js';
 import { Recovery } from '../join/recovery.js';
 import { chips, say, sentence } from '../text/format.js';
 import { menuText } from '../text/menu.js';
@@ -36,7 +49,8 @@ export class KeySheet {
   /** Stores a wanted copy that this server has never had. Resolves with advice for a player whose chips have none. */
   async check() {
     const { node } = this.game;
-    while (node.isStandalone && !this.#chooseHost()) await new Promise((resolve) => this.game.addEventListener('change', resolve, { once: true }));
+    while (node.isStandalone && !this.#chooseHost())
+      await new Promise((resolve) => this.game.addEventListener('change', resolve, { once: true }));
     const consent = consentOf(node);
     if (consent === 'unwanted') return '';
     const state = await copyState(node);
@@ -59,13 +73,18 @@ export class KeySheet {
       this.#copy,
       this.#secret(words.link, () => {
         const link = returnLink(node, id);
-        return [h('p', {}, words.linkHow), qrCode(node, link, words.linkCode), copyable('return-link', words.linkLabel, link)];
+        return [
+          h('p', {}, words.linkHow),
+          qrCode(node, link, words.linkCode),
+          copyable('return-link', words.linkLabel, link),
+        ];
       }),
       this.#secret(words.phrase, () => {
         const phrase = node.key.words();
         return [
           h('ol', { class: 'phrase' }, ...phrase.split(' ').map((word) => h('li', {}, word))),
-          action(sheet, words.save, () => save('bitcraps-words.txt', `${phrase}\n`, 'text/plain')), h('p', { class: 'quiet' }, words.move),
+          action(sheet, words.save, () => save('bitcraps-words.txt', `${phrase}\n`, 'text/plain')),
+          h('p', { class: 'quiet' }, words.move),
         ];
       }),
       action(sheet, words.restore, () => this.restore()),
@@ -98,7 +117,9 @@ export class KeySheet {
   #secret(title, build) {
     const contents = h('div', { class: 'stack' });
     const details = h('details', {}, h('summary', {}, title), contents);
-    details.addEventListener('toggle', () => put(contents, ...(details.open ? [h('p', { class: 'warning' }, words.secret), ...build()] : [])));
+    details.addEventListener('toggle', () =>
+      put(contents, ...(details.open ? [h('p', { class: 'warning' }, words.secret), ...build()] : [])),
+    );
     return details;
   }
 
@@ -116,11 +137,27 @@ export class KeySheet {
       await this.#drawCopy();
       this.#copy.querySelector('button')?.focus();
     };
-    put(this.#copy,
-      h('p', { id: 'copy-state', role: 'status' }, isStored ? words.copied : state?.enabled ? words.uncopied : node.isStandalone ? words.standalone : words.noCopies),
+    put(
+      this.#copy,
+      h(
+        'p',
+        { id: 'copy-state', role: 'status' },
+        isStored
+          ? words.copied
+          : state?.enabled
+            ? words.uncopied
+            : node.isStandalone
+              ? words.standalone
+              : words.noCopies,
+      ),
       !isStored && state?.enabled && node.isStandalone && h('p', {}, say(words.hostIs, { name: host?.name ?? '' })),
       !isStored && state?.enabled && game !== undefined && h('p', { class: 'warning' }, say(words.shared, { game })),
-      (isStored || state?.enabled) && action(this.#sheet, isStored ? words.removeCopy : words.addCopy, toggle, { id: 'copy-toggle', class: isStored ? null : 'primary' }));
+      (isStored || state?.enabled) &&
+        action(this.#sheet, isStored ? words.removeCopy : words.addCopy, toggle, {
+          id: 'copy-toggle',
+          class: isStored ? null : 'primary',
+        }),
+    );
   }
 
   async #drawFormer() {
@@ -129,7 +166,10 @@ export class KeySheet {
     const others = otherKeys(node);
     for (const seed of others) {
       const { exists, name, balance } = await describe(node, peerOf(node, seed));
-      if (exists) buttons.push(action(this.#sheet, say(words.switchTo, { name, n: chips(balance) }), () => this.#recovery().use(seed)));
+      if (exists)
+        buttons.push(
+          action(this.#sheet, say(words.switchTo, { name, n: chips(balance) }), () => this.#recovery().use(seed)),
+        );
     }
     // Their accounts are not fetched, which would tell the nodes whose browser this is.
     for (const key of inheritedKeys(node).filter(({ seed }) => !others.includes(seed))) {

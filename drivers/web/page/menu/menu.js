@@ -58,8 +58,12 @@ export class Menu {
       if (pending) button.setAttribute('aria-describedby', this.#badge.id);
       else button.removeAttribute('aria-describedby');
     });
-    for (const source of [game, this.host, this.rebuy]) source.addEventListener('change', () => this.#sheet.isOpen && this.#draw());
-    this.#key.check().then((advice) => advice && this.game.tell(advice), () => {});
+    for (const source of [game, this.host, this.rebuy])
+      source.addEventListener('change', () => this.#sheet.isOpen && this.#draw());
+    this.#key.check().then(
+      (advice) => advice && this.game.tell(advice),
+      () => {},
+    );
   }
 
   open() {
@@ -76,11 +80,23 @@ export class Menu {
     /** @type {(Entry | false | null | undefined)[]} */
     const play = [
       ...further('top'),
-      host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : menuText.host.title, open: () => host.open() },
-      rebuy.isPossible && (rebuy.isPending ? { label: joinText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: joinText.rebuy.ask, open: () => rebuy.request() }),
+      host.isHost && {
+        label: host.pending ? say(words.hostPending, { n: host.pending }) : menuText.host.title,
+        open: () => host.open(),
+      },
+      rebuy.isPossible &&
+        (rebuy.isPending
+          ? { label: joinText.rebuy.withdraw, open: () => rebuy.withdraw() }
+          : { label: joinText.rebuy.ask, open: () => rebuy.request() }),
       game.balance === 0 && !rebuy.isPossible && { label: joinText.join.returning, open: () => this.#key.restore() },
-      { label: menuText.pay.title, open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members) },
-      { label: menuText.invite.entry, open: async () => this.#show(menuText.invite.title, ...(await invitation(game.node, game.id))) },
+      {
+        label: menuText.pay.title,
+        open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members),
+      },
+      {
+        label: menuText.invite.entry,
+        open: async () => this.#show(menuText.invite.title, ...(await invitation(game.node, game.id))),
+      },
       ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
@@ -104,10 +120,30 @@ export class Menu {
     };
     this.#sheet.title = this.#isMoreOpen ? words.more : words.title;
     // The button between the two lists is last in both, so a double tap on it chooses nothing.
-    redraw(this.#list, entries.map((entry) => entry && entry.label), () => [
-      ...entries.map((entry, index) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }))),
-      h('li', {}, h('button', { id: 'menu-more', type: 'button', class: 'quiet', onclick: turn }, this.#isMoreOpen ? words.back : `${words.more}…`)),
-    ]);
+    redraw(
+      this.#list,
+      entries.map((entry) => entry && entry.label),
+      () => [
+        ...entries.map(
+          (entry, index) =>
+            entry &&
+            h(
+              'li',
+              {},
+              action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }),
+            ),
+        ),
+        h(
+          'li',
+          {},
+          h(
+            'button',
+            { id: 'menu-more', type: 'button', class: 'quiet', onclick: turn },
+            this.#isMoreOpen ? words.back : `${words.more}…`,
+          ),
+        ),
+      ],
+    );
   }
 
   /** @param {string} title @param {import('../ui/dom.js').Child[]} children */
@@ -132,19 +168,33 @@ export class Menu {
       this.#page.close();
       this.game.tell(say(text.saved, { name }));
     };
-    this.#show(text.label, exists
-      ? form(this.#page, text.save, send, field(text.label, { name: 'own-name', value: current, maxlength: 32, autocomplete: 'nickname' }))
-      : h('p', {}, text.noAccount));
+    this.#show(
+      text.label,
+      exists
+        ? form(
+            this.#page,
+            text.save,
+            send,
+            field(text.label, { name: 'own-name', value: current, maxlength: 32, autocomplete: 'nickname' }),
+          )
+        : h('p', {}, text.noAccount),
+    );
   }
 
   #about() {
     const { about } = menuText;
     const { name, network, height, validators, quorum, trust, waiting_for: cause } = this.game.node.condition;
     const facts = [
-      [about.network, `${name} (${network.slice(0, 8)})`], [about.height, chips(height)],
-      [about.validators, say(about.quorum, { n: validators, quorum })], [about.waiting, cause],
+      [about.network, `${name} (${network.slice(0, 8)})`],
+      [about.height, chips(height)],
+      [about.validators, say(about.quorum, { n: validators, quorum })],
+      [about.waiting, cause],
     ].filter(([, value]) => value);
-    this.#show(about.title, h('p', {}, about.what), trust && h('p', {}, `${trust.dice} ${trust.availability}`),
-      h('dl', { class: 'about-facts' }, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])));
+    this.#show(
+      about.title,
+      h('p', {}, about.what),
+      trust && h('p', {}, `${trust.dice} ${trust.availability}`),
+      h('dl', { class: 'about-facts' }, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])),
+    );
   }
 }

@@ -50,8 +50,13 @@ export async function pay(node, recipient, amount) {
   pending.add(id);
   try {
     // An address that is made from a key lacks the proof of work that a new account needs.
-    if (id !== recipient && !(await node.account(id)).exists) throw new Refused('not_found', say(words.noAccount, { name }));
-    const { state } = await execute(node, { type: 'transfer', to: id === recipient ? id : node.tool({ tool: 'address', peer: id }), amount });
+    if (id !== recipient && !(await node.account(id)).exists)
+      throw new Refused('not_found', say(words.noAccount, { name }));
+    const { state } = await execute(node, {
+      type: 'transfer',
+      to: id === recipient ? id : node.tool({ tool: 'address', peer: id }),
+      amount,
+    });
     return say(state === 'final' ? words.sent : words.pending, { n: amount.replace(/\s*chips?$/i, ''), name });
   } finally {
     pending.delete(id);
@@ -65,7 +70,10 @@ export async function openPay(node, members) {
   const own = (sheet ??= new Sheet('pay-sheet', menuText.pay.title));
   /** The player who was picked. Their key decides, whoever has the name by now. @type {Person | null} */
   let picked = null;
-  const [to, amount] = [field(words.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }), field(words.amount, { name: 'amount', inputmode: 'numeric' })];
+  const [to, amount] = [
+    field(words.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }),
+    field(words.amount, { name: 'amount', inputmode: 'numeric' }),
+  ];
   const warning = h('p', { class: 'warning', role: 'status' });
   const pick = (/** @type {Person | null} */ person) => {
     picked = person;
@@ -76,18 +84,38 @@ export async function openPay(node, members) {
     /** @type {HTMLInputElement} */ (to.lastElementChild).value = person.name;
     /** @type {HTMLInputElement} */ (amount.lastElementChild).focus();
   };
-  const buttons = people.filter(({ isYou }) => !isYou).map((person) =>
-    h('button', { type: 'button', value: person.key, 'aria-pressed': 'false', onclick: () => pick(person) }, avatar(person), h('bdi', {}, person.name)));
+  const buttons = people
+    .filter(({ isYou }) => !isYou)
+    .map((person) =>
+      h(
+        'button',
+        { type: 'button', value: person.key, 'aria-pressed': 'false', onclick: () => pick(person) },
+        avatar(person),
+        h('bdi', {}, person.name),
+      ),
+    );
   to.addEventListener('input', () => pick(null));
   const send = async (/** @type {Record<string, string>} */ values, /** @type {HTMLFormElement} */ element) => {
-    const done = await pay(node, picked ?? (await recipientOf(node, members.keys, values.to ?? '')), values.amount ?? '');
+    const done = await pay(
+      node,
+      picked ?? (await recipientOf(node, members.keys, values.to ?? '')),
+      values.amount ?? '',
+    );
     // A second tap then finds nothing to send.
     element.reset();
     pick(null);
     own.note(done);
   };
   own.open(
-    form(own, words.go, send, buttons.length > 0 && h('div', { class: 'payees', role: 'group', 'aria-label': words.players }, ...buttons), warning, to, amount),
+    form(
+      own,
+      words.go,
+      send,
+      buttons.length > 0 && h('div', { class: 'payees', role: 'group', 'aria-label': words.players }, ...buttons),
+      warning,
+      to,
+      amount,
+    ),
     copyable('own-address', words.address, node.key.address),
   );
 }
@@ -100,6 +128,9 @@ async function recipientOf({ company }, keys, typed) {
   await company.refresh(keys);
   const { key, similar } = lookUp(typed, keys);
   if (key) return company.person(key);
-  const names = listNames(similar.map((other) => company.person(other)), 'disjunction');
+  const names = listNames(
+    similar.map((other) => company.person(other)),
+    'disjunction',
+  );
   throw new Refused('bad_request', say(similar.length ? words.unclear : words.unknown, { name: typed, names }));
 }

@@ -42,7 +42,9 @@ export class Rebuy extends EventTarget {
   /** Whether the player can ask and is nearly out of chips: offer `request()`. */
   get isOffered() {
     const { seat } = this.game;
-    return Boolean(seat && this.#membership && !this.isPending && seat.balance + seat.on_table <= SHORT * this.#membership.buy_in);
+    return Boolean(
+      seat && this.#membership && !this.isPending && seat.balance + seat.on_table <= SHORT * this.#membership.buy_in,
+    );
   }
 
   request() {
@@ -80,7 +82,8 @@ export class Rebuy extends EventTarget {
       try {
         const now = id === null ? null : await node.membership(id);
         const before = this.#membership;
-        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.game.tell(now.bought > before.bought ? words.granted : words.declined);
+        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending)
+          this.game.tell(now.bought > before.bought ? words.granted : words.declined);
         if (before && now && now.bought > before.bought && before.wants_rebuy) void this.game.attend();
         if (!this.#isSending) this.#membership = now;
       } catch {

@@ -29,8 +29,12 @@ export function offerReturnLink(game) {
     const sheet = new Sheet('return-sheet', words.title);
     // Secrets do not stay in the document.
     sheet.addEventListener('close', () => put(sheet.body));
-    sheet.open(h('p', {}, words.how), copyable('return-link', words.label, returnLink(game.node, game.id)),
-      h('p', { class: 'warning' }, words.secret), h('p', { class: 'quiet' }, words.again));
+    sheet.open(
+      h('p', {}, words.how),
+      copyable('return-link', words.label, returnLink(game.node, game.id)),
+      h('p', { class: 'warning' }, words.secret),
+      h('p', { class: 'quiet' }, words.again),
+    );
   };
   showBar(words, words.offer, [words.save, open], [words.dismiss, () => hideBar(words)]);
 }

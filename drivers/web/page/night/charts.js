@@ -35,11 +35,20 @@ const point = (x, y) => `${x.toFixed(1)} ${y.toFixed(1)}`;
 /** @param {string} name */
 function shortened(name) {
   const characters = [...name];
-  return characters.length > NAME_LENGTH ? `${characters.slice(0, NAME_LENGTH - 1).join('').trim()}…` : name;
+  return characters.length > NAME_LENGTH
+    ? `${characters
+        .slice(0, NAME_LENGTH - 1)
+        .join('')
+        .trim()}…`
+    : name;
 }
 
 /** An upper estimate, because the font is not known. @param {string} text */
-const widthOf = (text) => [...text].reduce((sum, character) => sum + (/[mwMW…\u0530-\u{10ffff}]/u.test(character) ? 11 : /\p{Lu}/u.test(character) ? 7.5 : 6), 0);
+const widthOf = (text) =>
+  [...text].reduce(
+    (sum, character) => sum + (/[mwMW…\u0530-\u{10ffff}]/u.test(character) ? 11 : /\p{Lu}/u.test(character) ? 7.5 : 6),
+    0,
+  );
 
 /** Returns round values that span a range in a few steps. @param {number} low @param {number} high */
 function ticksOf(low, high) {
@@ -75,7 +84,10 @@ export function charted(rows) {
 export function seriesChart({ series, rolls }, rows, width, height) {
   const lines = rows.map((row) => ({ ...row, name: shortened(row.name), values: series.get(row.key) ?? [] }));
   const all = lines.flatMap(({ values }) => values);
-  const ticks = ticksOf(all.reduce((a, b) => Math.min(a, b), 0), all.reduce((a, b) => Math.max(a, b), 0));
+  const ticks = ticksOf(
+    all.reduce((a, b) => Math.min(a, b), 0),
+    all.reduce((a, b) => Math.max(a, b), 0),
+  );
   const [low = 0, high = 1] = [ticks[0], ticks.at(-1)];
   const tickText = (/** @type {number} */ tick) => `${tick > 0 ? '+' : tick < 0 ? '−' : ''}${short(Math.abs(tick))}`;
   const left = Math.max(...ticks.map((tick) => widthOf(tickText(tick)))) + 5;
@@ -83,7 +95,10 @@ export function seriesChart({ series, rolls }, rows, width, height) {
   const [top, bottom] = [LABEL / 2, height - 2 * TEXT];
   const x = (/** @type {number} */ index) => left + ((right - left) * index) / rolls;
   const y = (/** @type {number} */ net) => bottom - ((bottom - top) * (net - low)) / (high - low);
-  const places = spread(lines.map(({ net }) => y(net)), height - LABEL / 2);
+  const places = spread(
+    lines.map(({ net }) => y(net)),
+    height - LABEL / 2,
+  );
   /** @type {Shape[][]} */
   const drawn = lines.map((line, index) => {
     const [tone, place = 0] = [colourOf(line), places[index]];
@@ -95,10 +110,13 @@ export function seriesChart({ series, rolls }, rows, width, height) {
     ];
   });
   return [
-    ...ticks.flatMap((tick) => /** @type {Shape[]} */ ([
-      { tone: tick === 0 ? 'tone-edge' : 'tone-line', path: `M${point(left, y(tick))}H${right}`, width: 0.7 },
-      { tone: 'tone-quiet', text: tickText(tick), x: left - 4, y: y(tick), align: 'end' },
-    ])),
+    ...ticks.flatMap(
+      (tick) =>
+        /** @type {Shape[]} */ ([
+          { tone: tick === 0 ? 'tone-edge' : 'tone-line', path: `M${point(left, y(tick))}H${right}`, width: 0.7 },
+          { tone: 'tone-quiet', text: tickText(tick), x: left - 4, y: y(tick), align: 'end' },
+        ]),
+    ),
     { tone: 'tone-quiet', text: words.series.start, x: left, y: height - 7, align: 'start' },
     { tone: 'tone-quiet', text: say(words.series.end, { n: chips(rolls) }), x: right, y: height - 7, align: 'end' },
     ...drawn.reverse().flat(),

@@ -51,11 +51,31 @@ export class Closing {
   #message = h('p', { id: 'closing-message', role: 'status' });
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #messageTimer;
-  #footer = h('div', { id: 'closing-footer' },
-    h('button', { id: 'closing-picture', type: 'button', class: 'primary', onclick: () => void this.#savePicture() }, words.savePicture),
-    h('button', { id: 'closing-csv', type: 'button', onclick: () => this.#summary && saveCsv(this.#summary) }, words.saveCsv),
-    h('p', { class: 'quiet' }, words.next));
-  #element = h('main', { id: 'closing' }, this.#hero, this.#standings, this.#status, this.#figures, this.#footer, this.#message);
+  #footer = h(
+    'div',
+    { id: 'closing-footer' },
+    h(
+      'button',
+      { id: 'closing-picture', type: 'button', class: 'primary', onclick: () => void this.#savePicture() },
+      words.savePicture,
+    ),
+    h(
+      'button',
+      { id: 'closing-csv', type: 'button', onclick: () => this.#summary && saveCsv(this.#summary) },
+      words.saveCsv,
+    ),
+    h('p', { class: 'quiet' }, words.next),
+  );
+  #element = h(
+    'main',
+    { id: 'closing' },
+    this.#hero,
+    this.#standings,
+    this.#status,
+    this.#figures,
+    this.#footer,
+    this.#message,
+  );
   /** What each part shows. @type {Map<Element, string>} */
   #shown = new Map();
   /** The shapes of each chart, for its size. @type {WeakMap<Element, (width: number, height: number) => Shape[]>} */
@@ -67,7 +87,10 @@ export class Closing {
     this.#game = game;
     loadStyles();
     // The table's own message line is hidden.
-    game.addEventListener('tell', (event) => this.isShown && !Sheet.top && this.#tell(/** @type {CustomEvent} */ (event).detail.words));
+    game.addEventListener(
+      'tell',
+      (event) => this.isShown && !Sheet.top && this.#tell(/** @type {CustomEvent} */ (event).detail.words),
+    );
     game.node.addEventListener('change', () => this.#summary && this.#drawStatus(this.#summary));
   }
 
@@ -80,11 +103,20 @@ export class Closing {
     const isNew = !this.isShown;
     this.#summary = summary;
     const { night, table, subject, title, detail, winners, rows, others, bank, state, figures, records } = summary;
-    mark(this.#element, { 'data-night': night, 'data-table': table, 'data-state': state, 'data-rolls': state === 'complete' && summary.progress.done });
+    mark(this.#element, {
+      'data-night': night,
+      'data-table': table,
+      'data-state': state,
+      'data-rolls': state === 'complete' && summary.progress.done,
+    });
     this.#element.style.setProperty('--rows', String(Math.min(rows.length, MAX_LINES + 1) + (others ? 2 : 1)));
     this.#redraw(this.#hero, [subject, title, detail, winners.map(({ colour }) => colour)], () => heroOf(summary));
     this.#redraw(this.#standings, [rows, others, bank], () => standingsOf(summary));
-    this.#redraw(this.#figures, [rows.map(({ key, name, colour }) => [key, name, colour]), records, figures?.rolls], () => this.#figuresOf(summary));
+    this.#redraw(
+      this.#figures,
+      [rows.map(({ key, name, colour }) => [key, name, colour]), records, figures?.rolls],
+      () => this.#figuresOf(summary),
+    );
     this.#drawStatus(summary);
     if (!isNew) return;
     byId('play').after(this.#element);
@@ -114,7 +146,11 @@ export class Closing {
   /** @param {Summary} summary */
   #drawStatus({ state, progress, figures }) {
     const isFetching = state === 'loading' && this.#game.node.condition.online;
-    const notes = { complete: figures ? '' : words.noRolls, loading: isFetching ? words.loading : words.waiting, missing: words.missing };
+    const notes = {
+      complete: figures ? '' : words.noRolls,
+      loading: isFetching ? words.loading : words.waiting,
+      missing: words.missing,
+    };
     tell(this.#note, notes[state]);
     this.#status.hidden = !notes[state];
     mark(this.#progress, { hidden: !isFetching, max: progress.of || null, value: progress.of ? progress.done : null });
@@ -127,15 +163,44 @@ export class Closing {
     const { series, dice } = words;
     const extremes = rows.map(({ key, name, net }) => {
       const values = figures.series.get(key) ?? [];
-      return tableRow({ 'data-player': key }, h('bdi', {}, name), ...[Math.max(...values), Math.min(...values), net].map(signed));
+      return tableRow(
+        { 'data-player': key },
+        h('bdi', {}, name),
+        ...[Math.max(...values), Math.min(...values), net].map(signed),
+      );
     });
-    const counts = figures.dice.map(({ total, count, expected }) => tableRow({ 'data-total': total, 'data-count': count }, total, chips(count), expected.toFixed(1)));
+    const counts = figures.dice.map(({ total, count, expected }) =>
+      tableRow({ 'data-total': total, 'data-count': count }, total, chips(count), expected.toFixed(1)),
+    );
     return [
-      h('dl', { id: 'closing-records' }, ...records.map(({ id, label, value, text, key, note }) =>
-        h('div', { id: `closing-${id}`, 'data-value': value, 'data-player': key }, h('dt', {}, label), h('dd', {}, h('b', {}, text), h('bdi', {}, note))))),
-      this.#figure('closing-series', series.title, say(series.label, { rolls: counted(figures.rolls, 'roll') }), series.columns, extremes,
-        (width, height) => seriesChart(figures, charted(rows), width, height)),
-      this.#figure('closing-dice', dice.title, dice.label, [dice.total, dice.rolled, dice.expected], counts, (width, height) => diceChart(figures, width, height)),
+      h(
+        'dl',
+        { id: 'closing-records' },
+        ...records.map(({ id, label, value, text, key, note }) =>
+          h(
+            'div',
+            { id: `closing-${id}`, 'data-value': value, 'data-player': key },
+            h('dt', {}, label),
+            h('dd', {}, h('b', {}, text), h('bdi', {}, note)),
+          ),
+        ),
+      ),
+      this.#figure(
+        'closing-series',
+        series.title,
+        say(series.label, { rolls: counted(figures.rolls, 'roll') }),
+        series.columns,
+        extremes,
+        (width, height) => seriesChart(figures, charted(rows), width, height),
+      ),
+      this.#figure(
+        'closing-dice',
+        dice.title,
+        dice.label,
+        [dice.total, dice.rolled, dice.expected],
+        counts,
+        (width, height) => diceChart(figures, width, height),
+      ),
     ];
   }
 
@@ -149,9 +214,23 @@ export class Closing {
     const chart = h('div', { class: 'closing-chart', role: 'img', 'aria-label': label });
     this.#charts.set(chart, shapes);
     this.#sizes.observe(chart);
-    return h('section', { id, 'aria-labelledby': `${id}-title` }, h('h3', { id: `${id}-title` }, title), chart,
-      h('details', {}, h('summary', { id: `${id}-numbers` }, words.numbers),
-        h('table', {}, h('thead', {}, h('tr', {}, ...columns.map((column) => h('th', { scope: 'col' }, column)))), h('tbody', {}, ...rows))));
+    return h(
+      'section',
+      { id, 'aria-labelledby': `${id}-title` },
+      h('h3', { id: `${id}-title` }, title),
+      chart,
+      h(
+        'details',
+        {},
+        h('summary', { id: `${id}-numbers` }, words.numbers),
+        h(
+          'table',
+          {},
+          h('thead', {}, h('tr', {}, ...columns.map((column) => h('th', { scope: 'col' }, column)))),
+          h('tbody', {}, ...rows),
+        ),
+      ),
+    );
   }
 
   /** Draws a chart so that its text has the element's font size. @param {Element} chart */
@@ -159,7 +238,14 @@ export class Closing {
     const scale = TEXT / Number.parseFloat(getComputedStyle(chart).fontSize);
     const [width, height] = [chart.clientWidth * scale, chart.clientHeight * scale];
     if (!(width > 0 && height > 0)) return;
-    put(chart, s('svg', { viewBox: `0 0 ${width} ${height}`, 'font-size': TEXT }, ...(this.#charts.get(chart)?.(width, height) ?? []).map(svgOf)));
+    put(
+      chart,
+      s(
+        'svg',
+        { viewBox: `0 0 ${width} ${height}`, 'font-size': TEXT },
+        ...(this.#charts.get(chart)?.(width, height) ?? []).map(svgOf),
+      ),
+    );
   }
 
   async #savePicture() {
@@ -177,9 +263,15 @@ export class Closing {
 /** @param {Summary} summary */
 function heroOf({ subject, title, detail, winners }) {
   return [
-    winners.length > 0 && h('div', { class: 'confetti', 'aria-hidden': 'true' }, ...Array.from({ length: CONFETTI }, (_, index) => h('i', { class: `colour-${index}` }))),
+    winners.length > 0 &&
+      h(
+        'div',
+        { class: 'confetti', 'aria-hidden': 'true' },
+        ...Array.from({ length: CONFETTI }, (_, index) => h('i', { class: `colour-${index}` })),
+      ),
     h('p', { class: 'quiet' }, subject),
-    winners.length > 0 && h('div', { class: 'laurels' }, icon('trophy'), ...winners.slice(0, 3).map(avatar), icon('trophy')),
+    winners.length > 0 &&
+      h('div', { class: 'laurels' }, icon('trophy'), ...winners.slice(0, 3).map(avatar), icon('trophy')),
     h('h2', { id: 'closing-title', class: title.length > LONG_TITLE && 'long', tabindex: -1 }, title),
     detail && h('p', { id: 'closing-detail' }, detail),
   ];
@@ -188,33 +280,73 @@ function heroOf({ subject, title, detail, winners }) {
 /** @param {Summary} summary */
 function standingsOf({ rows, others, bank, winners }) {
   const text = social.standings;
-  const netCell = (/** @type {number} */ net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
+  const netCell = (/** @type {number} */ net) =>
+    h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
   const rest = (/** @type {string} */ id, /** @type {string} */ name, /** @type {number} */ net) =>
     h('tr', { id, 'data-net': net }, h('td'), h('th', { scope: 'row' }, name), h('td'), netCell(net));
   const heads = [h('span', { class: 'heard' }, text.rank), text.player, text.chips, text.net];
-  const players = rows.map((row) => h('tr', {
-    class: row.isYou && 'own', 'data-player': row.key, 'data-rank': row.rank, 'data-net': row.net, 'data-chips': row.chips, 'data-bought-in': row.boughtIn,
-    'data-winner': winners.includes(row), 'data-host': row.isHost,
-  },
-  h('td', { class: 'rank' }, row.rank),
-  h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(row), h('bdi', {}, row.isYou ? say(text.you, { name: row.name }) : row.name))),
-  h('td', { class: (row.chips ?? 0) >= LONG && 'long' }, h('span', { class: 'held' }, row.chips === null ? '–' : chips(row.chips))),
-  netCell(row.net)));
+  const players = rows.map((row) =>
+    h(
+      'tr',
+      {
+        class: row.isYou && 'own',
+        'data-player': row.key,
+        'data-rank': row.rank,
+        'data-net': row.net,
+        'data-chips': row.chips,
+        'data-bought-in': row.boughtIn,
+        'data-winner': winners.includes(row),
+        'data-host': row.isHost,
+      },
+      h('td', { class: 'rank' }, row.rank),
+      h(
+        'th',
+        { scope: 'row' },
+        h('div', { class: 'who' }, avatar(row), h('bdi', {}, row.isYou ? say(text.you, { name: row.name }) : row.name)),
+      ),
+      h(
+        'td',
+        { class: (row.chips ?? 0) >= LONG && 'long' },
+        h('span', { class: 'held' }, row.chips === null ? '–' : chips(row.chips)),
+      ),
+      netCell(row.net),
+    ),
+  );
   return [
-    rows.length > 0 && h('table', {},
-      h('caption', { class: 'heard' }, words.standings),
-      h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head)))),
-      h('tbody', {}, ...players),
-      h('tfoot', {}, others !== 0 && rest('closing-others', text.others, others), rest('closing-bank', text.bank, bank))),
+    rows.length > 0 &&
+      h(
+        'table',
+        {},
+        h('caption', { class: 'heard' }, words.standings),
+        h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head)))),
+        h('tbody', {}, ...players),
+        h(
+          'tfoot',
+          {},
+          others !== 0 && rest('closing-others', text.others, others),
+          rest('closing-bank', text.bank, bank),
+        ),
+      ),
     rows.length > MAX_LINES && h('p', { class: 'quiet unlisted' }, say(text.more, { n: rows.length - MAX_LINES })),
   ];
 }
 
 /** @param {Record<string, unknown>} attributes @param {Child} head @param {Child[]} cells */
-const tableRow = (attributes, head, ...cells) => h('tr', attributes, h('th', { scope: 'row' }, head), ...cells.map((cell) => h('td', {}, cell)));
+const tableRow = (attributes, head, ...cells) =>
+  h('tr', attributes, h('th', { scope: 'row' }, head), ...cells.map((cell) => h('td', {}, cell)));
 
 /** @param {Shape} shape */
 function svgOf(shape) {
-  if ('text' in shape) return s('text', { class: shape.tone, x: shape.x, y: shape.y, dy: '.35em', 'text-anchor': shape.align }, shape.text);
-  return s('path', { class: shape.tone, d: shape.path, 'stroke-width': shape.width, 'stroke-dasharray': shape.dash?.join(' ') || null });
+  if ('text' in shape)
+    return s(
+      'text',
+      { class: shape.tone, x: shape.x, y: shape.y, dy: '.35em', 'text-anchor': shape.align },
+      shape.text,
+    );
+  return s('path', {
+    class: shape.tone,
+    d: shape.path,
+    'stroke-width': shape.width,
+    'stroke-dasharray': shape.dash?.join(' ') || null,
+  });
 }

@@ -22,10 +22,12 @@ export function figuresOf(entries, players) {
     count: entries.filter(({ total }) => total === index + 2).length,
     expected: (entries.length * (6 - Math.abs(index - 5))) / 36,
   }));
-  const series = new Map(players.map((player) => {
-    let sum = 0;
-    return [player, [0, ...entries.map(({ nets }) => (sum += nets.find(([key]) => key === player)?.[1] ?? 0))]];
-  }));
+  const series = new Map(
+    players.map((player) => {
+      let sum = 0;
+      return [player, [0, ...entries.map(({ nets }) => (sum += nets.find(([key]) => key === player)?.[1] ?? 0))]];
+    }),
+  );
   return { rolls: entries.length, longestHand: longestHand(entries), biggestWin: biggestWin(entries), dice, series };
 }
 

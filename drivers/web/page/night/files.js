@@ -30,7 +30,16 @@ export function standingsCsv({ night, rows, others, bank }) {
   const period = `night ${night}`;
   return csvOf([
     ['period', 'kind', 'rank', 'player', 'key', 'bought_in', 'chips', 'net'],
-    ...rows.map(({ rank, name, key, boughtIn, chips, net }) => [period, 'player', rank, name, key, boughtIn, chips ?? '', net]),
+    ...rows.map(({ rank, name, key, boughtIn, chips, net }) => [
+      period,
+      'player',
+      rank,
+      name,
+      key,
+      boughtIn,
+      chips ?? '',
+      net,
+    ]),
     ...(others ? [[period, 'others', '', '', '', '', '', others]] : []),
     [period, 'bank', '', '', '', '', '', bank],
   ]);
@@ -72,7 +81,14 @@ function paintHero(painter, { name, subject, title, detail }) {
   const centred = { x: WIDTH / 2, align: /** @type {const} */ ('middle'), room: WIDTH - 2 * MARGIN };
   painter.fill('tone-felt', `M0 0H${WIDTH}V${HERO}H0z`);
   painter.text({ ...centred, tone: 'tone-quiet', text: `${name} · ${subject}`, y: 22, size: 11 });
-  painter.text({ ...centred, tone: 'tone-gold', text: title, y: 54, size: title.length > 28 ? 17 : 24, isHeading: true });
+  painter.text({
+    ...centred,
+    tone: 'tone-gold',
+    text: title,
+    y: 54,
+    size: title.length > 28 ? 17 : 24,
+    isHeading: true,
+  });
   painter.text({ ...centred, tone: 'tone-ink', text: detail, y: 82, size: 13 });
 }
 
@@ -93,8 +109,25 @@ function paintStandings(painter, { rows, others, bank }) {
       painter.text({ tone: 'tone-ground', text: initialOf(line), x: 31, y, align: 'middle' });
       painter.fill('tone-line', `M0 ${y + ROW / 2}h${width}v.5H0z`);
     }
-    painter.text({ tone: 'rank' in line ? 'tone-ink' : 'tone-quiet', text: name, x: 48, y, align: 'start', size: 13, room: width - 140 });
-    if (net !== null) painter.text({ tone: net > 0 ? 'tone-good' : net < 0 ? 'tone-bad' : 'tone-ink', text: signed(net), x: width, y, align: 'end', size: 13, room: 85 });
+    painter.text({
+      tone: 'rank' in line ? 'tone-ink' : 'tone-quiet',
+      text: name,
+      x: 48,
+      y,
+      align: 'start',
+      size: 13,
+      room: width - 140,
+    });
+    if (net !== null)
+      painter.text({
+        tone: net > 0 ? 'tone-good' : net < 0 ? 'tone-bad' : 'tone-ink',
+        text: signed(net),
+        x: width,
+        y,
+        align: 'end',
+        size: 13,
+        room: 85,
+      });
   });
 }
 

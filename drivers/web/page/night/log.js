@@ -36,7 +36,9 @@ export class RollLog {
     if (![first, ...rolls.flat()].every(Number.isInteger)) throw new TypeError('the stored rolls are damaged');
     log.#first = first;
     for (const [round, total, sevenOut, shooter, ...pairs] of rolls) {
-      const nets = pairs.flatMap((/** @type {number} */ key, /** @type {number} */ at) => (at % 2 ? [] : [[keys[key], pairs[at + 1]]]));
+      const nets = pairs.flatMap((/** @type {number} */ key, /** @type {number} */ at) =>
+        at % 2 ? [] : [[keys[key], pairs[at + 1]]],
+      );
       log.#entries.set(round, { round, total, isSevenOut: sevenOut === 1, shooter: keys[shooter] ?? null, nets });
     }
     return log;
@@ -47,8 +49,13 @@ export class RollLog {
     /** @type {string[]} */
     const keys = [];
     const indexOf = (/** @type {string} */ key) => (keys.includes(key) ? keys.indexOf(key) : keys.push(key) - 1);
-    const rolls = this.entries.map(({ round, total, isSevenOut, shooter, nets }) =>
-      [round, total, Number(isSevenOut), shooter ? indexOf(shooter) : -1, ...nets.flatMap(([key, net]) => [indexOf(key), net])]);
+    const rolls = this.entries.map(({ round, total, isSevenOut, shooter, nets }) => [
+      round,
+      total,
+      Number(isSevenOut),
+      shooter ? indexOf(shooter) : -1,
+      ...nets.flatMap(([key, net]) => [indexOf(key), net]),
+    ]);
     return { first: this.#first, keys, rolls };
   }
 
@@ -77,7 +84,9 @@ export class RollLog {
       this.#first = round + 1;
       return true;
     }
-    const nets = Object.entries(results).filter(([, { net }]) => net !== 0).map(([key, { net }]) => /** @type {[string, number]} */ ([key, net]));
+    const nets = Object.entries(results)
+      .filter(([, { net }]) => net !== 0)
+      .map(([key, { net }]) => /** @type {[string, number]} */ ([key, net]));
     this.#entries.set(round, { round, total: dice[0] + dice[1], isSevenOut: own.call === 'seven_out', shooter, nets });
     return true;
   }

@@ -52,7 +52,10 @@ export class Nights {
     this.#closing = new Closing(game);
     this.#record = NightRecord.load(node.condition.network);
     game.addEventListener('change', () => this.#onChange());
-    node.addEventListener('event', (event) => /** @type {CustomEvent} */ (event).detail.type === 'finalized' && void this.#readOn());
+    node.addEventListener(
+      'event',
+      (event) => /** @type {CustomEvent} */ (event).detail.type === 'finalized' && void this.#readOn(),
+    );
     node.addEventListener('roll', (event) => {
       const { table, roll } = /** @type {CustomEvent} */ (event).detail;
       this.#add(table, roll);
@@ -96,7 +99,11 @@ export class Nights {
         const night = host && !tried.has(host) && (await retry(() => node.company.night(host)));
         tried.add(host);
         // Table numbers only grow, so a higher one was not this game's.
-        if (night && (night.table >= (table ?? 0) || (host === this.#record?.host && table === this.#record.night.table))) return { host, night };
+        if (
+          night &&
+          (night.table >= (table ?? 0) || (host === this.#record?.host && table === this.#record.night.table))
+        )
+          return { host, night };
       }
     }
     return null;
@@ -224,10 +231,15 @@ export class Nights {
     const { table, is_open: wasOpen } = record.night;
     const fetchRoll = async (/** @type {number} */ round) => {
       if (record !== this.#record) throw new Error('the night is over');
-      return this.#game.node.company.roll(table, round).catch((error) => (hasCode(error, 'not_found') ? null : Promise.reject(error)));
+      return this.#game.node.company
+        .roll(table, round)
+        .catch((error) => (hasCode(error, 'not_found') ? null : Promise.reject(error)));
     };
     this.#isFilling = true;
-    const isDone = await record.log.fill(fetchRoll, !wasOpen).then(() => true, () => false);
+    const isDone = await record.log.fill(fetchRoll, !wasOpen).then(
+      () => true,
+      () => false,
+    );
     this.#isFilling = false;
     if (wasOpen !== record.night.is_open) return void this.#fill();
     if (isDone) this.#filled = this.#fillKey(record);
@@ -248,29 +260,37 @@ export class Nights {
     this.#name(record, keys);
     try {
       for (let first = 0; !isOpen && first < keys.length; first += BATCH) {
-        await Promise.all(keys.slice(first, first + BATCH).map(async (key) => {
-          const [{ balance }, member] = [await node.account(key), record.members.get(key)];
-          if (member) member.balance = balance;
-        }));
+        await Promise.all(
+          keys.slice(first, first + BATCH).map(async (key) => {
+            const [{ balance }, member] = [await node.account(key), record.members.get(key)];
+            if (member) member.balance = balance;
+          }),
+        );
       }
     } catch {
       this.#described = '';
     }
     // A late arrival sets a name after buying in.
-    if (!isOpen && !keys.every(isNamed)) await node.company.refresh(keys.filter((key) => !isNamed(key)).slice(0, BATCH));
+    if (!isOpen && !keys.every(isNamed))
+      await node.company.refresh(keys.filter((key) => !isNamed(key)).slice(0, BATCH));
     this.#name(record, keys);
   }
 
   /** Copies the page's names and colours into the record. A stored name outlasts a failed request. @param {NightRecord} record @param {string[]} keys */
   #name(record, keys) {
     const taken = new Set();
-    record.members = new Map(keys.map((key) => {
-      const [person, known] = [this.#game.node.company.person(key), record.members.get(key)];
-      let colour = this.#game.scene || !known ? person.colour : known.colour;
-      while (taken.size < COLOURS && taken.has(colour)) colour = (colour + 1) % COLOURS;
-      taken.add(colour);
-      return [key, { name: isNamed(key) || !known ? person.name : known.name, colour, balance: known?.balance ?? null }];
-    }));
+    record.members = new Map(
+      keys.map((key) => {
+        const [person, known] = [this.#game.node.company.person(key), record.members.get(key)];
+        let colour = this.#game.scene || !known ? person.colour : known.colour;
+        while (taken.size < COLOURS && taken.has(colour)) colour = (colour + 1) % COLOURS;
+        taken.add(colour);
+        return [
+          key,
+          { name: isNamed(key) || !known ? person.name : known.name, colour, balance: known?.balance ?? null },
+        ];
+      }),
+    );
     this.#changed(record);
   }
 }

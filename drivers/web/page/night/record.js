@@ -34,7 +34,12 @@ export class NightRecord {
     try {
       const { version, network: storedFor, host, night, name, members, log } = JSON.parse(ofGame.get('night') ?? '');
       const rows = [...night.tonight.players, ...night.overall.players];
-      if (version !== VERSION || storedFor !== network || !rows.every(({ key, net }) => typeof key === 'string' && Number.isFinite(net))) return null;
+      if (
+        version !== VERSION ||
+        storedFor !== network ||
+        !rows.every(({ key, net }) => typeof key === 'string' && Number.isFinite(net))
+      )
+        return null;
       const record = new NightRecord(network, host, night);
       [record.name, record.members] = [name, new Map(members)];
       if (log) record.log = RollLog.parse(night.started_ms, log);
@@ -61,9 +66,22 @@ export class NightRecord {
     const convert = (/** @type {import('../../types.js').NightResults} */ results) => ({
       ...results,
       bank_chips: 0,
-      players: results.players.map(({ key, ...row }) => ({ ...row, player: { peer: key }, on_table: 0, chips: this.members.get(key)?.balance ?? NaN })),
+      players: results.players.map(({ key, ...row }) => ({
+        ...row,
+        player: { peer: key },
+        on_table: 0,
+        chips: this.members.get(key)?.balance ?? NaN,
+      })),
     });
     const { table, night, tonight, overall } = this.night;
-    return /** @type {import('../../types.js').GameView} */ (/** @type {unknown} */ ({ host: { peer: this.host }, table, night, tonight: convert(tonight), overall: convert(overall) }));
+    return /** @type {import('../../types.js').GameView} */ (
+      /** @type {unknown} */ ({
+        host: { peer: this.host },
+        table,
+        night,
+        tonight: convert(tonight),
+        overall: convert(overall),
+      })
+    );
   }
 }

@@ -34,14 +34,34 @@ export function summaryOf(record, { own, name, isLoading }) {
   const { night, log, members, host } = record;
   const nameOf = (/** @type {string} */ key) => members.get(key)?.name ?? `player ${key.slice(0, 6)}`;
   /** @type {Row[]} */
-  const rows = ranking(record.standings, 'tonight').map(({ player: { peer: key }, rank, net, bought_in: boughtIn }) => ({
-    key, name: nameOf(key), colour: members.get(key)?.colour ?? 0, rank, net, boughtIn, chips: members.get(key)?.balance ?? null, isYou: key === own, isHost: key === host,
-  }));
+  const rows = ranking(record.standings, 'tonight').map(
+    ({ player: { peer: key }, rank, net, bought_in: boughtIn }) => ({
+      key,
+      name: nameOf(key),
+      colour: members.get(key)?.colour ?? 0,
+      rank,
+      net,
+      boughtIn,
+      chips: members.get(key)?.balance ?? null,
+      isYou: key === own,
+      isHost: key === host,
+    }),
+  );
   const isComplete = log.explains(night.tonight) && (log.size > 0 || !isLoading);
-  const figures = isComplete && log.size > 0 ? figuresOf(log.entries, rows.map(({ key }) => key)) : null;
+  const figures =
+    isComplete && log.size > 0
+      ? figuresOf(
+          log.entries,
+          rows.map(({ key }) => key),
+        )
+      : null;
   /** @type {'complete' | 'loading' | 'missing'} */
   const state = isComplete ? 'complete' : isLoading ? 'loading' : 'missing';
-  const date = new Date(night.started_ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
+  const date = new Date(night.started_ms).toLocaleDateString('en-GB', {
+    day: 'numeric',
+    month: 'long',
+    year: 'numeric',
+  });
   return {
     night: night.night,
     table: night.table,
@@ -61,12 +81,31 @@ export function summaryOf(record, { own, name, isLoading }) {
 /** Names the winners. There are none if nobody has won or lost anything, or the only player has lost. @param {Row[]} rows */
 function verdictOf(rows) {
   const { verdict } = words;
-  if (rows.every(({ net }) => net === 0)) return { winners: [], title: rows.length ? verdict.even : verdict.nobody, detail: '' };
+  if (rows.every(({ net }) => net === 0))
+    return { winners: [], title: rows.length ? verdict.even : verdict.nobody, detail: '' };
   const winners = rows.filter(({ rank }) => rank === 1);
   const [best, isTie] = [winners[0]?.net ?? 0, winners.length > 1];
   const values = { who: listNames(winners, 'conjunction', 3), chips: counted(Math.abs(best), 'chip') };
-  const title = rows.length === 1 ? (best > 0 ? verdict.beatHouse : verdict.lostToHouse) : isTie ? verdict.tie : best > 0 ? verdict.wins : verdict.best;
-  const result = best > 0 ? (isTie ? verdict.upEach : verdict.up) : best < 0 ? (isTie ? verdict.downEach : verdict.down) : verdict.level;
+  const title =
+    rows.length === 1
+      ? best > 0
+        ? verdict.beatHouse
+        : verdict.lostToHouse
+      : isTie
+        ? verdict.tie
+        : best > 0
+          ? verdict.wins
+          : verdict.best;
+  const result =
+    best > 0
+      ? isTie
+        ? verdict.upEach
+        : verdict.up
+      : best < 0
+        ? isTie
+          ? verdict.downEach
+          : verdict.down
+        : verdict.level;
   const detail = [say(result, values), best <= 0 && rows.length > 1 && verdict.houseWon].filter(Boolean).join(' ');
   return { winners: rows.length === 1 && best < 0 ? [] : winners, title: say(title, values), detail };
 }
@@ -76,8 +115,29 @@ function recordsOf({ rolls, longestHand: hand, biggestWin: win, dice }, nameOf) 
   const { records } = words;
   const sevens = dice.find(({ total }) => total === 7);
   return [
-    hand && { id: 'hand', label: records.hand, value: hand.rolls, text: counted(hand.rolls, 'roll'), key: hand.shooter, note: hand.shooter ? nameOf(hand.shooter) : records.house },
-    win && { id: 'win', label: records.win, value: win.net, text: signed(win.net), key: win.player, note: nameOf(win.player) },
-    sevens && { id: 'sevens', label: records.sevens, value: sevens.count, text: chips(sevens.count), key: null, note: say(records.among, { rolls: counted(rolls, 'roll') }) },
+    hand && {
+      id: 'hand',
+      label: records.hand,
+      value: hand.rolls,
+      text: counted(hand.rolls, 'roll'),
+      key: hand.shooter,
+      note: hand.shooter ? nameOf(hand.shooter) : records.house,
+    },
+    win && {
+      id: 'win',
+      label: records.win,
+      value: win.net,
+      text: signed(win.net),
+      key: win.player,
+      note: nameOf(win.player),
+    },
+    sevens && {
+      id: 'sevens',
+      label: records.sevens,
+      value: sevens.count,
+      text: chips(sevens.count),
+      key: null,
+      note: say(records.among, { rolls: counted(rolls, 'roll') }),
+    },
   ].flatMap((record) => (record ? [record] : []));
 }

@@ -85,14 +85,13 @@ export const encode = (text) => new TextEncoder().encode(text);
 /** @param {Uint8Array} bytes */
 export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 /** @param {string} digits */
-export const unhex = (digits) =>
-  Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+export const unhex = (digits) => Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 /** Works on pages without HTTPS, too. */
 export const random = () => hex(crypto.getRandomValues(new Uint8Array(32)));
 
 /** The core's program. */
 export async function load() {
   const { status, bytes } = await download(new URL('node.wasm', ROOT));
-  if (status !== 200) throw new DownloadError('the server does not have the page\'s program');
+  if (status !== 200) throw new DownloadError("the server does not have the page's program");
   return WebAssembly.compile(bytes);
 }

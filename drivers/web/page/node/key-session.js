@@ -37,7 +37,11 @@ class Channel {
 
   /** @param {Dial} dial */
   constructor(dial) {
-    this.#connection = dial({ opened: () => this.#waiting?.resolve(new Uint8Array()), received: (frame) => this.#waiting?.resolve(frame), closed: () => this.close() });
+    this.#connection = dial({
+      opened: () => this.#waiting?.resolve(new Uint8Array()),
+      received: (frame) => this.#waiting?.resolve(frame),
+      closed: () => this.close(),
+    });
     this.opened = this.#next();
   }
 
@@ -71,10 +75,21 @@ async function shakeHands(channel, network, host) {
     const reply = await channel.exchange(concat(HELLO, own));
     const [other, signature] = [reply.slice(0, 32), reply.slice(32)];
     const identity = await subtle.importKey('raw', unhex(host), 'Ed25519', false, ['verify']);
-    if (!(await subtle.verify('Ed25519', identity, signature, concat(DOMAIN, unhex(network), own, other)))) throw unsupported();
-    const shared = await subtle.deriveBits({ name: 'X25519', public: await subtle.importKey('raw', other, 'X25519', false, []) }, pair.privateKey, 256);
+    if (!(await subtle.verify('Ed25519', identity, signature, concat(DOMAIN, unhex(network), own, other))))
+      throw unsupported();
+    const shared = await subtle.deriveBits(
+      { name: 'X25519', public: await subtle.importKey('raw', other, 'X25519', false, []) },
+      pair.privateKey,
+      256,
+    );
     const hkdf = { name: 'HKDF', hash: 'SHA-256', salt: new Uint8Array(), info: concat(HELLO, own, other) };
-    return await subtle.deriveKey(hkdf, await subtle.importKey('raw', shared, 'HKDF', false, ['deriveKey']), { name: 'AES-GCM', length: 256 }, false, ['encrypt', 'decrypt']);
+    return await subtle.deriveKey(
+      hkdf,
+      await subtle.importKey('raw', shared, 'HKDF', false, ['deriveKey']),
+      { name: 'AES-GCM', length: 256 },
+      false,
+      ['encrypt', 'decrypt'],
+    );
   } catch (error) {
     // The browser lacks an algorithm, or the node has closed the link or is not the host's.
     throw error instanceof Refused && error.code === 'timed_out' ? error : unsupported();
@@ -116,7 +131,9 @@ export class KeySession {
   request(body) {
     const response = this.#queue.then(async () => {
       clearTimeout(this.#idle);
-      const answer = await this.#send(body).finally(() => (this.#idle = setTimeout(() => this.#open?.channel.close(), IDLE_MS)));
+      const answer = await this.#send(body).finally(
+        () => (this.#idle = setTimeout(() => this.#open?.channel.close(), IDLE_MS)),
+      );
       if (answer?.error) throw new Refused(answer.error.code, answer.error.message);
       return answer;
     });
@@ -129,9 +146,13 @@ export class KeySession {
     if (!this.#open || this.#open.channel.isClosed) this.#open = await this.#connect();
     const { channel, key } = this.#open;
     const number = this.#open.requests++;
-    const response = await channel.exchange(new Uint8Array(await crypto.subtle.encrypt(cipherFor(PAGE, number), key, encode(JSON.stringify(body)))));
+    const response = await channel.exchange(
+      new Uint8Array(await crypto.subtle.encrypt(cipherFor(PAGE, number), key, encode(JSON.stringify(body)))),
+    );
     try {
-      return JSON.parse(new TextDecoder().decode(await crypto.subtle.decrypt(cipherFor(NODE, number), key, response.slice())));
+      return JSON.parse(
+        new TextDecoder().decode(await crypto.subtle.decrypt(cipherFor(NODE, number), key, response.slice())),
+      );
     } catch {
       channel.close();
       throw unreachable();
@@ -148,7 +169,11 @@ export class KeySession {
         return [];
       }
     });
-    const attempts = channels.map(async (channel) => ({ channel, key: await shakeHands(channel, this.#network, this.host), requests: 0 }));
+    const attempts = channels.map(async (channel) => ({
+      channel,
+      key: await shakeHands(channel, this.#network, this.host),
+      requests: 0,
+    }));
     const open = await Promise.any(attempts).catch(() => null);
     for (const channel of channels) if (channel !== open?.channel) channel.close();
     if (open) return open;

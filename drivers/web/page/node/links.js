@@ -169,10 +169,15 @@ export class Links {
     const active = links.filter(({ isUp, since }) => isUp || now < since + HEAD_START_MS);
     const { server } = this.#routes;
     // The server first gets time to name its own page endpoint, which would only duplicate the link.
-    const awaitsServer = links.some(({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route));
-    const isWanted = (/** @type {Route} */ route) => active.length < (route === server || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
-    const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
-    const fits = (/** @type {Route} */ route) => links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
+    const awaitsServer = links.some(
+      ({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route),
+    );
+    const isWanted = (/** @type {Route} */ route) =>
+      active.length < (route === server || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
+    const isTaken = (/** @type {Route} */ route) =>
+      links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
+    const fits = (/** @type {Route} */ route) =>
+      links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
     const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
     const lacksKey = this.#owner.lacksKey();
     const dueAt = (/** @type {Route} */ route) => {
@@ -181,15 +186,26 @@ export class Links {
       const usual = at + Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
       return lacksKey ? Math.max(usual, this.#disconnectedAt(route) + KEYLESS_RETRY_MS) : usual;
     };
-    const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
+    const [best] = free
+      .filter((route) => dueAt(route) <= now)
+      .map((route) => ({ route, cost: this.#cost(route, links) }))
+      .sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
-    const times = [this.#pendingDeadline(), ...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
+    const times = [
+      this.#pendingDeadline(),
+      ...free.map(dueAt),
+      ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS]),
+    ];
     this.review(Math.min(now + PROGRESS_CHECK_MS, ...times.filter((time) => time > now)) - now);
   }
 
   /** Returns when a route's node last closed a link, on any of its routes. @param {Route} route */
   #disconnectedAt(route) {
-    return Math.max(...this.#routes.all.filter((other) => isSameNode(route, other)).map((other) => this.#disconnects.get(other) ?? -Infinity));
+    return Math.max(
+      ...this.#routes.all
+        .filter((other) => isSameNode(route, other))
+        .map((other) => this.#disconnects.get(other) ?? -Infinity),
+    );
   }
 
   /** Returns whether the links have delivered no new blocks for too long, and then restarts that timeout. @param {number} now */
@@ -260,7 +276,9 @@ export class Links {
       },
     };
     try {
-      link.connection = door ? connectByRelay({ url, door, token: this.#routes.tokenFor(route) }, this.#owner.prove, listener) : connectDirectly(url, listener);
+      link.connection = door
+        ? connectByRelay({ url, door, token: this.#routes.tokenFor(route) }, this.#owner.prove, listener)
+        : connectDirectly(url, listener);
     } catch {
       // Browsers refuse some URLs outright, such as `ws:` on an HTTPS page.
       this.close(number);

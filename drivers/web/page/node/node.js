@@ -120,7 +120,10 @@ export class PageNode extends EventTarget {
   static async open({ ticket = null, network = null, origin, store, isExclusive = true } = {}) {
     const here = origin ? new URL(`${origin.replace(/^ws/, 'http')}/`) : ROOT;
     const profile = new Profile(store);
-    const [module, served] = await Promise.all([load(), findServer(here).catch((error) => profile.server() ?? Promise.reject(error))]);
+    const [module, served] = await Promise.all([
+      load(),
+      findServer(here).catch((error) => profile.server() ?? Promise.reject(error)),
+    ]);
     const core = await Core.of(module);
     const named = ticket ? core.tool({ tool: 'routes', text: ticket }) : null;
     const server = served ?? named?.server ?? profile.earlier(network);
@@ -131,7 +134,13 @@ export class PageNode extends EventTarget {
     if (named?.server.network === server.network) routes.addTicket(named);
     if (routes.isEmpty) throw new Refused('no_route', joinText.join.noRoute);
     const known = !served && profile.read('genesis') ? profile.earlier(server.network) : null;
-    const node = new PageNode({ profile, routes, module, core, setup: { ticket: ticket || undefined, server: known?.network === server.network ? known : server } });
+    const node = new PageNode({
+      profile,
+      routes,
+      module,
+      core,
+      setup: { ticket: ticket || undefined, server: known?.network === server.network ? known : server },
+    });
     node.hasNewKey = profile.read('key') === null;
     node.#start();
     if (isExclusive) node.#watchTabs();
@@ -185,8 +194,18 @@ export class PageNode extends EventTarget {
 
   /** Returns a way to connect to each page endpoint at which a node may be. @param {string} peer @returns {import('./key-session.js').Dial[]} */
   endpointsOf(peer) {
-    const prove = (/** @type {string} */ seed, /** @type {string} */ challenge) => this.tool({ tool: 'relay_proof', seed, challenge });
-    return this.#routes.endpointsOf(peer).map((route) => (listener) => connectByRelay({ url: route.url, door: route.door ?? '', token: this.#routes.tokenFor(route) }, prove, listener));
+    const prove = (/** @type {string} */ seed, /** @type {string} */ challenge) =>
+      this.tool({ tool: 'relay_proof', seed, challenge });
+    return this.#routes
+      .endpointsOf(peer)
+      .map(
+        (route) => (listener) =>
+          connectByRelay(
+            { url: route.url, door: route.door ?? '', token: this.#routes.tokenFor(route) },
+            prove,
+            listener,
+          ),
+      );
   }
 
   /** The page's key. @returns {Key} */
@@ -349,7 +368,8 @@ export class PageNode extends EventTarget {
   /** Claims the ticket's chips or place, or returns the state of that claim. @returns {Promise<import('../../types.js').Claim>} */
   async claim() {
     const claim = await this.#ask({ ask: 'claim' });
-    if (claim.state === 'received') this.#profile.write('claims', JSON.stringify([...this.#claims(), [this.#voucher, claim.amount]].slice(-CLAIMS)));
+    if (claim.state === 'received')
+      this.#profile.write('claims', JSON.stringify([...this.#claims(), [this.#voucher, claim.amount]].slice(-CLAIMS)));
     return claim.state === 'taken_before' ? this.#taken() : claim;
   }
 
@@ -389,7 +409,12 @@ export class PageNode extends EventTarget {
 
   /** @param {object} routes */
   #ticket(routes) {
-    return this.tool({ tool: 'ticket', server: this.#setup.server, keys: this.#newKeys ?? this.#profile.read('keys') ?? '', ...routes });
+    return this.tool({
+      tool: 'ticket',
+      server: this.#setup.server,
+      keys: this.#newKeys ?? this.#profile.read('keys') ?? '',
+      ...routes,
+    });
   }
 
   /** Decodes a recovery phrase. @param {string} words @returns {string} */

@@ -50,7 +50,11 @@ async function fetchOnce(url) {
 
 /** Returns the page's ETag, which nodes and gateways compute from all its files. It is empty if there is none, and `null` without a response. */
 export async function servedVersion() {
-  const response = await fetch(ROOT, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout?.(STALL_MS) }).catch(() => null);
+  const response = await fetch(ROOT, {
+    method: 'HEAD',
+    cache: 'no-store',
+    signal: AbortSignal.timeout?.(STALL_MS),
+  }).catch(() => null);
   return response?.ok ? (response.headers.get('etag')?.replace(/^W\//, '') ?? '') : null;
 }
 

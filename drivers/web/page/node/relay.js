@@ -99,12 +99,17 @@ export function connectByRelay({ url, token, door }, prove, listener) {
     } else if (type === RECEIVED && isOfNode) {
       const isFrame = message[DATAGRAM_AT] === FRAME && message.length > FRAME_AT;
       // A gap means that a full relay has dropped a datagram. The core would blame the node for it.
-      if (isFrame && new DataView(message.buffer).getUint32(DATAGRAM_AT + 1, true) === received++) listener.received(message.subarray(FRAME_AT));
+      if (isFrame && new DataView(message.buffer).getUint32(DATAGRAM_AT + 1, true) === received++)
+        listener.received(message.subarray(FRAME_AT));
       else listener.closed();
     }
   }
 
-  const socket = openSocket(`${url}relay${token ? `?token=${token}` : ''}`, ['iroh-relay-v2'], { opened() {}, received: onMessage, closed: listener.closed });
+  const socket = openSocket(`${url}relay${token ? `?token=${token}` : ''}`, ['iroh-relay-v2'], {
+    opened() {},
+    received: onMessage,
+    closed: listener.closed,
+  });
   return {
     send(frame) {
       const message = new Uint8Array(FRAME_AT + frame.length);

@@ -33,13 +33,16 @@ const [LOOPBACK, LOCAL, PUBLIC] = [0, 1, 2];
 /** The extent of the network in which a URL's host is valid. The node's `web/guard.rs` has the same rule. @param {URL} url */
 function scopeOf({ hostname }) {
   if (/^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost)$/.test(hostname)) return LOOPBACK;
-  const isPrivate = /^(10\.\d+|192\.168|169\.254|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))(\.\d+){2}$|^\[f[cd][\da-f]{2}:/;
+  const isPrivate =
+    /^(10\.\d+|192\.168|169\.254|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))(\.\d+){2}$|^\[f[cd][\da-f]{2}:/;
   return isPrivate.test(hostname) || /^[^.[]+$|\.(local|home\.arpa|internal|lan)$/.test(hostname) ? LOCAL : PUBLIC;
 }
 
 /** Whether two routes are known to lead to one node. A node has one page key, whatever a peer says. @param {Route} one @param {Route} other */
 export function isSameNode(one, other) {
-  return one.door && other.door ? one.door === other.door : one === other || (Boolean(one.peer) && one.peer === other.peer);
+  return one.door && other.door
+    ? one.door === other.door
+    : one === other || (Boolean(one.peer) && one.peer === other.peer);
 }
 
 export class Routes {
@@ -85,7 +88,9 @@ export class Routes {
   addTicket({ gateways, nodes }) {
     // Anybody can write a ticket, so it cannot displace the first gateways that worked.
     const proved = this.#gateways.filter(({ isProved }) => isProved).slice(-MAX_GATEWAYS);
-    const others = [...gateways, ...this.#gateways].filter(({ url }, at, all) => ![...proved, ...all.slice(0, at)].some((other) => other.url === url));
+    const others = [...gateways, ...this.#gateways].filter(
+      ({ url }, at, all) => ![...proved, ...all.slice(0, at)].some((other) => other.url === url),
+    );
     this.#named = gateways;
     this.#gateways = [...others.slice(0, MAX_GATEWAYS), ...proved];
     for (const { url } of gateways) {
@@ -108,16 +113,23 @@ export class Routes {
   /** Records the node that a handshake has shown. @param {Route} route @param {string} peer */
   prove(route, peer) {
     Object.assign(route, { peer, isProved: true });
-    this.#gateways = this.#gateways.map((it) => (it.url === route.url ? { url: it.url, token: this.tokenFor(it), isProved: true } : it));
+    this.#gateways = this.#gateways.map((it) =>
+      it.url === route.url ? { url: it.url, token: this.tokenFor(it), isProved: true } : it,
+    );
     if (this.#others.includes(route)) this.#others = [route, ...this.#others.filter((other) => other !== route)];
     this.#save();
   }
 
   /** The page endpoints at which a node may be, most likely first. Hearsay cannot displace those of a ticket. @param {string} peer */
   endpointsOf(peer) {
-    const known = (/** @type {Route} */ { door }) => this.#others.find((route) => route.door === door && route.isProved)?.peer;
+    const known = (/** @type {Route} */ { door }) =>
+      this.#others.find((route) => route.door === door && route.isProved)?.peer;
     const endpoints = this.#others.filter((route) => route.door && (known(route) ?? peer) === peer);
-    const ranked = [...endpoints.filter(known), ...endpoints.filter(({ link }) => link), ...endpoints.filter((route) => route.peer === peer)];
+    const ranked = [
+      ...endpoints.filter(known),
+      ...endpoints.filter(({ link }) => link),
+      ...endpoints.filter((route) => route.peer === peer),
+    ];
     return [...new Set(ranked)].slice(0, MAX_ENDPOINTS);
   }
 
@@ -125,8 +137,14 @@ export class Routes {
   forTicket() {
     const endpoints = this.#others.filter(({ door }) => door);
     // A ticket's nodes may have gone since. A peer does not name link keys, so the page key stands in; only pages can use it.
-    const ranked = [...endpoints.filter(({ link }) => link).slice(0, 1), ...endpoints.filter(({ isProved }) => isProved), ...endpoints.filter(({ link }) => link)];
-    const nodes = new Map(ranked.map(({ door }) => [door, endpoints.find((other) => other.door === door && other.link)?.link ?? door]));
+    const ranked = [
+      ...endpoints.filter(({ link }) => link).slice(0, 1),
+      ...endpoints.filter(({ isProved }) => isProved),
+      ...endpoints.filter(({ link }) => link),
+    ];
+    const nodes = new Map(
+      ranked.map(({ door }) => [door, endpoints.find((other) => other.door === door && other.link)?.link ?? door]),
+    );
     const gateways = new Set([...this.#gateways.filter(({ isProved }) => isProved), ...this.#gateways]);
     return {
       gateways: [...gateways].slice(0, MAX_GATEWAYS).map(({ url, token }) => (token ? `${url}?token=${token}` : url)),
@@ -155,7 +173,8 @@ export class Routes {
 
   #save() {
     const allowed = this.#others.filter((route) => this.#allows(route));
-    const newest = (/** @type {'isProved' | 'link'} */ mark) => allowed.filter((route) => route[mark]).slice(0, PROTECTED_ROUTES);
+    const newest = (/** @type {'isProved' | 'link'} */ mark) =>
+      allowed.filter((route) => route[mark]).slice(0, PROTECTED_ROUTES);
     const kept = [...new Set([...newest('isProved'), ...newest('link'), ...allowed])].slice(0, MAX_ROUTES);
     this.#others = allowed.filter((route) => kept.includes(route));
     this.#profile.write('routes', JSON.stringify({ gateways: this.#gateways, routes: this.#others }));

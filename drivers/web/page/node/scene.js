@@ -81,10 +81,22 @@ export class Scenes {
       ready,
       shooter: table.shooter === player,
       awaited: awaited.includes(player),
-      bets: table.bets.filter((up) => up.player === player).map(({ bet, amount, working }) => ({ bet, amount, working })),
+      bets: table.bets
+        .filter((up) => up.player === player)
+        .map(({ bet, amount, working }) => ({ bet, amount, working })),
     }));
     const stall = this.#stall.isStalled ? await this.#describeStall() : null;
-    this.#latest = { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, preview, stall, stuck };
+    this.#latest = {
+      seat,
+      table,
+      players,
+      you: this.person(seat.player),
+      host: this.person(table.owner),
+      roll,
+      preview,
+      stall,
+      stuck,
+    };
     return this.#latest;
   }
 
@@ -100,14 +112,22 @@ export class Scenes {
     if (state === before.table) return;
     this.#seen = { round, table: state, refreshes: isRoll ? 0 : before.refreshes + 1 };
     if (!before.round || this.#seen.refreshes > REFRESHES_PER_ROUND) return;
-    const unnamed = stalest(keys.filter((key) => !isNamed(key)), REFRESHED_PER_CHANGE);
+    const unnamed = stalest(
+      keys.filter((key) => !isNamed(key)),
+      REFRESHED_PER_CHANGE,
+    );
     void this.refresh(isRoll ? [...unnamed, ...stalest(keys.filter(isNamed), REFRESHED_PER_ROLL)] : unnamed);
   }
 
   async #describeStall() {
     const validators = (this.#validators ??= await this.validators().catch(() => null)) ?? [];
     const { peers = [], quorum } = this.#node.condition;
-    return stallOf(await this.people(validators), peers.map(({ peer }) => peer), quorum, this.#stall.isLong);
+    return stallOf(
+      await this.people(validators),
+      peers.map(({ peer }) => peer),
+      quorum,
+      this.#stall.isLong,
+    );
   }
 
   /** Returns a player with the cached name. @param {string} key @returns {Person} */

@@ -38,7 +38,11 @@ export async function post(path, body, secret) {
   const headers = { 'content-type': 'application/json', ...(secret && { authorization: `Bearer ${secret}` }) };
   // Under the page's own referrer policy, browsers may send `Origin: null`, which the server refuses.
   const request = fetch(new URL(path, ROOT), {
-    method: 'POST', headers, body: JSON.stringify(body), referrerPolicy: 'same-origin', signal: AbortSignal.timeout?.(TIMEOUT_MS),
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+    referrerPolicy: 'same-origin',
+    signal: AbortSignal.timeout?.(TIMEOUT_MS),
   });
   const response = await request.catch(() => null);
   if (response && [404, 405].includes(response.status) && response.headers.get('content-type') !== 'application/json') {

@@ -65,7 +65,8 @@ export class Absence {
   /** A few sentences that claim nothing about rolls that were not found. */
   get summary() {
     const { missed } = words;
-    const rolls = (/** @type {string} */ sentence, /** @type {number} */ count) => count > 0 && say(sentence, { rolls: counted(count, 'roll') });
+    const rolls = (/** @type {string} */ sentence, /** @type {number} */ count) =>
+      count > 0 && say(sentence, { rolls: counted(count, 'roll') });
     const net = this.found.reduce((sum, roll) => sum + roll.net, 0);
     const even = this.found.some(({ bets }) => bets.length) ? missed.even : missed.none;
     return [
@@ -75,6 +76,8 @@ export class Absence {
       this.unplaced.length > 0 && say(missed.unplaced, { bets: listOf(this.unplaced) }),
       rolls(missed.gone, this.gone),
       rolls(missed.waiting, this.waiting),
-    ].filter(Boolean).join(' ');
+    ]
+      .filter(Boolean)
+      .join(' ');
   }
 }

@@ -87,7 +87,15 @@ export class Book {
   /** Returns all rolls as CSV. */
   csv() {
     const rows = this.pages.map(({ at, table, name, roll, balance }) => [
-      new Date(at).toISOString(), table, name, roll.round, ...roll.dice, roll.words, roll.net, balance ?? '', details(roll).join('; '),
+      new Date(at).toISOString(),
+      table,
+      name,
+      roll.round,
+      ...roll.dice,
+      roll.words,
+      roll.net,
+      balance ?? '',
+      details(roll).join('; '),
     ]);
     const head = ['time', 'table', 'name', 'roll', 'die 1', 'die 2', 'call', 'net', 'balance', 'bets'];
     return csvOf([head, ...rows]);

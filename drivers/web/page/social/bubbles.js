@@ -28,8 +28,11 @@ new MutationObserver(placeAll).observe(rail, { childList: true });
 export function showBubble(author, text) {
   const isReaction = /^\p{Extended_Pictographic}\ufe0f?$/u.test(text) && avatarOf(author.key) !== null;
   layer.querySelector(isReaction ? `.reaction[data-author="${author.key}"]` : '.speech')?.remove();
-  const bubble = h('p', { class: `${isReaction ? 'reaction' : 'speech'} ${colourOf(author)}`, 'data-author': author.key },
-    isReaction ? text : h('span', {}, h('b', {}, h('bdi', {}, author.name), ' '), h('bdi', {}, text)));
+  const bubble = h(
+    'p',
+    { class: `${isReaction ? 'reaction' : 'speech'} ${colourOf(author)}`, 'data-author': author.key },
+    isReaction ? text : h('span', {}, h('b', {}, h('bdi', {}, author.name), ' '), h('bdi', {}, text)),
+  );
   layer.append(bubble);
   place(bubble);
   setTimeout(() => bubble.remove(), Math.min(LONGEST_MS, SHORTEST_MS + LETTER_MS * text.length));

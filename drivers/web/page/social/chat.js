@@ -28,7 +28,8 @@ const CLOSE_MS = 500;
 const idOf = ({ from, at_ms: at, text }) => `${from} ${at} ${text}`;
 
 /** @param {any} line */
-const isLine = (line) => /^[\da-f]{64}$/.test(line?.from) && typeof line.text === 'string' && Number.isFinite(line.at_ms);
+const isLine = (line) =>
+  /^[\da-f]{64}$/.test(line?.from) && typeof line.text === 'string' && Number.isFinite(line.at_ms);
 
 /** Fires `change` when `unread` may have changed. */
 export class Chat extends EventTarget {
@@ -42,11 +43,27 @@ export class Chat extends EventTarget {
   #shown = '';
   #list = h('ol', { class: 'chat-lines' });
   #none = h('p', { class: 'quiet' }, words.chat.none);
-  #field = h('input', { id: 'say', maxlength: MAX_BYTES, autocomplete: 'off', enterkeyhint: 'send', 'aria-label': words.chat.label, placeholder: words.chat.hint });
-  #form = h('form', { class: 'row', onsubmit: (/** @type {Event} */ event) => void this.#send(event) },
-    this.#field, h('button', { class: 'primary' }, words.chat.send));
-  #reactions = h('div', { class: 'reactions', role: 'group', 'aria-label': words.chat.react }, ...Object.entries(words.chat.reactions).map(([emoji, name]) =>
-    h('button', { type: 'button', class: 'bare', 'aria-label': name, onclick: () => void this.#react(emoji) }, emoji)));
+  #field = h('input', {
+    id: 'say',
+    maxlength: MAX_BYTES,
+    autocomplete: 'off',
+    enterkeyhint: 'send',
+    'aria-label': words.chat.label,
+    placeholder: words.chat.hint,
+  });
+  #form = h(
+    'form',
+    { class: 'row', onsubmit: (/** @type {Event} */ event) => void this.#send(event) },
+    this.#field,
+    h('button', { class: 'primary' }, words.chat.send),
+  );
+  #reactions = h(
+    'div',
+    { class: 'reactions', role: 'group', 'aria-label': words.chat.react },
+    ...Object.entries(words.chat.reactions).map(([emoji, name]) =>
+      h('button', { type: 'button', class: 'bare', 'aria-label': name, onclick: () => void this.#react(emoji) }, emoji),
+    ),
+  );
   /** @type {typeof import('./bubbles.js') | undefined} */
   #bubbles;
   /** Keeps the bubbles in order while their module or a name is loading. */
@@ -61,7 +78,10 @@ export class Chat extends EventTarget {
     put(this.#sheet.body, this.#none, h('div', { role: 'log', 'aria-label': words.chat.log }, this.#list));
     put(this.#sheet.footer, this.#reactions, this.#form, this.#readOnly);
     game.addEventListener('change', () => this.#update());
-    game.node.addEventListener('event', (event) => /** @type {CustomEvent} */ (event).detail.type === 'said' && this.#update());
+    game.node.addEventListener(
+      'event',
+      (event) => /** @type {CustomEvent} */ (event).detail.type === 'said' && this.#update(),
+    );
     document.addEventListener('visibilitychange', () => this.#update());
   }
 
@@ -125,7 +145,9 @@ export class Chat extends EventTarget {
     }
     const known = new Set(this.#lines.map(idOf));
     const added = node.chat(table).filter((line) => !known.has(idOf(line)));
-    this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(-MAX_LINES);
+    this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(
+      -MAX_LINES,
+    );
     for (const line of added) this.#announced = this.#announced.then(() => this.#announce(line));
     const read = this.#sheet.isOpen && !document.hidden ? this.#lines.filter(({ isUnread }) => isUnread) : [];
     for (const line of read) line.isUnread = false;
@@ -154,9 +176,18 @@ export class Chat extends EventTarget {
       if (row.dataset.author === JSON.stringify(person)) continue;
       row.dataset.author = JSON.stringify(person);
       row.className = person.isYou ? 'own' : '';
-      put(row, avatar(person), h('div', { class: 'chat-bubble' },
-        h('bdi', { class: `coloured ${colourOf(person)}` }, person.isYou ? words.you : person.name), ' ',
-        h('time', { class: 'quiet' }, clock(line.at_ms)), h('p', { dir: 'auto' }, line.text)));
+      put(
+        row,
+        avatar(person),
+        h(
+          'div',
+          { class: 'chat-bubble' },
+          h('bdi', { class: `coloured ${colourOf(person)}` }, person.isYou ? words.you : person.name),
+          ' ',
+          h('time', { class: 'quiet' }, clock(line.at_ms)),
+          h('p', { dir: 'auto' }, line.text),
+        ),
+      );
     }
     // Somebody who has scrolled up keeps their place.
     if (isAtEnd) body.scrollTop = body.scrollHeight;

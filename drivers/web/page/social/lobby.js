@@ -24,7 +24,8 @@ const RANGES_FOR_ONLY = 32;
 export async function findTables(source, before) {
   let page = await source.tables(before);
   const ranges = page.open === 1 ? RANGES_FOR_ONLY : RANGES_PER_PAGE;
-  for (let range = 1; range < ranges && !page.tables.length && page.next !== null; range += 1) page = await source.tables(page.next);
+  for (let range = 1; range < ranges && !page.tables.length && page.next !== null; range += 1)
+    page = await source.tables(page.next);
   return page;
 }
 
@@ -39,16 +40,40 @@ export class Lobby {
   #hasFailed = false;
   #count = h('p', { class: 'quiet', role: 'status' });
   #list = h('ul', { id: 'tables', class: 'stack' });
-  #newer = h('button', { id: 'tables-newer', type: 'button', onclick: () => this.#path.length > 1 && void this.#load(this.#path.slice(0, -1)) }, text.newer);
-  #older = h('button', { id: 'tables-older', type: 'button', onclick: () => this.#next !== null && void this.#load([...this.#path, this.#next]) }, text.older);
+  #newer = h(
+    'button',
+    {
+      id: 'tables-newer',
+      type: 'button',
+      onclick: () => this.#path.length > 1 && void this.#load(this.#path.slice(0, -1)),
+    },
+    text.newer,
+  );
+  #older = h(
+    'button',
+    {
+      id: 'tables-older',
+      type: 'button',
+      onclick: () => this.#next !== null && void this.#load([...this.#path, this.#next]),
+    },
+    text.older,
+  );
   #number = h('input', { id: 'table-number', type: 'number', min: 1, max: 2 ** 32 - 1, required: true });
-  #form = h('form', { class: 'field', hidden: true, onsubmit: (/** @type {Event} */ event) => void this.#goToNumber(event) },
-    h('label', { for: this.#number.id }, text.number), h('div', { class: 'row' }, this.#number, h('button', {}, text.go)));
+  #form = h(
+    'form',
+    { class: 'field', hidden: true, onsubmit: (/** @type {Event} */ event) => void this.#goToNumber(event) },
+    h('label', { for: this.#number.id }, text.number),
+    h('div', { class: 'row' }, this.#number, h('button', {}, text.go)),
+  );
 
   /** @param {Game} game */
   constructor(game) {
     this.#game = game;
-    const refresh = h('button', { id: 'tables-refresh', type: 'button', onclick: () => void this.#load(this.#path) }, text.refresh);
+    const refresh = h(
+      'button',
+      { id: 'tables-refresh', type: 'button', onclick: () => void this.#load(this.#path) },
+      text.refresh,
+    );
     put(this.#sheet.body, this.#count, this.#list, this.#form);
     put(this.#sheet.footer, h('div', { class: 'row spread' }, this.#newer, refresh, this.#older));
     this.#newer.hidden = this.#older.hidden = true;
@@ -71,7 +96,9 @@ export class Lobby {
   async #load(path) {
     const number = ++this.#loads;
     this.#hasFailed = false;
-    const page = await findTables(this.#game.node.company, path.at(-1) ?? null).catch((/** @type {Error} */ error) => error);
+    const page = await findTables(this.#game.node.company, path.at(-1) ?? null).catch(
+      (/** @type {Error} */ error) => error,
+    );
     if (number !== this.#loads) return;
     if (page instanceof Error) {
       this.#hasFailed = true;
@@ -100,10 +127,26 @@ export class Lobby {
       table.seats ? counted(table.seats, 'player') : text.nobody,
       table.point ? say(text.point, { n: table.point }) : text.comeOut,
       say(text.bank, { n: chips(table.bank) }),
-      table.paused && text.paused, table.last_hand && text.lastHand, table.closing && text.closing,
+      table.paused && text.paused,
+      table.last_hand && text.lastHand,
+      table.closing && text.closing,
     ];
-    return h('li', {}, h('button', { id: `table-${table.id}`, type: 'button', 'aria-current': table.id === this.#game.id && 'true', onclick: () => this.#go(table.id) },
-      h('bdi', {}, table.name), h('span', { class: 'quiet' }, `#${table.id}`), h('small', { class: 'quiet' }, facts.filter(Boolean).join(' · '))));
+    return h(
+      'li',
+      {},
+      h(
+        'button',
+        {
+          id: `table-${table.id}`,
+          type: 'button',
+          'aria-current': table.id === this.#game.id && 'true',
+          onclick: () => this.#go(table.id),
+        },
+        h('bdi', {}, table.name),
+        h('span', { class: 'quiet' }, `#${table.id}`),
+        h('small', { class: 'quiet' }, facts.filter(Boolean).join(' · ')),
+      ),
+    );
   }
 
   /** @param {Event} event */
@@ -122,7 +165,10 @@ export class Lobby {
   /** @param {number} id */
   #go(id) {
     // Other parts of the address, such as the TV view or an invitation, stay.
-    const others = location.hash.slice(1).split('&').filter((part) => part && !/^table(s$|=)/.test(part));
+    const others = location.hash
+      .slice(1)
+      .split('&')
+      .filter((part) => part && !/^table(s$|=)/.test(part));
     history.replaceState(null, '', `#${[...others, `table=${id}`].join('&')}`);
     void this.#game.visit(id);
     this.#sheet.close();

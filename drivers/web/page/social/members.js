@@ -16,7 +16,10 @@ const NAME_RETRIES_MS = [500, 1000, 2000, 4000, 8000, 16_000, 32_000];
 /** The players who have bought in tonight, and have neither a seat nor a result. @param {GameView | null} view @param {import('../../types.js').Scene} scene */
 function arrivalsOf(view, { players, table }) {
   const others = [table.owner, ...(table.hosting?.removed ?? []), ...players.map(({ key }) => key)];
-  return (view?.tonight.players ?? []).filter((row) => row.bought_in > 0 && row.net === 0).map(({ player }) => player.peer).filter((key) => !others.includes(key));
+  return (view?.tonight.players ?? [])
+    .filter((row) => row.bought_in > 0 && row.net === 0)
+    .map(({ player }) => player.peer)
+    .filter((key) => !others.includes(key));
 }
 
 /** Fetches who is at a table, seated or not. @param {import('../node/node.js').PageNode} node @param {import('../../types.js').Scene} scene */
@@ -47,7 +50,11 @@ export class Members extends EventTarget {
   /** The players who have joined and not played yet, once they have a name. */
   get arrivals() {
     const { scene, node } = this.#game;
-    return scene ? arrivalsOf(this.#current, scene).filter(isNamed).map((key) => node.company.person(key)) : [];
+    return scene
+      ? arrivalsOf(this.#current, scene)
+          .filter(isNamed)
+          .map((key) => node.company.person(key))
+      : [];
   }
 
   /** The keys of everybody at the table or in its game, those who are present first. */
@@ -55,7 +62,14 @@ export class Members extends EventTarget {
     const { scene } = this.#game;
     if (!scene) return [];
     const members = this.#current?.overall.players.map(({ player }) => player.peer) ?? [];
-    return [...new Set([...scene.players.map(({ key }) => key), ...arrivalsOf(this.#current, scene), ...members, scene.host.key])];
+    return [
+      ...new Set([
+        ...scene.players.map(({ key }) => key),
+        ...arrivalsOf(this.#current, scene),
+        ...members,
+        scene.host.key,
+      ]),
+    ];
   }
 
   get #current() {
@@ -64,7 +78,10 @@ export class Members extends EventTarget {
 
   /** Reads the game, which the page's nodes push. */
   async #read() {
-    const { scene, node: { company } } = this.#game;
+    const {
+      scene,
+      node: { company },
+    } = this.#game;
     if (!scene || scene === this.#scene || this.#isReading) return;
     [this.#scene, this.#isReading] = [scene, true];
     try {

@@ -14,7 +14,9 @@ import { COLOURS } from '../ui/avatar.js';
 const BATCH = 8;
 /** The number of cached players. The one seen longest ago is evicted. */
 const MAX_PLAYERS = 256;
-const RESERVED = 'you me host house bank others owner dealer shooter nobody thehost thehouse thebank'.split(' ').map(skeleton);
+const RESERVED = 'you me host house bank others owner dealer shooter nobody thehost thehouse thebank'
+  .split(' ')
+  .map(skeleton);
 
 /** `fetched` orders the responses, and is 0 before the first. @type {Map<string, {name: string, skeleton: string, fetched: number}>} */
 const players = new Map();
@@ -29,13 +31,21 @@ function unaccented(name) {
 
 /** Reduces a Latin name to its look. @param {string} name */
 function skeleton(name) {
-  return unaccented(name).toLowerCase().replace(/[i1|]/g, 'l').replace(/0/g, 'o').replace(/m/g, 'rn').replace(/[^\p{L}\p{N}]/gu, '');
+  return unaccented(name)
+    .toLowerCase()
+    .replace(/[i1|]/g, 'l')
+    .replace(/0/g, 'o')
+    .replace(/m/g, 'rn')
+    .replace(/[^\p{L}\p{N}]/gu, '');
 }
 
 /** Returns a name without invisible characters. Unicode tables would make `node.wasm` too large. @param {string} chosen */
 export function visible(chosen) {
-  return chosen.replace(/[\p{Default_Ignorable_Code_Point}\p{Cf}\p{Cc}\p{Surrogate}]/gu, '').normalize('NFC')
-    .replace(/[\s\u2800\ufffc\u{1d159}]+/gu, ' ').replace(/^[ \p{M}]+| $/gu, '');
+  return chosen
+    .replace(/[\p{Default_Ignorable_Code_Point}\p{Cf}\p{Cc}\p{Surrogate}]/gu, '')
+    .normalize('NFC')
+    .replace(/[\s\u2800\ufffc\u{1d159}]+/gu, ' ')
+    .replace(/^[ \p{M}]+| $/gu, '');
 }
 
 /** Stores a player's name. @param {string} key @param {string} chosen */
@@ -53,8 +63,11 @@ export function label(key) {
     return key.slice(0, length);
   };
   if (!own?.name) return `player ${digits(6)}`;
-  const isOrdinary = /^[a-z][\w .'-]*$/i.test(unaccented(own.name)) && !RESERVED.includes(own.skeleton)
-    && !/^(player|crapsl)/.test(own.skeleton) && !(/\d/.test(own.name) && /^[\da-flo]{6,}$/.test(own.skeleton));
+  const isOrdinary =
+    /^[a-z][\w .'-]*$/i.test(unaccented(own.name)) &&
+    !RESERVED.includes(own.skeleton) &&
+    !/^(player|crapsl)/.test(own.skeleton) &&
+    !(/\d/.test(own.name) && /^[\da-flo]{6,}$/.test(own.skeleton));
   const isShared = others.some(([, other]) => other.skeleton === own.skeleton);
   return isOrdinary && !isShared ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
 }
@@ -63,7 +76,11 @@ export function label(key) {
 export const isNamed = (key) => Boolean(players.get(key)?.name);
 
 /** Whether another player's name looks like this one's. @param {string} key */
-export const hasNamesake = (key) => isNamed(key) && [...players].some(([other, { skeleton: look }]) => other !== key && isNamed(other) && look === players.get(key)?.skeleton);
+export const hasNamesake = (key) =>
+  isNamed(key) &&
+  [...players].some(
+    ([other, { skeleton: look }]) => other !== key && isNamed(other) && look === players.get(key)?.skeleton,
+  );
 
 /**
  * Finds the player whom a typed name or label means. `key` is `null` unless there is no doubt, and `similar` then has
@@ -77,7 +94,9 @@ export function lookUp(typed, keys) {
   const nameOf = (/** @type {string} */ key) => players.get(key)?.name ?? '';
   // Only a key's digits follow the `#` of a label, so a label cannot be taken as a name.
   const labelled = keys.filter((key) => label(key) !== nameOf(key) && fold(label(key)) === fold(typed));
-  const similar = labelled.length ? labelled : keys.filter((key) => isNamed(key) && skeleton(nameOf(key)) === skeleton(visible(typed)));
+  const similar = labelled.length
+    ? labelled
+    : keys.filter((key) => isNamed(key) && skeleton(nameOf(key)) === skeleton(visible(typed)));
   const [first = ''] = similar;
   const isMeant = labelled.length > 0 || (fold(nameOf(first)) === fold(typed) && !/#|^player /.test(fold(typed)));
   return { key: similar.length === 1 && isMeant ? first : null, similar };
@@ -103,7 +122,10 @@ export function learn(keys, fetchName) {
     players.set(key, known);
   }
   for (const key of [...players.keys()].slice(0, -MAX_PLAYERS)) players.delete(key);
-  return relearn(keys.filter((key) => players.get(key)?.fetched === 0), fetchName);
+  return relearn(
+    keys.filter((key) => players.get(key)?.fetched === 0),
+    fetchName,
+  );
 }
 
 /**
@@ -120,7 +142,11 @@ export async function relearn(keys, fetchName) {
     return players.get(key)?.name !== before;
   };
   const request = (/** @type {string} */ key) => {
-    const response = pending.get(key) ?? fetchOne(key).catch(() => false).finally(() => pending.delete(key));
+    const response =
+      pending.get(key) ??
+      fetchOne(key)
+        .catch(() => false)
+        .finally(() => pending.delete(key));
     pending.set(key, response);
     return response;
   };

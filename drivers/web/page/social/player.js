@@ -55,7 +55,10 @@ class PlayerSheet {
   open(key, members) {
     const { node } = this.#game;
     [this.#key, this.#balance, this.#requested] = [key, null, ''];
-    const send = async (/** @type {Record<string, string>} */ { gift = '' }, /** @type {HTMLFormElement} */ element) => {
+    const send = async (
+      /** @type {Record<string, string>} */ { gift = '' },
+      /** @type {HTMLFormElement} */ element,
+    ) => {
       const done = await pay(node, node.company.person(key), gift);
       // A second tap then finds nothing to send.
       element.reset();
@@ -66,7 +69,16 @@ class PlayerSheet {
     const offer = () => {
       const { name, isYou } = node.company.person(key);
       if (isYou || key !== this.#key) return;
-      put(this.#sheet.footer, form(this.#sheet, words.go, send, this.#warning, field(say(words.amount, { name }), { name: 'gift', inputmode: 'numeric' })));
+      put(
+        this.#sheet.footer,
+        form(
+          this.#sheet,
+          words.go,
+          send,
+          this.#warning,
+          field(say(words.amount, { name }), { name: 'gift', inputmode: 'numeric' }),
+        ),
+      );
       this.#update();
     };
     put(this.#sheet.footer);
@@ -79,17 +91,39 @@ class PlayerSheet {
   #update() {
     const { scene, node, balance: own } = this.#game;
     const person = node.company.person(this.#key);
-    const bets = (scene?.players.find(({ key }) => key === this.#key)?.bets ?? []).toSorted((a, b) => inOrder(nameOf(a.bet), nameOf(b.bet)));
+    const bets = (scene?.players.find(({ key }) => key === this.#key)?.bets ?? []).toSorted((a, b) =>
+      inOrder(nameOf(a.bet), nameOf(b.bet)),
+    );
     const state = JSON.stringify([this.#key, scene?.table.round, bets, own]);
     if (state !== this.#requested) void this.#fetch(state);
     this.#sheet.title = person.isYou ? say(words.you, { name: person.name }) : person.name;
     tell(this.#warning, namesakeWarning(this.#key));
     redraw(this.#facts, [person, this.#balance, bets], () => [
-      h('div', { class: 'player-chips' }, avatar(person), h('p', {},
-        h('b', {}, say(words.chips, { n: this.#balance === null ? '…' : chips(this.#balance) })),
-        h('span', { class: 'quiet' }, say(words.inPlay, { n: chips(bets.reduce((sum, { amount }) => sum + amount, 0)) })))),
-      bets.length === 0 ? h('p', { class: 'quiet' }, words.noBets) : h('dl', { class: 'player-bets' }, ...bets.flatMap(({ bet, amount, working }) =>
-        [h('dt', {}, working ? nameOf(bet) : say(words.off, { bet: nameOf(bet) })), h('dd', {}, chips(amount))])),
+      h(
+        'div',
+        { class: 'player-chips' },
+        avatar(person),
+        h(
+          'p',
+          {},
+          h('b', {}, say(words.chips, { n: this.#balance === null ? '…' : chips(this.#balance) })),
+          h(
+            'span',
+            { class: 'quiet' },
+            say(words.inPlay, { n: chips(bets.reduce((sum, { amount }) => sum + amount, 0)) }),
+          ),
+        ),
+      ),
+      bets.length === 0
+        ? h('p', { class: 'quiet' }, words.noBets)
+        : h(
+            'dl',
+            { class: 'player-bets' },
+            ...bets.flatMap(({ bet, amount, working }) => [
+              h('dt', {}, working ? nameOf(bet) : say(words.off, { bet: nameOf(bet) })),
+              h('dd', {}, chips(amount)),
+            ]),
+          ),
     ]);
   }
 

@@ -39,15 +39,37 @@ export function whoCouldKnow(validators, parties, isDealt) {
 
 /** @param {Parameters<typeof whoCouldKnow>} facts */
 const trust = (...facts) =>
-  h('section', { id: 'trust', class: facts[1] === 1 ? 'trust alone' : 'trust' }, h('h3', {}, text.who), h('p', {}, whoCouldKnow(...facts)));
+  h(
+    'section',
+    { id: 'trust', class: facts[1] === 1 ? 'trust alone' : 'trust' },
+    h('h3', {}, text.who),
+    h('p', {}, whoCouldKnow(...facts)),
+  );
 
 /** @param {Verdict} verdict */
 function steps({ passed, failed }) {
   const step = (/** @type {boolean} */ holds, /** @type {string} */ name, /** @type {string} */ found) =>
-    h('li', {}, h('b', { class: holds ? 'good' : 'bad' }, `${text.steps[name.replace(' ', '_')] ?? name}: ${holds ? text.passed : text.failed}`),
-      h('small', { class: 'quiet' }, found));
-  return h('details', { open: failed !== null }, h('summary', {}, text.details),
-    h('ol', { class: 'steps' }, ...passed.map(({ step: name, found }) => step(true, name, found)), failed && step(false, failed.step, failed.why)));
+    h(
+      'li',
+      {},
+      h(
+        'b',
+        { class: holds ? 'good' : 'bad' },
+        `${text.steps[name.replace(' ', '_')] ?? name}: ${holds ? text.passed : text.failed}`,
+      ),
+      h('small', { class: 'quiet' }, found),
+    );
+  return h(
+    'details',
+    { open: failed !== null },
+    h('summary', {}, text.details),
+    h(
+      'ol',
+      { class: 'steps' },
+      ...passed.map(({ step: name, found }) => step(true, name, found)),
+      failed && step(false, failed.step, failed.why),
+    ),
+  );
 }
 
 /**
@@ -57,7 +79,10 @@ function steps({ passed, failed }) {
  */
 function decoded(bytes) {
   const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
-  const json = new TextDecoder(encoding).decode(bytes).replace(/[\r\n]/g, '').trim();
+  const json = new TextDecoder(encoding)
+    .decode(bytes)
+    .replace(/[\r\n]/g, '')
+    .trim();
   return json.startsWith('{') ? new TextEncoder().encode(json) : bytes;
 }
 
@@ -73,7 +98,8 @@ export class Proof {
   /** @param {Game} game */
   constructor(game) {
     this.#game = game;
-    const read = (/** @type {File | undefined} */ chosen) => chosen && void this.#run(words.loading, () => this.#checkFile(chosen));
+    const read = (/** @type {File | undefined} */ chosen) =>
+      chosen && void this.#run(words.loading, () => this.#checkFile(chosen));
     const file = h('input', { id: 'receipt-file', type: 'file' });
     file.addEventListener('change', () => {
       read(file.files?.[0]);
@@ -85,8 +111,13 @@ export class Proof {
       event.preventDefault();
       read(event.dataTransfer?.files[0]);
     });
-    put(body, h('p', { class: 'quiet' }, text.intro), this.#headline, this.#result,
-      h('div', { class: 'field' }, h('label', { for: file.id }, text.file), file));
+    put(
+      body,
+      h('p', { class: 'quiet' }, text.intro),
+      this.#headline,
+      this.#result,
+      h('div', { class: 'field' }, h('label', { for: file.id }, text.file), file),
+    );
     game.addEventListener('prove', (event) => this.open(/** @type {CustomEvent<number>} */ (event).detail));
   }
 
@@ -95,7 +126,8 @@ export class Proof {
     const scene = this.#game.node.company.latest(this.#game.id);
     const chosen = round ?? (scene ? scene.table.round - 1 : 0);
     this.#sheet.open();
-    if (scene && chosen > 0) void this.#run(say(text.checking, { n: chosen }), () => this.#checkRoll(scene.table.id, chosen));
+    if (scene && chosen > 0)
+      void this.#run(say(text.checking, { n: chosen }), () => this.#checkRoll(scene.table.id, chosen));
     else void this.#run(words.loading, () => this.#withoutReceipt(text.none));
   }
 
@@ -124,10 +156,15 @@ export class Proof {
 
   /** @param {number} table @param {number} round */
   async #checkRoll(table, round) {
-    const receipt = await this.#game.node.receipt(table, round).catch((error) => (error.code === 'not_found' ? null : Promise.reject(error)));
+    const receipt = await this.#game.node
+      .receipt(table, round)
+      .catch((error) => (error.code === 'not_found' ? null : Promise.reject(error)));
     if (!receipt) return this.#withoutReceipt(say(text.gone, { n: round }));
     const keep = () => save(receipt.file, receipt.bytes, 'application/octet-stream');
-    return [...(await this.#explain(receipt.verdict)), h('button', { id: 'save-receipt', type: 'button', onclick: keep }, text.save)];
+    return [
+      ...(await this.#explain(receipt.verdict)),
+      h('button', { id: 'save-receipt', type: 'button', onclick: keep }, text.save),
+    ];
   }
 
   /** @param {File} file */
@@ -142,18 +179,31 @@ export class Proof {
     if (!holds || !shows) return [h('p', { class: 'warning fails' }, text.fails), steps(verdict)];
     const { company } = this.#game.node;
     const { validators: keys, is_dealt: isDealt } = await company.signers(shows.receipt);
-    await company.people([...keys, ...(shows.shooter ? [shows.shooter] : []), ...shows.bets.map(({ player }) => player)]);
+    await company.people([
+      ...keys,
+      ...(shows.shooter ? [shows.shooter] : []),
+      ...shows.bets.map(({ player }) => player),
+    ]);
     const validators = keys.map((key) => company.person(key));
-    const named = (/** @type {number[]} */ indexes) => listNames(validators.filter((_, index) => indexes.includes(index)));
+    const named = (/** @type {number[]} */ indexes) =>
+      listNames(validators.filter((_, index) => indexes.includes(index)));
     const facts = [
-      say(text.thrown, { name: shows.shooter ? company.person(shows.shooter).name : text.house, time: clock(shows.time_ms) }),
+      say(text.thrown, {
+        name: shows.shooter ? company.person(shows.shooter).name : text.house,
+        time: clock(shows.time_ms),
+      }),
       say(text.signed, { names: named(shows.signers), n: shows.signers.length, all: shows.validators }),
       say(shows.sharers.length === 1 ? text.dice : text.diceOfMany, { names: named(shows.sharers) }),
       shows.bets.length ? text.paid : text.noBets,
     ];
     const [a, b] = shows.dice;
     return [
-      h('p', { class: 'holds' }, pair(shows.dice, 'red'), h('strong', {}, say(text.holds, { n: shows.round, table: shows.name, a, b }))),
+      h(
+        'p',
+        { class: 'holds' },
+        pair(shows.dice, 'red'),
+        h('strong', {}, say(text.holds, { n: shows.round, table: shows.name, a, b })),
+      ),
       h('ul', { class: 'proof-facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
       trust(validators, verdict.trust?.parties ?? 1, isDealt),
       shows.bets.length > 0 && this.#payouts(shows),
@@ -165,10 +215,24 @@ export class Proof {
   #payouts({ bets }) {
     const rows = bets.map(({ player, bet, stake, result, credited }) => {
       const { name, isYou } = this.#game.node.company.person(player);
-      const cells = [h('bdi', {}, isYou ? words.you : name), `${nameOf(bet)}, ${text.result[result]}`, chips(stake), chips(credited)];
+      const cells = [
+        h('bdi', {}, isYou ? words.you : name),
+        `${nameOf(bet)}, ${text.result[result]}`,
+        chips(stake),
+        chips(credited),
+      ];
       return h('tr', {}, ...cells.map((cell) => h('td', {}, cell)));
     });
-    return h('details', {}, h('summary', {}, text.bets), h('table', { class: 'payouts', 'aria-label': text.bets },
-      h('thead', {}, h('tr', {}, ...text.heads.map((head) => h('th', { scope: 'col' }, head)))), h('tbody', {}, ...rows)));
+    return h(
+      'details',
+      {},
+      h('summary', {}, text.bets),
+      h(
+        'table',
+        { class: 'payouts', 'aria-label': text.bets },
+        h('thead', {}, h('tr', {}, ...text.heads.map((head) => h('th', { scope: 'col' }, head)))),
+        h('tbody', {}, ...rows),
+      ),
+    );
   }
 }

@@ -42,7 +42,11 @@ export class Rolls {
   /** @param {Game} game */
   constructor(game) {
     this.#game = game;
-    const back = h('button', { type: 'button', class: 'primary wide', onclick: () => this.#missedSheet.close() }, words.missed.back);
+    const back = h(
+      'button',
+      { type: 'button', class: 'primary wide', onclick: () => this.#missedSheet.close() },
+      words.missed.back,
+    );
     put(this.#missedSheet.footer, back);
     game.addEventListener('change', () => this.#update());
     game.node.addEventListener('change', () => (this.#wasAway ||= !game.node.condition.online));
@@ -61,9 +65,11 @@ export class Rolls {
     // The refusal of a bet that was made offline can arrive after the receipts.
     if (this.#reported) tell(this.#summary, this.#reported.summary);
     if (!scene) return;
-    if (this.#book?.player !== scene.you.key) [this.#book, this.#seen] = [new Book(node.condition.network, scene.you.key), null];
+    if (this.#book?.player !== scene.you.key)
+      [this.#book, this.#seen] = [new Book(node.condition.network, scene.you.key), null];
     const { table, seat, roll } = scene;
-    if (roll) this.#book.add({ table: table.id, name: table.name, at: roll.time_ms, balance: seat.balance, roll: roll.own });
+    if (roll)
+      this.#book.add({ table: table.id, name: table.name, at: roll.time_ms, balance: seat.balance, roll: roll.own });
     if (!document.hidden && !this.#isFetching) void this.#catchUp(scene, this.#book);
     if (this.#sheet.isOpen) this.#draw(scene, this.#book);
   }
@@ -101,8 +107,9 @@ export class Rolls {
 
   /** Opens a sheet if the player's chips were or may have been in play. @param {Absence} absence @param {Scene['table']} table @param {Book} book */
   #report(absence, table, book) {
-    const isPlayer = Boolean(this.#game.node.company.latest(table.id)?.seat.seated)
-      || book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
+    const isPlayer =
+      Boolean(this.#game.node.company.latest(table.id)?.seat.seated) ||
+      book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
     if (!absence.own.length && !absence.unplaced.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
       this.#game.tell(absence.summary);
       return;
@@ -129,14 +136,30 @@ export class Rolls {
     const shown = [table.id, listed, own.length, own.at(-1)?.at];
     redraw(this.#sheet.body, shown, () => [
       listed.length
-        ? h('ol', { class: 'roll-list' }, ...listed.map(([round, faces]) => this.#row(faces, round, book.find(table.id, round)?.roll)))
+        ? h(
+            'ol',
+            { class: 'roll-list' },
+            ...listed.map(([round, faces]) => this.#row(faces, round, book.find(table.id, round)?.roll)),
+          )
         : h('p', { class: 'quiet' }, text.none),
     ]);
     const net = own.reduce((sum, { roll }) => sum + roll.net, 0);
     redraw(this.#sheet.footer, shown, () => [
-      own.length > 0 && h('div', { class: 'row spread' },
-        h('p', { class: 'quiet' }, say(text.total, { net: signed(net), rolls: counted(own.length, 'roll') })),
-        h('button', { id: 'save-rolls', type: 'button', onclick: () => save('bitcraps-rolls.csv', book.csv(), 'text/csv;charset=utf-8') }, text.save)),
+      own.length > 0 &&
+        h(
+          'div',
+          { class: 'row spread' },
+          h('p', { class: 'quiet' }, say(text.total, { net: signed(net), rolls: counted(own.length, 'roll') })),
+          h(
+            'button',
+            {
+              id: 'save-rolls',
+              type: 'button',
+              onclick: () => save('bitcraps-rolls.csv', book.csv(), 'text/csv;charset=utf-8'),
+            },
+            text.save,
+          ),
+        ),
     ]);
   }
 
@@ -145,11 +168,19 @@ export class Rolls {
     const [a = 0, b = 0] = dice;
     const prove = () => this.#game.dispatchEvent(new CustomEvent('prove', { detail: round }));
     const net = roll?.bets.length ? roll.net : null;
-    return h('li', { 'data-round': round },
-      pair(dice), h('span', { class: 'heard' }, say(text.dice, { a, b, total: a + b })),
-      h('div', {}, h('b', {}, callOf(roll ?? { dice })),
-        h('small', { class: 'quiet' }, [say(text.roll, { n: round }), ...(roll ? details(roll) : [])].join(' · '))),
+    return h(
+      'li',
+      { 'data-round': round },
+      pair(dice),
+      h('span', { class: 'heard' }, say(text.dice, { a, b, total: a + b })),
+      h(
+        'div',
+        {},
+        h('b', {}, callOf(roll ?? { dice })),
+        h('small', { class: 'quiet' }, [say(text.roll, { n: round }), ...(roll ? details(roll) : [])].join(' · ')),
+      ),
       net !== null && h('b', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net)),
-      h('button', { type: 'button', 'aria-label': say(text.proofOf, { n: round }), onclick: prove }, text.proof));
+      h('button', { type: 'button', 'aria-label': say(text.proofOf, { n: round }), onclick: prove }, text.proof),
+    );
   }
 }

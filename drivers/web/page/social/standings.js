@@ -26,14 +26,17 @@ const RETRY_MS = 1000;
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
 /** The figures that change a player's total chips; placing a bet does not. @param {GameView | null} view */
-const resultsOf = (view) => JSON.stringify(view, (name, value) => (name === 'chips' || name === 'on_table' ? undefined : value));
+const resultsOf = (view) =>
+  JSON.stringify(view, (name, value) => (name === 'chips' || name === 'on_table' ? undefined : value));
 
 /** @param {GameView | null} view */
 const stakesOf = (view) => String(view?.overall.players.map((row) => row.on_table));
 
 /** Ranks the players, without a host who has neither bought in nor bet. @param {GameView} view @param {Period} period */
 export function ranking(view, period) {
-  const rows = view[period].players.filter((row) => row.player.peer !== view.host.peer || row.bought_in > 0 || row.on_table > 0 || row.net !== 0);
+  const rows = view[period].players.filter(
+    (row) => row.player.peer !== view.host.peer || row.bought_in > 0 || row.on_table > 0 || row.net !== 0,
+  );
   return rows.map((row) => ({ ...row, rank: rows.findIndex(({ net }) => net === row.net) + 1 }));
 }
 
@@ -49,7 +52,12 @@ export class Standings {
   /** @type {Period} */
   #period = 'tonight';
   #periods = /** @type {Period[]} */ (['tonight', 'overall']).map((period) =>
-    h('button', { id: `standings-${period}`, type: 'button', value: period, onclick: () => this.#choose(period) }, text[period]));
+    h(
+      'button',
+      { id: `standings-${period}`, type: 'button', value: period, onclick: () => this.#choose(period) },
+      text[period],
+    ),
+  );
   #switch = h('div', { class: 'switch', role: 'group', 'aria-label': text.period }, ...this.#periods);
   /** `view` is `null` if the table has no game. @type {{id: number, view: GameView | null} | null} */
   #known = null;
@@ -141,23 +149,54 @@ export class Standings {
       // The host's account holds the network's supply, which is not for a shared screen.
       const isPrivate = isBoard && row.player.peer === view.host.peer;
       const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
-      return h('tr', { class: isOwn && 'own' },
+      return h(
+        'tr',
+        { class: isOwn && 'own' },
         h('td', { class: 'rank quiet' }, row.rank),
-        h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(person), h('span', {},
-          h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
-          !isBoard && row.bought_in > 0 && h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) }))))),
-        h('td', { class: row.chips >= LONG && 'long' }, isPrivate || Number.isNaN(row.chips) ? '' : held), netCell(row.net));
+        h(
+          'th',
+          { scope: 'row' },
+          h(
+            'div',
+            { class: 'who' },
+            avatar(person),
+            h(
+              'span',
+              {},
+              h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
+              !isBoard &&
+                row.bought_in > 0 &&
+                h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) })),
+            ),
+          ),
+        ),
+        h('td', { class: row.chips >= LONG && 'long' }, isPrivate || Number.isNaN(row.chips) ? '' : held),
+        netCell(row.net),
+      );
     });
     const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
       h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));
     const heads = [h('span', { class: 'heard' }, text.rank), text.player, text.chips, text.net];
     return [
-      h('table', {},
+      h(
+        'table',
+        {},
         h('caption', { class: 'heard' }, period === 'tonight' ? say(text.night, { n: view.night }) : text.overall),
-        h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, isBoard ? h('span', { class: 'heard' }, head) : head)))),
+        h(
+          'thead',
+          {},
+          h(
+            'tr',
+            {},
+            ...heads.map((head) => h('th', { scope: 'col' }, isBoard ? h('span', { class: 'heard' }, head) : head)),
+          ),
+        ),
         h('tbody', {}, ...rows),
-        !isBoard && h('tfoot', {}, others !== 0 && rest(text.others, '', others), rest(text.bank, chips(bankChips), bank))),
-      listed.length < players.length && h('p', { class: 'quiet' }, say(text.more, { n: players.length - listed.length })),
+        !isBoard &&
+          h('tfoot', {}, others !== 0 && rest(text.others, '', others), rest(text.bank, chips(bankChips), bank)),
+      ),
+      listed.length < players.length &&
+        h('p', { class: 'quiet' }, say(text.more, { n: players.length - listed.length })),
     ];
   }
 }

@@ -40,12 +40,33 @@ export function askAllIn(game, stakes, balance) {
       resolve(isYes);
     };
     const guard = new Guard((isOn) => mark(yes, { 'aria-disabled': String(isOn) }));
-    const yes = h('button', { id: 'all-in-yes', type: 'button', class: 'primary', onclick: () => (guard.isOn ? guard.start() : answer(true)) }, say(text.yes, { n: chips(total) }));
+    const yes = h(
+      'button',
+      {
+        id: 'all-in-yes',
+        type: 'button',
+        class: 'primary',
+        onclick: () => (guard.isOn ? guard.start() : answer(true)),
+      },
+      say(text.yes, { n: chips(total) }),
+    );
     const no = h('button', { id: 'all-in-no', type: 'button', autofocus: true, onclick: () => answer(false) }, text.no);
     sheet.addEventListener('close', () => answer(false), { signal: open.signal });
-    game.addEventListener('change', () => (game.isRolling || game.seat?.round !== round) && answer(false), { signal: open.signal });
+    game.addEventListener('change', () => (game.isRolling || game.seat?.round !== round) && answer(false), {
+      signal: open.signal,
+    });
     guard.start();
     put(sheet.footer, h('div', { class: 'stack' }, yes, no));
-    sheet.open(h('p', {}, say(total < balance ? text.most : text.all, { bets: listOf(stakes), left: chips(balance - total), balance: chips(balance) })));
+    sheet.open(
+      h(
+        'p',
+        {},
+        say(total < balance ? text.most : text.all, {
+          bets: listOf(stakes),
+          left: chips(balance - total),
+          balance: chips(balance),
+        }),
+      ),
+    );
   });
 }

@@ -24,7 +24,9 @@ const UNATTENDED_MS = 30 * 60_000;
 /** Whether the player is a shooter who needs a line bet and cannot pay for one. @param {Game} game */
 export function lacksLineBet({ seat, isShooter }) {
   if (!isShooter || seat?.point || seat?.cannot_roll_cause?.code !== 'shooter_needs_line_bet') return false;
-  return !seat.choices.some(({ bet, minimum_price: price }) => (bet === 'pass' || bet === 'dont_pass') && price <= seat.balance);
+  return !seat.choices.some(
+    ({ bet, minimum_price: price }) => (bet === 'pass' || bet === 'dont_pass') && price <= seat.balance,
+  );
 }
 
 export class Autopilot {
@@ -44,12 +46,16 @@ export class Autopilot {
     this.#game = game;
     game.addEventListener('change', () => this.#plan());
     for (const name of ['pointerdown', 'keydown', 'click']) {
-      addEventListener(name, ({ target }) => {
-        this.#touchedAt = Date.now();
-        // A player who is betting gets the full time again.
-        const isBetting = target instanceof Element && target.closest('#play, #details, #all-in');
-        if (isBetting && this.#step && (game.seat?.on_table || !game.isBroke)) this.#schedule(this.#step);
-      }, { capture: true });
+      addEventListener(
+        name,
+        ({ target }) => {
+          this.#touchedAt = Date.now();
+          // A player who is betting gets the full time again.
+          const isBetting = target instanceof Element && target.closest('#play, #details, #all-in');
+          if (isBetting && this.#step && (game.seat?.on_table || !game.isBroke)) this.#schedule(this.#step);
+        },
+        { capture: true },
+      );
     }
   }
 

@@ -22,8 +22,18 @@ const { controls } = words;
 
 /** The action of each state of the main button. In the others it is disabled. @type {Partial<Record<keyof typeof words.go, string>>} */
 const ACTIONS = {
-  noTable: 'lobby', rebuy: 'rebuy', sit: 'sit', back: 'back', roll: 'roll', rollEarly: 'roll', pass: 'pass', ready: 'ready', clear: 'clear',
-  isReady: 'stay', staying: 'unstay', stayingSoon: 'unstay',
+  noTable: 'lobby',
+  rebuy: 'rebuy',
+  sit: 'sit',
+  back: 'back',
+  roll: 'roll',
+  rollEarly: 'roll',
+  pass: 'pass',
+  ready: 'ready',
+  clear: 'clear',
+  isReady: 'stay',
+  staying: 'unstay',
+  stayingSoon: 'unstay',
 };
 
 /** Fires `use` with a {@link Tool}, and `chip` with the value of the selected chip. */
@@ -35,7 +45,14 @@ export class Controls extends EventTarget {
   #guard = new Guard((isOn) => mark(this.#go, { 'aria-disabled': String(isOn || !this.action) }));
   #chips = CHIPS.map((value) => {
     const onchange = () => this.dispatchEvent(new CustomEvent('chip', { detail: value }));
-    return h('input', { type: 'radio', name: 'chip', value, checked: value === 5, 'aria-label': say(controls.chip, { n: value }), onchange });
+    return h('input', {
+      type: 'radio',
+      name: 'chip',
+      value,
+      checked: value === 5,
+      'aria-label': say(controls.chip, { n: value }),
+      onchange,
+    });
   });
   #offLabel = h('span', {}, controls.off);
   #label = h('b', {}, words.go.connecting[0]);
@@ -53,13 +70,21 @@ export class Controls extends EventTarget {
   /** @param {HTMLElement} element */
   constructor(element) {
     super();
-    const tray = h('div', { id: 'tray', role: 'radiogroup', 'aria-label': controls.tray }, ...this.#chips.map((input) => h('label', {}, input, chip(Number(input.value)))));
+    const tray = h(
+      'div',
+      { id: 'tray', role: 'radiogroup', 'aria-label': controls.tray },
+      ...this.#chips.map((input) => h('label', {}, input, chip(Number(input.value)))),
+    );
     put(element, tray, this.#undo, this.#repeat, this.#more, this.#press, this.#down, this.#off, this.#go);
   }
 
   /** @param {Tool} id @param {string} kind @param {import('../ui/dom.js').Child[]} content */
   #button(id, kind, ...content) {
-    return h('button', { id, type: 'button', class: kind, 'aria-disabled': 'true', onclick: () => this.#use(id) }, ...content);
+    return h(
+      'button',
+      { id, type: 'button', class: kind, 'aria-disabled': 'true', onclick: () => this.#use(id) },
+      ...content,
+    );
   }
 
   /** @param {Tool} tool */
@@ -80,12 +105,16 @@ export class Controls extends EventTarget {
    */
   show(wagers, status, { isTakingDown, isMoreOpen }) {
     const { game, removable } = wagers;
-    for (const input of this.#chips) [input.checked, input.disabled] = [Number(input.value) === wagers.chip, !wagers.affords(Number(input.value))];
+    for (const input of this.#chips)
+      [input.checked, input.disabled] = [Number(input.value) === wagers.chip, !wagers.affords(Number(input.value))];
     describe(this.#undo, controls.undo, wagers.undoable);
     describe(this.#repeat, controls.repeat, wagers.repeatable);
     describe(this.#press, controls.press, wagers.pressable);
     mark(this.#down, { 'aria-disabled': String(!removable.length), 'aria-pressed': String(isTakingDown) });
-    mark(this.#off, { 'aria-disabled': String(game.isRolling || !wagers.switchable.length), 'data-off': wagers.areOff });
+    mark(this.#off, {
+      'aria-disabled': String(game.isRolling || !wagers.switchable.length),
+      'data-off': wagers.areOff,
+    });
     tell(this.#offLabel, wagers.areOff ? controls.on : controls.off);
     mark(this.#more, { 'aria-disabled': String(!game.seat), 'aria-expanded': String(isMoreOpen) });
     tell(this.#moreLabel, isMoreOpen ? controls.back : controls.more);

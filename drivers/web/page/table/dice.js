@@ -44,7 +44,10 @@ export class Dice extends EventTarget {
     this.shown = roll;
     const [a, b] = roll?.dice ?? [5, 2];
     this.#faces([a, b]);
-    mark(this.element, { 'data-round': roll?.round ?? null, 'aria-label': roll ? say(words.stage.dice, { a, b, total: a + b }) : words.stage.noDice });
+    mark(this.element, {
+      'data-round': roll?.round ?? null,
+      'aria-label': roll ? say(words.stage.dice, { a, b, total: a + b }) : words.stage.noDice,
+    });
   }
 
   /** @param {Throw} roll */
@@ -67,14 +70,20 @@ export class Dice extends EventTarget {
   async #tumble({ dice }, duration) {
     this.#dice.forEach((element, index) => {
       const spin = index ? 620 : 800;
-      element.animate([
-        { transform: `translate(${5 - index}em, ${index ? 1.6 : 0.7}em) rotate(${spin}deg) scale(1.5)`, opacity: 0 },
-        { opacity: 1, offset: 0.08 },
-        { transform: `translate(${index ? 1.2 : 1.6}em, .15em) rotate(${spin * 0.45}deg) scale(1)`, offset: 0.35 },
-        { transform: `translate(${index ? 0.3 : -0.2}em, -.18em) rotate(${spin * 0.15}deg) scale(1.15)`, offset: 0.6 },
-        { transform: 'translate(.08em, .04em) rotate(-14deg) scale(1)', offset: 0.85 },
-        { transform: 'none' },
-      ], { duration, easing: 'ease-out' });
+      element.animate(
+        [
+          { transform: `translate(${5 - index}em, ${index ? 1.6 : 0.7}em) rotate(${spin}deg) scale(1.5)`, opacity: 0 },
+          { opacity: 1, offset: 0.08 },
+          { transform: `translate(${index ? 1.2 : 1.6}em, .15em) rotate(${spin * 0.45}deg) scale(1)`, offset: 0.35 },
+          {
+            transform: `translate(${index ? 0.3 : -0.2}em, -.18em) rotate(${spin * 0.15}deg) scale(1.15)`,
+            offset: 0.6,
+          },
+          { transform: 'translate(.08em, .04em) rotate(-14deg) scale(1)', offset: 0.85 },
+          { transform: 'none' },
+        ],
+        { duration, easing: 'ease-out' },
+      );
     });
     for (let turn = TURNS; turn >= 0; turn -= 1) {
       this.#faces(dice.map((face, index) => ((face - 1 + turn * (index ? 5 : 2)) % 6) + 1));

@@ -51,7 +51,10 @@ function undecided(before, now) {
   // A roll that the page has not seen may have decided them.
   if (now.round !== before.round && roll?.round !== before.round) return [];
   const decided = (roll?.bets ?? []).filter(({ stays }) => !stays);
-  const known = new Set([...[...now.bets, ...decided].map(({ bet }) => bet), ...(roll?.moved ?? []).map(({ from }) => from)]);
+  const known = new Set([
+    ...[...now.bets, ...decided].map(({ bet }) => bet),
+    ...(roll?.moved ?? []).map(({ from }) => from),
+  ]);
   return before.bets.filter(({ bet }) => !known.has(bet));
 }
 
@@ -224,7 +227,9 @@ export class Game extends EventTarget {
     for (const { bet, pays } of seat.choices) this.pays.set(bet, pays);
     this.betting.set(table.window_ends_ms, seat.betting_left_ms);
     this.house.set(table.deadline_ms, seat.house_throws_in_ms);
-    table.history.slice(-MAX_REPLAYED).forEach((dice, index, all) => this.#thrown({ round: seat.round - all.length + index, dice }));
+    table.history
+      .slice(-MAX_REPLAYED)
+      .forEach((dice, index, all) => this.#thrown({ round: seat.round - all.length + index, dice }));
     if (!roll || roll.round <= this.#settledRound) return;
     this.#settledRound = roll.round;
     this.dispatchEvent(new CustomEvent(roll.round < this.#firstRound ? 'found' : 'roll', { detail: roll.own }));
@@ -245,10 +250,25 @@ export class Game extends EventTarget {
   async #showLastRoll(id) {
     const { scene, node } = this;
     if (!scene) return;
-    const [roll, { balance }] = await Promise.all([node.company.roll(id, scene.seat.round), node.account(node.key.peer)]);
+    const [roll, { balance }] = await Promise.all([
+      node.company.roll(id, scene.seat.round),
+      node.account(node.key.peer),
+    ]);
     if (id !== this.#id) return;
-    const seat = { ...scene.seat, round: roll.round + 1, rolling: false, balance, on_table: 0, bets: [], choices: [], last_roll: roll.own };
-    [this.scene, this.balance] = [{ ...scene, seat, roll, preview: undefined, players: scene.players.map((player) => ({ ...player, bets: [] })) }, balance];
+    const seat = {
+      ...scene.seat,
+      round: roll.round + 1,
+      rolling: false,
+      balance,
+      on_table: 0,
+      bets: [],
+      choices: [],
+      last_roll: roll.own,
+    };
+    [this.scene, this.balance] = [
+      { ...scene, seat, roll, preview: undefined, players: scene.players.map((player) => ({ ...player, bets: [] })) },
+      balance,
+    ];
     this.#thrown({ round: roll.round, dice: roll.dice });
     this.dispatchEvent(new CustomEvent('roll', { detail: roll.own }));
     this.changed();
@@ -259,12 +279,17 @@ export class Game extends EventTarget {
   #tellChanges(before, now) {
     const { hosting, player } = now;
     const isRemoved = Boolean(hosting?.removed.includes(player));
-    const [isNewlyRemoved, wasShooter] = [isRemoved && !before.hosting?.removed.includes(player), before.shooter === player];
+    const [isNewlyRemoved, wasShooter] = [
+      isRemoved && !before.hosting?.removed.includes(player),
+      before.shooter === player,
+    ];
     if (isNewlyRemoved && wasShooter) this.#awaitReadmission();
     if (!hosting || this.doing.has('stand') || this.doing.has('take_down')) return;
     const isAbsent = before.away && !now.seated && !hosting.closing && !isRemoved;
     const isSkipped = wasShooter && before.seated && !now.seated && !hosting.closing && !isAbsent;
-    const returned = undecided(before, now).filter((up) => isAbsent || isSkipped || isRemoved || hosting.closing || !up.working);
+    const returned = undecided(before, now).filter(
+      (up) => isAbsent || isSkipped || isRemoved || hosting.closing || !up.working,
+    );
     const sentences = [
       now.away && !before.away && words.status.away,
       isAbsent && words.did.unseated,
@@ -336,7 +361,10 @@ export class Game extends EventTarget {
 
   /** Sends Ready or Roll. One that comes too late has cost the player nothing, and is dropped silently. @param {'ready' | 'roll'} type */
   async proceed(type) {
-    if (this.seat && !this.doing.has(type)) await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) => (isLate(cause) ? '' : null));
+    if (this.seat && !this.doing.has(type))
+      await this.act({ type, table: this.seat.table, round: this.seat.round }, '', (cause) =>
+        isLate(cause) ? '' : null,
+      );
   }
 
   /** Shows the chain that a seated player is present. It counts only operations at the table, so not a re-buy. */
@@ -350,7 +378,8 @@ export class Game extends EventTarget {
 
   /** Gives the dice to the next player. */
   async passDice() {
-    if (this.seat) await this.act({ type: 'pass_dice', table: this.seat.table, round: this.seat.round }, words.did.passed);
+    if (this.seat)
+      await this.act({ type: 'pass_dice', table: this.seat.table, round: this.seat.round }, words.did.passed);
   }
 
   /** Takes a seat, or returns from being away. Concurrent calls share one operation. @returns {Promise<boolean>} */

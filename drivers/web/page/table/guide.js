@@ -49,7 +49,10 @@ export class Guide {
     const you = players.find(({ isYou }) => isYou);
     const [button = ''] = words.go[you?.shooter ? 'roll' : 'ready'];
     const values = { point: seat.point ?? '', total: roll ? roll.dice[0] + roll.dice[1] : '', button };
-    const step = (/** @type {string} */ sentence, /** @type {string} */ bet = '') => ({ sentence: say(sentence, values), bet });
+    const step = (/** @type {string} */ sentence, /** @type {string} */ bet = '') => ({
+      sentence: say(sentence, values),
+      bet,
+    });
 
     if (this.#lastRound !== null && this.#lastRound !== roll?.round) {
       this.stop();

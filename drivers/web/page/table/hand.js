@@ -28,9 +28,12 @@ export class HandCounter {
     const known = this.#known?.id === id ? this.#known : null;
     const missed = known ? round - known.round : -1;
     const isComplete = totals.length === round - 1;
-    const candidates = known && !isComplete && missed >= 0 && missed <= totals.length
-      ? [replay(known.hand, missed)]
-      : [null, ...(isComplete ? [] : numbers)].map((start) => replay({ point: start, rolls: 0, isExact: isComplete }, totals.length));
+    const candidates =
+      known && !isComplete && missed >= 0 && missed <= totals.length
+        ? [replay(known.hand, missed)]
+        : [null, ...(isComplete ? [] : numbers)].map((start) =>
+            replay({ point: start, rolls: 0, isExact: isComplete }, totals.length),
+          );
     const possible = candidates.filter((hand) => hand.point === point);
     const rolls = Math.min(...possible.map((hand) => hand.rolls));
     const hand = { point, rolls, isExact: possible.every((other) => other.isExact && other.rolls === rolls) };

@@ -40,7 +40,11 @@ export function connectHeader(game) {
     const verified = byId('verified');
     const label = deceived ? header.unverified : header.verified;
     redraw(verified, label, () => [icon(deceived ? 'warning' : 'shield'), h('span', {}, label)]);
-    mark(verified, { hidden: !game.scene, 'data-bad': deceived, 'aria-label': deceived ? label : header.verifiedLabel });
+    mark(verified, {
+      hidden: !game.scene,
+      'data-bad': deceived,
+      'aria-label': deceived ? label : header.verifiedLabel,
+    });
   };
   game.addEventListener('change', showTable);
   showTable();

@@ -19,19 +19,29 @@ export function showPreview(element, scene) {
   const nets = scene?.preview;
   redraw(element, nets ?? null, () => {
     if (!nets) return [];
-    return [nets.length ? h('ol', { 'aria-label': text.label }, ...TOTALS.map((total) => cell(total, nets))) : h('p', {}, text.none)];
+    return [
+      nets.length
+        ? h('ol', { 'aria-label': text.label }, ...TOTALS.map((total) => cell(total, nets)))
+        : h('p', {}, text.none),
+    ];
   });
 }
 
 /** @param {number} total @param {number[]} nets */
 function cell(total, nets) {
-  const ways = [1, 2, 3, 4, 5, 6].map((a) => ({ a, b: total - a })).filter(({ a, b }) => a <= b && b <= 6)
+  const ways = [1, 2, 3, 4, 5, 6]
+    .map((a) => ({ a, b: total - a }))
+    .filter(({ a, b }) => a <= b && b <= 6)
     .map(({ a, b }) => ({ a, b, net: nets[(a - 1) * 6 + b - 1] ?? 0 }));
   const [best, worst] = [Math.max(...ways.map(({ net }) => net)), Math.min(...ways.map(({ net }) => net))];
-  const results = best === worst ? resultOf(best) : ways.map(({ a, b, net }) => say(text.way, { result: resultOf(net), a, b })).join(', ');
+  const results =
+    best === worst
+      ? resultOf(best)
+      : ways.map(({ a, b, net }) => say(text.way, { result: resultOf(net), a, b })).join(', ');
   const sentence = `${total} ${results}`;
   return h(
-    'li', { title: sentence, 'data-net': worst >= 0 ? Math.sign(best) : best <= 0 ? -1 : 0 },
+    'li',
+    { title: sentence, 'data-net': worst >= 0 ? Math.sign(best) : best <= 0 ? -1 : 0 },
     h('span', { class: 'heard' }, sentence),
     h('small', { 'aria-hidden': 'true' }, total),
     ...[...new Set([best, worst])].map((net) => {

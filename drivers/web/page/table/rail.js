@@ -56,15 +56,32 @@ export class Rail {
     ];
     const isOwn = (/** @type {Shown} */ player) => player.isYou && !isTv;
     const rank = (/** @type {Shown} */ player) =>
-      (isOwn(player) ? 0 : player.key === game.table?.shooter ? 1 : player.state === 'arrived' ? 4 : player.state === 'away' ? 3 : 2);
+      isOwn(player)
+        ? 0
+        : player.key === game.table?.shooter
+          ? 1
+          : player.state === 'arrived'
+            ? 4
+            : player.state === 'away'
+              ? 3
+              : 2;
     const room = players.length > this.#capacity ? this.#capacity - 1 : players.length;
     const kept = players.toSorted((a, b) => rank(a) - rank(b)).slice(0, room);
-    this.#seats = new Map([...kept.filter(isOwn), ...players.filter((player) => kept.includes(player) && !isOwn(player))].map((player) => {
-      const { key, name, colour, state } = player;
-      const seat = this.#seats.get(key) ?? new Seat(key, () => this.showOne(key));
-      seat.show({ name, colour, state, isTv, label: isOwn(player) ? words.rail.you : name, net: roll?.results[key]?.net ?? 0 });
-      return [key, seat];
-    }));
+    this.#seats = new Map(
+      [...kept.filter(isOwn), ...players.filter((player) => kept.includes(player) && !isOwn(player))].map((player) => {
+        const { key, name, colour, state } = player;
+        const seat = this.#seats.get(key) ?? new Seat(key, () => this.showOne(key));
+        seat.show({
+          name,
+          colour,
+          state,
+          isTv,
+          label: isOwn(player) ? words.rail.you : name,
+          net: roll?.results[key]?.net ?? 0,
+        });
+        return [key, seat];
+      }),
+    );
     const n = players.length - room;
     tell(this.#others, say(words.rail.more, { n }));
     mark(this.#others, { 'aria-label': say(words.rail.moreLabel, { n }) });
@@ -110,6 +127,9 @@ class Seat {
     mark(this.button, { hidden: isTv, 'aria-label': say(words.rail.open, { name: label }) });
     while (this.button.previousSibling) this.button.previousSibling.remove();
     this.button.before(face, h('span', { class: 'who' }, h('bdi', {}, label), h('small', {}, words.rail[state])));
-    if (net) this.button.before(h('b', { class: net > 0 ? 'gain' : 'gain loss' }, `${net > 0 ? '+' : '−'}${short(Math.abs(net))}`));
+    if (net)
+      this.button.before(
+        h('b', { class: net > 0 ? 'gain' : 'gain loss' }, `${net > 0 ? '+' : '−'}${short(Math.abs(net))}`),
+      );
   }
 }

@@ -55,7 +55,8 @@ export function emptyTable() {
 }
 
 /** @template T @param {EventTarget} target @param {string} name @param {(detail: T) => void} listener */
-const on = (target, name, listener) => target.addEventListener(name, (event) => listener(/** @type {CustomEvent<T>} */ (event).detail));
+const on = (target, name, listener) =>
+  target.addEventListener(name, (event) => listener(/** @type {CustomEvent<T>} */ (event).detail));
 
 export class Screen {
   isTv = false;
@@ -93,7 +94,12 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
-    this.rail = new Rail(byId('rail'), { members: surroundings.members, showAll: surroundings.openStandings, showOne: surroundings.openPlayer, changed: () => this.draw() });
+    this.rail = new Rail(byId('rail'), {
+      members: surroundings.members,
+      showAll: surroundings.openStandings,
+      showOne: surroundings.openPlayer,
+      changed: () => this.draw(),
+    });
     this.#followGame();
     this.#followPlayer();
     void later(() => import('../felt/flights.js')).then((flights) => (this.#flights = flights));
@@ -119,7 +125,9 @@ export class Screen {
       dice.throw(roll);
     });
     // `put`, unlike `tell`, announces the same roll twice in a row.
-    on(game, 'roll', (/** @type {import('../../types.js').RollResult} */ roll) => put(byId('call'), spoken(roll, game.balance ?? 0)));
+    on(game, 'roll', (/** @type {import('../../types.js').RollResult} */ roll) =>
+      put(byId('call'), spoken(roll, game.balance ?? 0)),
+    );
     on(dice, 'thrown', () => {
       surroundings.sound.play('dice');
       mark(byId('play'), { 'data-tumbling': true });
@@ -142,9 +150,12 @@ export class Screen {
 
   #followPlayer() {
     const { controls, wagers } = this;
-    const unlessTv = (/** @type {(spot: Spot) => void} */ action) => (/** @type {Spot} */ spot) => !this.isTv && this.game.seat && action(spot);
+    const unlessTv = (/** @type {(spot: Spot) => void} */ action) => (/** @type {Spot} */ spot) =>
+      !this.isTv && this.game.seat && action(spot);
     const actions = {
-      tap: unlessTv((spot) => this.#tap(spot)), explain: unlessTv((spot) => void this.#explain(spot)), down: unlessTv((spot) => this.#takeDown(spot)),
+      tap: unlessTv((spot) => this.#tap(spot)),
+      explain: unlessTv((spot) => void this.#explain(spot)),
+      down: unlessTv((spot) => this.#takeDown(spot)),
     };
     listen(this.felt.element, actions);
     listen(this.#more.element, actions);
@@ -191,7 +202,8 @@ export class Screen {
     // The felt still shows the state before the roll, but the bet would be for the next one.
     if (this.dice.isTumbling && this.#mode !== 'explain') return this.game.tell(words.did.rolling, true);
     // Further quick taps would bet on the spot that the first has cleared.
-    const isRepeat = this.#mode === 'bet' && this.#cleared?.spot === spot && performance.now() - this.#cleared.at < DOUBLE_TAP_MS;
+    const isRepeat =
+      this.#mode === 'bet' && this.#cleared?.spot === spot && performance.now() - this.#cleared.at < DOUBLE_TAP_MS;
     this.#cleared = isRepeat || this.#mode === 'down' ? { spot, at: performance.now() } : null;
     if (isRepeat) return;
     // With both a come and a don't come bet on a number, the player must choose.
@@ -211,7 +223,9 @@ export class Screen {
   /** Takes one bet off a spot, odds first. @param {Spot} spot */
   #takeDown({ bet, covers }) {
     const { wagers } = this;
-    void wagers.down(wagers.removable.find((up) => covers.includes(up.bet))?.bet ?? covers.find((one) => wagers.up(one)) ?? bet);
+    void wagers.down(
+      wagers.removable.find((up) => covers.includes(up.bet))?.bet ?? covers.find((one) => wagers.up(one)) ?? bet,
+    );
   }
 
   /** @param {import('./controls.js').Tool} tool */
@@ -236,7 +250,8 @@ export class Screen {
     // A large screen already shows the centre bets.
     if (this.#isMoreOpen) this.#more.choose(byId('centre').offsetParent ? 'numbers' : 'centre');
     this.#drawAll(false);
-    if (this.#isMoreOpen) /** @type {HTMLElement} */ (this.#more.element.querySelector('[aria-selected="true"]')).focus();
+    if (this.#isMoreOpen)
+      /** @type {HTMLElement} */ (this.#more.element.querySelector('[aria-selected="true"]')).focus();
   }
 
   #go() {
@@ -291,7 +306,11 @@ export class Screen {
     this.notice.show(isTv ? publicStatusOf(game) : hint || status.sentence, step, this.#mode === 'explain');
     this.controls.show(wagers, status, { isTakingDown: this.#mode === 'down', isMoreOpen });
     this.#showPurse();
-    mark(byId('play'), { 'data-round': game.seat?.round ?? null, 'data-rolling': game.isRolling, 'data-mode': this.#mode });
+    mark(byId('play'), {
+      'data-round': game.seat?.round ?? null,
+      'data-rolling': game.isRolling,
+      'data-mode': this.#mode,
+    });
     mark(byId('play'), { 'data-turn': !isTv && TURN.includes(status.button) });
     if (roll?.round === this.#unsettledRound) this.#settle(roll);
     if (game.isShooter && !this.#wasShooter && !isTv) this.surroundings.sound.play('turn');
@@ -309,10 +328,15 @@ export class Screen {
   #showPurse() {
     const { balance, seat } = this.game;
     const inPlay = seat?.on_table ?? 0;
-    redraw(byId('purse'), [balance, inPlay], () => (balance === null ? [] : [
-      h('b', { class: balance >= 100_000 ? 'long' : balance >= 1000 && 'medium' }, chips(balance)), h('span', {}, words.header.chips),
-      h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
-    ]));
+    redraw(byId('purse'), [balance, inPlay], () =>
+      balance === null
+        ? []
+        : [
+            h('b', { class: balance >= 100_000 ? 'long' : balance >= 1000 && 'medium' }, chips(balance)),
+            h('span', {}, words.header.chips),
+            h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
+          ],
+    );
   }
 
   /** Plays the result of a roll, once. @param {import('../../types.js').Roll} roll */

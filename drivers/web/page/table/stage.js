@@ -48,7 +48,9 @@ function resultOf({ net, bets, moved }) {
 
 /** The largest results of a roll, winners first. @param {Game} game @param {Roll} roll */
 function winnersOf({ scene }, { results }) {
-  const all = (scene?.players ?? []).map(({ key, name }) => ({ name, net: results[key]?.net ?? 0 })).filter(({ net }) => net);
+  const all = (scene?.players ?? [])
+    .map(({ key, name }) => ({ name, net: results[key]?.net ?? 0 }))
+    .filter(({ net }) => net);
   const winners = all.filter(({ net }) => net > 0);
   return (winners.length ? winners : all).sort((a, b) => Math.abs(b.net) - Math.abs(a.net)).slice(0, MAX_WINNERS);
 }
@@ -57,7 +59,12 @@ function winnersOf({ scene }, { results }) {
 export function spoken(roll, balance) {
   const [a, b] = roll.dice;
   const result = resultOf(roll);
-  return say(stage.spoken, { dice: say(stage.dice, { a, b, total: a + b }), call: callOf(roll), result: result && `${result}.`, balance: chips(balance) });
+  return say(stage.spoken, {
+    dice: say(stage.dice, { a, b, total: a + b }),
+    call: callOf(roll),
+    result: result && `${result}.`,
+    balance: chips(balance),
+  });
 }
 
 /** @param {Game} game @param {import('./dice.js').Dice} dice @param {boolean} isTv */
@@ -74,10 +81,15 @@ export function showStage(game, dice, isTv) {
   const standing = roll?.own.call === 'point_set' && seat?.point ? say(stage.needs, { n: seat.point }) : point;
   const line = own || (seat ? standing : '');
   const decided = own && roll ? roll.own.bets.filter(({ net }) => net) : [];
-  const parts = decided.length > MAX_LISTED ? '' : decided.map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ');
-  redraw(byId('net'), [line, parts, winners], () => (winners.length && !own
-    ? winners.map(({ name, net }, index) => h('b', { class: 'winner' }, index > 0 && ' · ', h('bdi', {}, name), ` ${signed(net)}`))
-    : [h('b', {}, line), parts && h('small', {}, ` ${parts}`)]));
+  const parts =
+    decided.length > MAX_LISTED ? '' : decided.map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ');
+  redraw(byId('net'), [line, parts, winners], () =>
+    winners.length && !own
+      ? winners.map(({ name, net }, index) =>
+          h('b', { class: 'winner' }, index > 0 && ' · ', h('bdi', {}, name), ` ${signed(net)}`),
+        )
+      : [h('b', {}, line), parts && h('small', {}, ` ${parts}`)],
+  );
   mark(byId('net'), { 'data-net': Math.sign(own ? (roll?.own.net ?? 0) : (winners[0]?.net ?? 0)) });
 
   showHistory(game, seat ? point : '');
@@ -86,14 +98,28 @@ export function showStage(game, dice, isTv) {
 
 /** Shows the recent rolls, newest first, and the length of the hand. @param {Game} game @param {string} point */
 function showHistory({ table, rules }, point) {
-  const totals = (table?.history ?? []).slice(-RECENT_ROLLS).map(([a, b]) => a + b).reverse();
+  const totals = (table?.history ?? [])
+    .slice(-RECENT_ROLLS)
+    .map(([a, b]) => a + b)
+    .reverse();
   const hand = table && hands.count(table, rules);
-  const run = !hand ? '' : hand.isExact ? say([stage.newHand, stage.firstRoll][hand.rolls] ?? stage.hand, { n: hand.rolls })
-    : say(stage.hand, { n: `${hand.rolls}+` });
-  redraw(byId('history'), [totals, run], () => (totals.length
-    ? [h('span', {}, ...totals.map((n) => h('b', { class: n === 7 && 'seven' }, n))), h('small', {}, run || stage.history)]
-    : []));
-  tell(byId('point'), [point, run, totals.length && `${stage.history}: ${totals.join(', ')}`].filter(Boolean).join('. '));
+  const run = !hand
+    ? ''
+    : hand.isExact
+      ? say([stage.newHand, stage.firstRoll][hand.rolls] ?? stage.hand, { n: hand.rolls })
+      : say(stage.hand, { n: `${hand.rolls}+` });
+  redraw(byId('history'), [totals, run], () =>
+    totals.length
+      ? [
+          h('span', {}, ...totals.map((n) => h('b', { class: n === 7 && 'seven' }, n))),
+          h('small', {}, run || stage.history),
+        ]
+      : [],
+  );
+  tell(
+    byId('point'),
+    [point, run, totals.length && `${stage.history}: ${totals.join(', ')}`].filter(Boolean).join('. '),
+  );
 }
 
 /** Counts down the betting window, and then the shooter's time. @param {Game} game */

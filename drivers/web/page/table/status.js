@@ -44,12 +44,15 @@ export function warningOf(game) {
 export function statusOf(game, rebuy, autopilot) {
   const { scene } = game;
   if (game.id === null) return { sentence: status.noTable, button: 'noTable', isUrgent: true };
-  if (!scene) return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
+  if (!scene)
+    return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
   const exception = exceptionOf(game, scene, rebuy);
   const turn = turnOf(game, scene, autopilot);
   const closing = scene.seat.hosting?.closing && { ...turn, sentence: status.closing, isUrgent: true };
   const usual = exception ? { ...exception, isUrgent: true } : closing || turn;
-  return scene.seat.hosting?.last_hand ? { ...usual, sentence: `${status.lastHand} ${usual.sentence}`, isUrgent: true } : usual;
+  return scene.seat.hosting?.last_hand
+    ? { ...usual, sentence: `${status.lastHand} ${usual.sentence}`, isUrgent: true }
+    : usual;
 }
 
 /** The sentence for a shared screen, which has no "you". @param {Game} game */
@@ -63,7 +66,8 @@ export function publicStatusOf(game) {
   if (hosting?.paused) return status.paused;
   if (game.isRolling) return status.rolling;
   if (!shooter) return words.rail.empty;
-  const sentence = late.length ? say(status.waitingFor, { who: names(late) })
+  const sentence = late.length
+    ? say(status.waitingFor, { who: names(late) })
     : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: shooter.name });
   return hosting?.last_hand ? `${status.lastHand} ${sentence}` : sentence;
 }
@@ -71,7 +75,8 @@ export function publicStatusOf(game) {
 /** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {{isOffered: boolean, isPending: boolean}} rebuy @returns {Status | null} */
 function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
-  if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
+  if (game.isOffline)
+    return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
   if (game.isRemoved) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
@@ -94,20 +99,40 @@ function turnOf(game, { seat, table, players }, { isStaying, seconds }) {
   if (shooter?.isYou) {
     const [who, values] = [names(late), { n: late.length }];
     if (game.doing.has('roll')) {
-      return late.length ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values } : { sentence: status.rolling, button: 'rolling' };
+      return late.length
+        ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values }
+        : { sentence: status.rolling, button: 'rolling' };
     }
     if (lacksLineBet(game)) {
       const alone = seat.on_table ? status.cannotShootAlone : status.cannotShoot;
-      return { sentence: game.others.length ? status.cannotShoot : alone, button: game.others.length ? 'pass' : 'needsLine', isUrgent: true };
+      return {
+        sentence: game.others.length ? status.cannotShoot : alone,
+        button: game.others.length ? 'pass' : 'needsLine',
+        isUrgent: true,
+      };
     }
-    if (seat.cannot_roll) return { sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll, seat.cannot_roll_cause) : status.youBet, button: seat.point ? 'needsBet' : 'needsLine' };
-    return late.length ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values } : { sentence: status.youRoll, button: 'roll' };
+    if (seat.cannot_roll)
+      return {
+        sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll, seat.cannot_roll_cause) : status.youBet,
+        button: seat.point ? 'needsBet' : 'needsLine',
+      };
+    return late.length
+      ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values }
+      : { sentence: status.youRoll, button: 'roll' };
   }
   const values = { who: shooter?.name ?? words.rail.nobody };
   if (game.doing.has('ready') || players.some(({ isYou, ready }) => isYou && ready)) {
-    return { sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values), button: isStaying ? 'staying' : 'isReady' };
+    return {
+      sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values),
+      button: isStaying ? 'staying' : 'isReady',
+    };
   }
-  if (isStaying) return { sentence: say(status.staying, values), button: seconds ? 'stayingSoon' : 'staying', values: { n: seconds } };
+  if (isStaying)
+    return {
+      sentence: say(status.staying, values),
+      button: seconds ? 'stayingSoon' : 'staying',
+      values: { n: seconds },
+    };
   // Under rules 1 and 2, only players with a bet are waited for.
   const button = seat.hosting || seat.on_table ? 'ready' : 'readyFirst';
   return { sentence: say(table.bets.length ? status.yourMove : status.firstBet, values), button, values };

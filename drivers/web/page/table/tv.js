@@ -39,6 +39,11 @@ export class Tv {
     if (!this.#isOn) return;
     const { tv } = words;
     const join = await joinCode(this.node).catch(() => null);
-    put(this.#code, ...(join ? [h('h2', {}, tv.scan), join.code, shortCode(join.link), h('p', {}, tv.note)] : [h('p', {}, tv.noLink)]));
+    put(
+      this.#code,
+      ...(join
+        ? [h('h2', {}, tv.scan), join.code, shortCode(join.link), h('p', {}, tv.note)]
+        : [h('p', {}, tv.noLink)]),
+    );
   }
 }

@@ -49,7 +49,8 @@ export class Wagers extends EventTarget {
     super();
     this.game = game;
     game.addEventListener('change', () => this.#follow());
-    for (const name of ['roll', 'found']) game.addEventListener(name, (event) => this.#rolled(/** @type {CustomEvent} */ (event).detail));
+    for (const name of ['roll', 'found'])
+      game.addEventListener(name, (event) => this.#rolled(/** @type {CustomEvent} */ (event).detail));
   }
 
   #follow() {
@@ -78,7 +79,10 @@ export class Wagers extends EventTarget {
   /** The balance less the chips that are on their way. */
   get #spendable() {
     const bets = new Set(this.#sent.map(({ bet }) => bet));
-    return Math.max(0, [...bets].reduce((left, bet) => left - this.sent(bet), this.game.balance ?? 0));
+    return Math.max(
+      0,
+      [...bets].reduce((left, bet) => left - this.sent(bet), this.game.balance ?? 0),
+    );
   }
 
   /** @param {RollResult} roll */
@@ -122,7 +126,14 @@ export class Wagers extends EventTarget {
     if (!choice || choice.minimum_price > this.#spendable) return 0;
     const { unit, minimum, maximum } = choice;
     const sent = this.sent(bet);
-    return Math.max(0, Math.min(Math.max(Math.ceil(value / unit) * unit, sent ? unit : minimum), maximum - sent, Math.floor(this.#spendable / unit) * unit));
+    return Math.max(
+      0,
+      Math.min(
+        Math.max(Math.ceil(value / unit) * unit, sent ? unit : minimum),
+        maximum - sent,
+        Math.floor(this.#spendable / unit) * unit,
+      ),
+    );
   }
 
   /** The reason why nothing can be bet on a spot. @param {string} bet */
@@ -172,7 +183,8 @@ export class Wagers extends EventTarget {
     // The node refuses a typed amount above the balance, and says why.
     const isAllIn = totalOf(stakes) >= ALL_IN * this.#spendable && totalOf(stakes) <= this.#spendable;
     if (isAllIn && !(await this.#confirmAllIn(stakes))) return false;
-    if (message) this.game.confirm(this.game.node.condition.online ? message : say(words.did.unsent, { bets: listOf(stakes) }));
+    if (message)
+      this.game.confirm(this.game.node.condition.online ? message : say(words.did.unsent, { bets: listOf(stakes) }));
     const move = { stakes, done: Promise.all(stakes.map((stake) => this.#send(stake))) };
     this.#moves.push(move);
     this.#latest = stakes.map(({ bet }) => bet);
@@ -196,7 +208,9 @@ export class Wagers extends EventTarget {
     const failed = (/** @type {Parameters<typeof isLate>[0]} */ cause) => {
       game.unplaced = [...game.unplaced, unplaced].slice(-MAX_UNPLACED);
       const isOver = isLate(cause) || game.seat?.round !== round;
-      return isOver ? say(words.did.late, { bets: listOf(game.unplaced.filter((other) => other.round === round)) }) : null;
+      return isOver
+        ? say(words.did.late, { bets: listOf(game.unplaced.filter((other) => other.round === round)) })
+        : null;
     };
     const hasSeat = seated || (await game.sit());
     if (!hasSeat) failed(null);
@@ -210,11 +224,13 @@ export class Wagers extends EventTarget {
   /** Fits stakes to the table, and drops those that the player cannot make or afford. @param {Stake[]} stakes */
   #possible(stakes) {
     let left = this.#spendable;
-    return stakes.map(({ bet, amount }) => ({ bet, amount: this.fit(bet, amount) })).filter(({ amount }) => {
-      if (!amount || amount > left) return false;
-      left -= amount;
-      return true;
-    });
+    return stakes
+      .map(({ bet, amount }) => ({ bet, amount: this.fit(bet, amount) }))
+      .filter(({ amount }) => {
+        if (!amount || amount > left) return false;
+        left -= amount;
+        return true;
+      });
   }
 
   /** Bets several stakes and lists them for the player. @param {Stake[]} stakes */
@@ -260,7 +276,9 @@ export class Wagers extends EventTarget {
   get removable() {
     const { seat, rules, isRolling } = this.game;
     if (!seat || isRolling) return [];
-    const free = seat.bets.filter(({ bet }) => !isContract(bet, seat.point, rules) && (placeOf(bet)?.[0] !== 'hand' || this.#isNew(bet)));
+    const free = seat.bets.filter(
+      ({ bet }) => !isContract(bet, seat.point, rules) && (placeOf(bet)?.[0] !== 'hand' || this.#isNew(bet)),
+    );
     return free.sort((a, b) => Number(b.bet.startsWith('odds:')) - Number(a.bet.startsWith('odds:')));
   }
 
@@ -274,7 +292,8 @@ export class Wagers extends EventTarget {
     const { seat, rules } = this.game;
     const bet = bets[0] ?? '';
     if (!this.up(bet)) return this.game.tell(say(words.did.notUp, { bet: nameOf(bet) }), true);
-    if (isContract(bet, seat?.point ?? null, rules)) return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
+    if (isContract(bet, seat?.point ?? null, rules))
+      return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
     this.#moves = this.#moves.filter(({ stakes }) => !stakes.some((stake) => bets.includes(stake.bet)));
     const fresh = bets.filter((bet) => !this.#pending.has(bet));
     for (const bet of fresh) this.#pending.add(bet);
@@ -287,8 +306,11 @@ export class Wagers extends EventTarget {
     const { game } = this;
     if (!game.seat || !stakes.length) return;
     const { table, round } = game.seat;
-    const played = await Promise.all(stakes.map(({ bet, amount }) =>
-      game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) })));
+    const played = await Promise.all(
+      stakes.map(({ bet, amount }) =>
+        game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) }),
+      ),
+    );
     if (!played.includes(null)) game.confirm(say(words.did.down, { bets: listOf(stakes) }));
   }
 
@@ -306,16 +328,23 @@ export class Wagers extends EventTarget {
   async turnAll() {
     const { game, switchable, areOff: on } = this;
     if (!game.seat || game.doing.has('set_working')) return;
-    if (game.isRolling || !switchable.length) return game.tell(game.isRolling ? words.status.rolling : words.controls.noOff);
+    if (game.isRolling || !switchable.length)
+      return game.tell(game.isRolling ? words.status.rolling : words.controls.noOff);
     const { table, round } = game.seat;
-    const played = await Promise.all(switchable.map(({ bet }) => game.act({ type: 'set_working', table, round, bet, on })));
-    if (!played.includes(null)) game.tell(say(on ? words.did.allOn : words.did.allOff, { n: chips(totalOf(switchable)) }));
+    const played = await Promise.all(
+      switchable.map(({ bet }) => game.act({ type: 'set_working', table, round, bet, on })),
+    );
+    if (!played.includes(null))
+      game.tell(say(on ? words.did.allOn : words.did.allOff, { n: chips(totalOf(switchable)) }));
   }
 
   /** Turns a bet on or off. @param {string} bet @param {boolean} on */
   async turn(bet, on) {
     if (!this.game.seat) return;
     const { table, round } = this.game.seat;
-    await this.game.act({ type: 'set_working', table, round, bet, on }, say(on ? words.did.on : words.did.off, { bet: nameOf(bet) }));
+    await this.game.act(
+      { type: 'set_working', table, round, bet, on },
+      say(on ? words.did.on : words.did.off, { bet: nameOf(bet) }),
+    );
   }
 }

@@ -7,8 +7,7 @@
  */
 
 /** Puts values into a sentence. @param {string} template @param {Record<string, string | number>} values */
-export const say = (template, values) =>
-  template.replace(/\{(\w+)\}/g, (all, name) => String(values[name] ?? all));
+export const say = (template, values) => template.replace(/\{(\w+)\}/g, (all, name) => String(values[name] ?? all));
 
 const numbers = new Intl.NumberFormat('en');
 
@@ -16,8 +15,7 @@ const numbers = new Intl.NumberFormat('en');
 export const chips = (amount) => numbers.format(amount);
 
 /** `+12`, `−5` or `0`. @param {number} amount */
-export const signed = (amount) =>
-  amount > 0 ? `+${chips(amount)}` : amount < 0 ? `−${chips(-amount)}` : '0';
+export const signed = (amount) => (amount > 0 ? `+${chips(amount)}` : amount < 0 ? `−${chips(-amount)}` : '0');
 
 /** A time of day, with the date unless it is today. @param {number} ms */
 export function clock(ms) {

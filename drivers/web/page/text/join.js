@@ -33,7 +33,8 @@ export const joinText = {
     more: 'and {n} more',
     connecting: 'Finding the table…',
     notLoaded: 'The game didn’t load. Check your Wi-Fi, and that the host’s computer is on.',
-    noSocket: 'The page loads, but the game can’t connect. Try another browser. In Safari, updating or turning off iCloud Private Relay may help.',
+    noSocket:
+      'The page loads, but the game can’t connect. Try another browser. In Safari, updating or turning off iCloud Private Relay may help.',
     slow: 'Still connecting. Check that the host’s computer is on, and that you’re on the same Wi-Fi.',
     slowRelayed: 'Still connecting. Check your internet connection, and that the host’s computer is on.',
     join: 'Join with {n} chips',
@@ -48,12 +49,14 @@ export const joinText = {
     notMe: 'That’s not me',
     notNow: 'Not now',
     inherited: 'This game lists your account from the earlier game “{game}”.',
-    inheritedNote: 'Continue if you expected that game to move here. The players will see who you were. If its host has your spare key, they can use your chips here too.',
+    inheritedNote:
+      'Continue if you expected that game to move here. The players will see who you were. If its host has your spare key, they can use your chips here too.',
     useInherited: 'Continue with my chips',
     startAfresh: 'Join as a new player',
     hostRolls: 'The host’s computer rolls the dice, so it can know them in advance.',
     copy: 'The host keeps a spare key to your chips, in case you lose yours.',
-    notKept: 'This browser cannot save your key, so closing or reloading the page signs you out. Open the link in a normal window, or save your return link from the menu after joining.',
+    notKept:
+      'This browser cannot save your key, so closing or reloading the page signs you out. Open the link in a normal window, or save your return link from the menu after joining.',
     joining: 'Getting your chips…',
     waiting: 'Waiting for the host to let you in…',
     received: 'You received {n} chips. Good luck!',
@@ -66,7 +69,8 @@ export const joinText = {
       declined: 'The host didn’t let you in this time.',
       expired: 'This link has expired. Ask the host to renew it.',
       full: 'This game is full. Ask the host for more places.',
-      at_member_limit: 'This game is full, at its limit of 128 members. Ask the host to make room in “Host tools”, or with “game forget --absent”.',
+      at_member_limit:
+        'This game is full, at its limit of 128 members. Ask the host to make room in “Host tools”, or with “game forget --absent”.',
       too_many_waiting: 'Too many people are waiting to join. Try again in a moment.',
       revoked: 'The host has revoked this link. Ask for a new one.',
       replaced: 'This link is out of date. Ask the host for the new one.',
@@ -74,15 +78,19 @@ export const joinText = {
     privateTitle: 'This game is private',
     private: 'Ask the host for an invitation link, and open it here.',
     noWasmTitle: 'This browser can’t run the game',
-    blockedWasm: 'This browser is too old for the game’s WebAssembly, or blocks it. Update it, or open the link in a current Chrome, Edge, Firefox or Safari.',
-    noWasm: 'WebAssembly is switched off. On an iPhone in Lockdown Mode, allow this site under Website Settings in Safari’s page menu. Or open the link in another browser.',
+    blockedWasm:
+      'This browser is too old for the game’s WebAssembly, or blocks it. Update it, or open the link in a current Chrome, Edge, Firefox or Safari.',
+    noWasm:
+      'WebAssembly is switched off. On an iPhone in Lockdown Mode, allow this site under Website Settings in Safari’s page menu. Or open the link in another browser.',
     badLinkTitle: 'This link doesn’t work',
     badLink: 'Check that you have the whole link, or ask for it again.',
     denied: 'The gateway no longer accepts this invitation. Ask the host for a new link.',
     gatewayFull: 'The gateway is full. Keep this page open: it connects as soon as there is room.',
     noGameTitle: 'You need an invitation',
-    noGame: 'Ask the host for a link, and open it in this browser. To host a game yourself, run “bitcraps host --via” with a gateway.',
-    noRoute: 'This invitation only works on the host’s local network. Open the link as the host sent it, or ask for one that was made with “--via”.',
+    noGame:
+      'Ask the host for a link, and open it in this browser. To host a game yourself, run “bitcraps host --via” with a gateway.',
+    noRoute:
+      'This invitation only works on the host’s local network. Open the link as the host sent it, or ask for one that was made with “--via”.',
     framed: 'This page does not run inside another page. Open it in its own tab.',
     failedTitle: 'The table can’t be opened',
   },
@@ -108,7 +116,8 @@ export const joinText = {
   recovery: {
     title: 'Get your chips back',
     how: 'New phone, new browser or new address? The host can give you your chips back.',
-    standalone: 'The host has no spare keys for this address, or this browser is too old for them. Use the return link or the 24 words that you saved.',
+    standalone:
+      'The host has no spare keys for this address, or this browser is too old for them. Use the return link or the 24 words that you saved.',
     name: 'The name you played under',
     fullLabel: 'If others have your name, type it as the table shows it, such as Maya#1234.',
     ask: 'Ask the host',
@@ -117,7 +126,8 @@ export const joinText = {
     paste: 'Return link or 24 words',
     use: 'Use this key',
     installed: 'For an installed node’s key, stop the node and run “bitcraps key export”.',
-    notReturnLink: 'That is not a return link. Yours is in the menu of your old browser, under More › Key and recovery.',
+    notReturnLink:
+      'That is not a return link. Yours is in the menu of your old browser, under More › Key and recovery.',
     badWords: 'Those words are not a key. {why}',
     known: '{name} has played here before. Is that you?',
     which: 'Several players have that name. Which one are you?',
@@ -131,8 +141,10 @@ export const joinText = {
     playAs: 'Play as {name} with {n} chips',
     linkWarning: 'Continue only if you saved this link yourself. Whoever sent it can take these chips and any you add.',
     halted: 'This tab has stopped playing. Reload it, then try again.',
-    setAside: 'This browser plays as {name}, with {n} chips. They stay here: switch back any time in the menu, under More › Key and recovery.',
-    discarded: 'This browser plays as {name}, with {n} chips, and cannot save that key. Save its return link from the menu first, or you may lose them.',
+    setAside:
+      'This browser plays as {name}, with {n} chips. They stay here: switch back any time in the menu, under More › Key and recovery.',
+    discarded:
+      'This browser plays as {name}, with {n} chips, and cannot save that key. Save its return link from the menu first, or you may lose them.',
     storageFull: 'This browser has no room to keep your current key. Free some space, then try again.',
   },
 
@@ -146,7 +158,8 @@ export const joinText = {
   },
 
   key: {
-    notKept: 'This browser cannot save your key. Save your return link or 24 words from the menu before you close the page.',
+    notKept:
+      'This browser cannot save your key. Save your return link or 24 words from the menu before you close the page.',
     otherHost: 'This is another host’s table. Open “Key and recovery” again.',
   },
 

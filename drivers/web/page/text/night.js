@@ -48,7 +48,8 @@ export const words = {
   noRolls: 'The dice were not rolled.',
   loading: 'Loading the night’s rolls…',
   waiting: 'Some rolls are missing. The charts and records will appear when the host is back online.',
-  missing: 'Some of the night’s rolls are no longer available, so there are no charts or records. The standings are complete.',
+  missing:
+    'Some of the night’s rolls are no longer available, so there are no charts or records. The standings are complete.',
   savePicture: 'Save picture',
   saveCsv: 'Save CSV',
   noPicture: 'This browser cannot make the picture. Take a screenshot instead.',

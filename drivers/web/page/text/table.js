@@ -25,7 +25,14 @@ export const words = {
     unread: 'Chat, {n} unread',
   },
 
-  menu: { passDice: 'Pass the dice on', standings: 'Standings', rolls: 'Roll history', guide: 'Teach me to play', tv: 'TV view', tables: 'All tables' },
+  menu: {
+    passDice: 'Pass the dice on',
+    standings: 'Standings',
+    rolls: 'Roll history',
+    guide: 'Teach me to play',
+    tv: 'TV view',
+    tables: 'All tables',
+  },
 
   rail: {
     you: 'You',
@@ -92,7 +99,8 @@ export const words = {
     noTable: 'Pick a table from the menu.',
     offline: 'Reconnecting… Your bets stay up.',
     unverified: 'Waiting for an answer that can be verified.',
-    deceived: 'A computer in this game sent a false proof. The page ignored it, and your chips are safe. If you cannot play on, write down your 24 words (menu, “Key and recovery”) and enter them at another member’s link.',
+    deceived:
+      'A computer in this game sent a false proof. The page ignored it, and your chips are safe. If you cannot play on, write down your 24 words (menu, “Key and recovery”) and enter them at another member’s link.',
     rolling: 'The dice are rolling.',
     stuck: 'This roll is waiting for a validator. All bets stay up. Ask the host to run “bitcraps doctor”.',
     noChips: 'You’re watching. To play, ask the host for an invitation or a friend for chips.',
@@ -179,7 +187,14 @@ export const words = {
     oneRoll: 'One roll',
     notes: /** @type {Record<string, string>} */ ({ horn: '2, 3, 11, 12', c_and_e: 'Craps or 11' }),
     captions: /** @type {Record<string, string>} */ ({
-      come: 'come', dont_come: 'don’t', put: 'put', odds: 'odds', place: 'place', buy: 'buy', lay: 'lay', place_to_lose: 'lose',
+      come: 'come',
+      dont_come: 'don’t',
+      put: 'put',
+      odds: 'odds',
+      place: 'place',
+      buy: 'buy',
+      lay: 'lay',
+      place_to_lose: 'lose',
     }),
     shelf: 'Come bets on {n}',
     up: '{n} up',
@@ -193,7 +208,12 @@ export const words = {
 
   more: {
     label: 'More bets',
-    tabs: /** @type {Record<string, string>} */ ({ centre: 'Centre', numbers: 'Numbers', roll: 'Specials', hand: 'Side bets' }),
+    tabs: /** @type {Record<string, string>} */ ({
+      centre: 'Centre',
+      numbers: 'Numbers',
+      roll: 'Specials',
+      hand: 'Side bets',
+    }),
     across: 'Across',
     acrossNote: 'Place every number',
     inside: 'Inside',
@@ -298,5 +318,10 @@ export const words = {
     sevenOut: 'The 7 came first, which ends the hand, and now you know how craps works.',
   },
 
-  tv: { scan: 'Scan to join', note: 'No app needed.', noLink: 'Ask the host for the link to join.', standings: 'Standings' },
+  tv: {
+    scan: 'Scan to join',
+    note: 'No app needed.',
+    noLink: 'Ask the host for the link to join.',
+    standings: 'Standings',
+  },
 };

@@ -16,7 +16,8 @@ export const COLOURS = 12;
 export const colourOf = ({ colour }) => `colour-${colour % COLOURS}`;
 
 /** The first letter, digit or emoji of a name. @param {{name: string}} person */
-export const initialOf = ({ name }) => [...(/[\p{L}\p{N}\p{Extended_Pictographic}]/u.exec(name)?.[0] ?? '?').toUpperCase()][0] ?? '?';
+export const initialOf = ({ name }) =>
+  [...(/[\p{L}\p{N}\p{Extended_Pictographic}]/u.exec(name)?.[0] ?? '?').toUpperCase()][0] ?? '?';
 
 /** A coloured disc with the initial. It is decorative, so put the name beside it. @param {Person} person */
 export const avatar = (person) =>

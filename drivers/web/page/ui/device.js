@@ -29,10 +29,14 @@ async function copy(field) {
 /** A text that is there to be copied. @param {string} id @param {string} label @param {string} value */
 export function copyable(id, label, value) {
   const field = h('input', { id, readonly: true, value, onfocus: () => field.select() });
-  const button = h('button', {
-    type: 'button',
-    onclick: async () => tell(button, (await copy(field)) ? text.copied : text.copyByHand),
-  }, text.copy);
+  const button = h(
+    'button',
+    {
+      type: 'button',
+      onclick: async () => tell(button, (await copy(field)) ? text.copied : text.copyByHand),
+    },
+    text.copy,
+  );
   return h('div', { class: 'field' }, h('label', { for: id }, label), h('div', { class: 'row' }, field, button));
 }
 

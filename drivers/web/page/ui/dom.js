@@ -73,7 +73,8 @@ export function tell(element, text) {
  */
 export function mark(element, attributes) {
   for (const [name, value] of Object.entries(attributes)) {
-    const wanted = value === false || value === null || value === undefined ? null : value === true ? '' : String(value);
+    const wanted =
+      value === false || value === null || value === undefined ? null : value === true ? '' : String(value);
     if (wanted === element.getAttribute(name)) continue;
     if (wanted === null) element.removeAttribute(name);
     else element.setAttribute(name, wanted);
@@ -129,7 +130,11 @@ export function tabs(list, { label, panel, tabs: all, choose }) {
     choose(id);
   };
   const buttons = all.map(([id, name]) =>
-    h('button', { id: `tab-${id}`, type: 'button', role: 'tab', 'aria-controls': panel.id, onclick: () => select(id) }, name),
+    h(
+      'button',
+      { id: `tab-${id}`, type: 'button', role: 'tab', 'aria-controls': panel.id, onclick: () => select(id) },
+      name,
+    ),
   );
   list.addEventListener('keydown', (event) => {
     const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];

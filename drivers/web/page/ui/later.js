@@ -50,10 +50,14 @@ export async function later(load) {
     showState();
   };
   const timer = setTimeout(report, NOTICE_MS);
-  const module = await importWithRetries(load, () => pathOf(load), () => {
-    advice ||= text.partFailed;
-    report();
-  });
+  const module = await importWithRetries(
+    load,
+    () => pathOf(load),
+    () => {
+      advice ||= text.partFailed;
+      report();
+    },
+  );
   clearTimeout(timer);
   if (overdue.delete(load)) showState();
   return module;
@@ -90,7 +94,10 @@ export async function preload() {
   await untilServed();
   // One at a time, so that an outage spoils only one.
   for (const path of modules) {
-    const loading = importWithRetries(() => import(new URL(path, ROOT).href), () => path);
+    const loading = importWithRetries(
+      () => import(new URL(path, ROOT).href),
+      () => path,
+    );
     if (!(await Promise.race([loading, sleep(STALL_MS)]))) await untilServed();
   }
 }
@@ -101,7 +108,11 @@ async function isServed() {
   if (served === null || (loaded && served !== loaded)) return false;
   if (modules.length) return true;
   const list = await download(new URL('files.txt', ROOT)).catch(() => null);
-  modules = new TextDecoder().decode(list?.bytes).match(/"page\/\w+\/.+\.js"/g)?.map((path) => path.slice('"page/'.length, -1)) ?? [];
+  modules =
+    new TextDecoder()
+      .decode(list?.bytes)
+      .match(/"page\/\w+\/.+\.js"/g)
+      ?.map((path) => path.slice('"page/'.length, -1)) ?? [];
   return list !== null;
 }
 

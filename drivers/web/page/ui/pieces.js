@@ -22,7 +22,8 @@ export function short(amount) {
 /** @param {string} classes @param {string} label @param {number} size The font size, in fortieths of the chip. */
 const clay = (classes, label, size) =>
   s(
-    'svg', { class: `chip ${classes}`, viewBox: '-20 -20 40 40', 'aria-hidden': 'true' },
+    'svg',
+    { class: `chip ${classes}`, viewBox: '-20 -20 40 40', 'aria-hidden': 'true' },
     s('circle', { class: 'chip-body', r: 20 }),
     s('circle', { class: 'chip-edge', r: 17.6, pathLength: 24 }),
     s('circle', { class: 'chip-face', r: 13 }),
@@ -47,9 +48,12 @@ const PIPS = [[4], [2, 6], [2, 4, 6], [0, 2, 6, 8], [0, 2, 4, 6, 8], [0, 2, 3, 5
 /** One die, whose size follows the font size. @param {number} face @param {'white' | 'red'} [colour] */
 export const die = (face, colour = 'white') =>
   s(
-    'svg', { class: `die ${colour}`, viewBox: '0 0 40 40', 'aria-hidden': 'true' },
+    'svg',
+    { class: `die ${colour}`, viewBox: '0 0 40 40', 'aria-hidden': 'true' },
     s('rect', { x: 0.5, y: 0.5, width: 39, height: 39, rx: 6 }),
-    ...(PIPS[face - 1] ?? []).map((at) => s('circle', { cx: 10 + (at % 3) * 10, cy: 10 + Math.floor(at / 3) * 10, r: 3.8 })),
+    ...(PIPS[face - 1] ?? []).map((at) =>
+      s('circle', { cx: 10 + (at % 3) * 10, cy: 10 + Math.floor(at / 3) * 10, r: 3.8 }),
+    ),
   );
 
 /** Two dice. @param {readonly number[]} faces @param {'white' | 'red'} [colour] */

@@ -35,10 +35,19 @@ export class Sheet extends EventTarget {
     this.#title.id = `${id}-title`;
     this.title = title;
     this.body.setAttribute('aria-labelledby', this.#title.id);
-    const close = h('button', { type: 'button', class: 'bare sheet-close', 'aria-label': text.close, onclick: () => this.close() }, icon('close'));
+    const close = h(
+      'button',
+      { type: 'button', class: 'bare sheet-close', 'aria-label': text.close, onclick: () => this.close() },
+      icon('close'),
+    );
     this.element = h(
-      'dialog', { id, class: tall ? 'sheet tall' : 'sheet', 'aria-labelledby': this.#title.id },
-      h('header', {}, this.#title, close), this.#error, this.#note, this.body, this.footer,
+      'dialog',
+      { id, class: tall ? 'sheet tall' : 'sheet', 'aria-labelledby': this.#title.id },
+      h('header', {}, this.#title, close),
+      this.#error,
+      this.#note,
+      this.body,
+      this.footer,
     );
     // The backdrop counts as the dialog itself. A drag that only ends there selects text.
     let isOutside = false;

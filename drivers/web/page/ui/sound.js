@@ -13,18 +13,54 @@ import { isSet, remember } from './preferences.js';
  * @type {Record<'chip' | 'dice' | 'win' | 'lose' | 'turn', {clacks?: number[][], tones?: number[][], buzz: number[]}>}
  */
 const EFFECTS = {
-  chip: { clacks: [[0, 3800, 0.7], [0.045, 4600, 0.35]], buzz: [8] },
+  chip: {
+    clacks: [
+      [0, 3800, 0.7],
+      [0.045, 4600, 0.35],
+    ],
+    buzz: [8],
+  },
   dice: {
-    clacks: [[0, 2400, 0.5], [0.05, 2900, 0.4], [0.17, 1300, 1], [0.21, 1700, 0.8], [0.33, 2100, 0.6], [0.39, 1500, 0.5], [0.47, 2300, 0.3], [0.52, 1900, 0.2]],
+    clacks: [
+      [0, 2400, 0.5],
+      [0.05, 2900, 0.4],
+      [0.17, 1300, 1],
+      [0.21, 1700, 0.8],
+      [0.33, 2100, 0.6],
+      [0.39, 1500, 0.5],
+      [0.47, 2300, 0.3],
+      [0.52, 1900, 0.2],
+    ],
     buzz: [15, 140, 25, 110, 12],
   },
   win: {
-    tones: [[0, 523, 0.16], [0.09, 659, 0.16], [0.18, 784, 0.16], [0.27, 1047, 0.2]],
-    clacks: [[0.45, 4200, 0.4], [0.52, 3800, 0.4], [0.58, 4600, 0.3]],
+    tones: [
+      [0, 523, 0.16],
+      [0.09, 659, 0.16],
+      [0.18, 784, 0.16],
+      [0.27, 1047, 0.2],
+    ],
+    clacks: [
+      [0.45, 4200, 0.4],
+      [0.52, 3800, 0.4],
+      [0.58, 4600, 0.3],
+    ],
     buzz: [40, 50, 40, 50, 110],
   },
-  lose: { tones: [[0, 247, 0.16], [0.18, 185, 0.16]], buzz: [160] },
-  turn: { tones: [[0.6, 880, 0.1], [0.72, 1175, 0.1]], buzz: [30] },
+  lose: {
+    tones: [
+      [0, 247, 0.16],
+      [0.18, 185, 0.16],
+    ],
+    buzz: [160],
+  },
+  turn: {
+    tones: [
+      [0.6, 880, 0.1],
+      [0.72, 1175, 0.1],
+    ],
+    buzz: [30],
+  },
 };
 
 export class Sound {
@@ -63,7 +99,13 @@ export class Sound {
     if (context?.state !== 'running') return;
     for (const [start = 0, frequency, volume = 0] of clacks) {
       const source = new AudioBufferSourceNode(context, { buffer: (this.#noise ??= noise(context)) });
-      decay(source, source.connect(new BiquadFilterNode(context, { type: 'bandpass', frequency, Q: 4 })), start, volume * 2, 0.05);
+      decay(
+        source,
+        source.connect(new BiquadFilterNode(context, { type: 'bandpass', frequency, Q: 4 })),
+        start,
+        volume * 2,
+        0.05,
+      );
     }
     for (const [start = 0, frequency, volume = 0] of tones) {
       const source = new OscillatorNode(context, { type: 'triangle', frequency });
@@ -75,7 +117,10 @@ export class Sound {
 /** @param {AudioContext} context */
 function noise({ sampleRate }) {
   const buffer = new AudioBuffer({ length: Math.ceil(sampleRate / 10), sampleRate });
-  buffer.copyToChannel(Float32Array.from({ length: buffer.length }, () => Math.random() * 2 - 1), 0);
+  buffer.copyToChannel(
+    Float32Array.from({ length: buffer.length }, () => Math.random() * 2 - 1),
+    0,
+  );
   return buffer;
 }
 

@@ -27,7 +27,9 @@ const guarded = (storage, prefix = () => '') => ({
   names() {
     const start = `bitcraps.${prefix()}`;
     try {
-      return Object.keys(storage()).filter((name) => name.startsWith(start)).map((name) => name.slice(start.length));
+      return Object.keys(storage())
+        .filter((name) => name.startsWith(start))
+        .map((name) => name.slice(start.length));
     } catch {
       return [];
     }
@@ -47,7 +49,10 @@ const guarded = (storage, prefix = () => '') => ({
 /** Values that last between visits. */
 export const lasting = guarded(() => localStorage);
 /** Lasting values that are stored beside the current network's key. */
-export const ofGame = guarded(() => localStorage, () => scope);
+export const ofGame = guarded(
+  () => localStorage,
+  () => scope,
+);
 /** Values of this tab only. */
 export const ofTab = guarded(() => sessionStorage);
 

@@ -27,28 +27,41 @@ export function ignoreDoubleTaps() {
   let isMouse = false;
   const capture = { capture: true };
   addEventListener('pointerdown', (event) => (isMouse = event.pointerType === 'mouse'), capture);
-  addEventListener('input', ({ target }) => target instanceof Element && !target.matches('[type="radio"], [type="checkbox"]') && (last = null), capture);
-  addEventListener('keydown', (event) => {
-    if (event.key !== 'Enter' && event.key !== ' ') last = null;
-    else if (event.repeat && event.key === 'Enter' && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault();
-  }, capture);
-  addEventListener('click', (event) => {
-    if (!event.isTrusted || !(event.target instanceof Element)) return;
-    // A label forwards its click to its control.
-    if (last?.target instanceof HTMLLabelElement && last.target.control === event.target) return;
-    const target = event.target.closest('button, label') ?? event.target;
-    const before = last && repeats(event, last.event, isMouse) ? last : null;
-    last = { event, target, count: 1 };
-    if (!before) return;
-    if (target === before.target && before.count > 0 && target.matches('.spot, .arm')) {
-      if (!event.detail || event.timeStamp - before.event.timeStamp > STACKING_MS) return;
-      last.count = before.count + 1;
-      if (last.count === 3) /** @type {HTMLElement} */ (target).click();
-      if (last.count > 2) return;
-    } else last.count = 0;
-    event.preventDefault();
-    event.stopImmediatePropagation();
-  }, capture);
+  addEventListener(
+    'input',
+    ({ target }) => target instanceof Element && !target.matches('[type="radio"], [type="checkbox"]') && (last = null),
+    capture,
+  );
+  addEventListener(
+    'keydown',
+    (event) => {
+      if (event.key !== 'Enter' && event.key !== ' ') last = null;
+      else if (event.repeat && event.key === 'Enter' && !(event.target instanceof HTMLTextAreaElement))
+        event.preventDefault();
+    },
+    capture,
+  );
+  addEventListener(
+    'click',
+    (event) => {
+      if (!event.isTrusted || !(event.target instanceof Element)) return;
+      // A label forwards its click to its control.
+      if (last?.target instanceof HTMLLabelElement && last.target.control === event.target) return;
+      const target = event.target.closest('button, label') ?? event.target;
+      const before = last && repeats(event, last.event, isMouse) ? last : null;
+      last = { event, target, count: 1 };
+      if (!before) return;
+      if (target === before.target && before.count > 0 && target.matches('.spot, .arm')) {
+        if (!event.detail || event.timeStamp - before.event.timeStamp > STACKING_MS) return;
+        last.count = before.count + 1;
+        if (last.count === 3) /** @type {HTMLElement} */ (target).click();
+        if (last.count > 2) return;
+      } else last.count = 0;
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    },
+    capture,
+  );
 }
 
 /** A click from the keyboard has no `detail`, and the system counts those of a mouse. @param {MouseEvent} event @param {MouseEvent} previous @param {boolean} isMouse */

@@ -63,7 +63,9 @@ export class Game {
 
   /** Starts `bitcraps` on a machine, and returns the JSON line with the key `ready`. @param {string} machine @param {string} ready @param {string[]} words */
   async start(machine, ready, ...words) {
-    return JSON.parse(await this.internet.startUntil(`"${ready}":`, machine, machine, node(machine, '--json', ...words), this.env));
+    return JSON.parse(
+      await this.internet.startUntil(`"${ready}":`, machine, machine, node(machine, '--json', ...words), this.env),
+    );
   }
 
   /** @param {string} name */
@@ -74,7 +76,16 @@ export class Game {
 
   /** @param {string} name */
   startGateway(name) {
-    return this.start(name, 'ready', 'gateway', `${name}.test`, '--acme-directory', ACME, '--acme-roots', this.internet.roots);
+    return this.start(
+      name,
+      'ready',
+      'gateway',
+      `${name}.test`,
+      '--acme-directory',
+      ACME,
+      '--acme-roots',
+      this.internet.roots,
+    );
   }
 
   /** Hosts a game, and makes three friends validators. @param {(Router | 'public')[]} routers */
@@ -86,9 +97,25 @@ export class Game {
     }
     // The house never throws before the test does.
     writeFileSync(join(this.internet.folder, 'rules.json'), JSON.stringify({ window_ms: 100, shooter_ms: 3_600_000 }));
-    ({ link: this.link } = await this.start(host, 'hosting', 'host', '--as', host, '--rules', 'rules.json', ...this.via));
-    await Promise.all(friends.map((name) => this.start(name, 'ready', 'join', this.link, '--name', name, '--validate')));
-    await until('the applications', () => this.ask(host, 'network', 'confirm', ...friends).then(() => true, () => false));
+    ({ link: this.link } = await this.start(
+      host,
+      'hosting',
+      'host',
+      '--as',
+      host,
+      '--rules',
+      'rules.json',
+      ...this.via,
+    ));
+    await Promise.all(
+      friends.map((name) => this.start(name, 'ready', 'join', this.link, '--name', name, '--validate')),
+    );
+    await until('the applications', () =>
+      this.ask(host, 'network', 'confirm', ...friends).then(
+        () => true,
+        () => false,
+      ),
+    );
     for (const name of VALIDATORS) {
       await until(`four validators at ${name}`, async () => (await this.ask(name, 'status')).validators === 4);
     }
@@ -117,7 +144,11 @@ export class Game {
     await page.exposeFunction('note', (/** @type {string} */ text) => this.#note(`${name}'s page: ${text}`));
     await page.locator('#toast').evaluate((toast) => {
       const { note } = /** @type {any} */ (window);
-      new MutationObserver(() => toast.textContent && note(toast.textContent)).observe(toast, { childList: true, subtree: true, characterData: true });
+      new MutationObserver(() => toast.textContent && note(toast.textContent)).observe(toast, {
+        childList: true,
+        subtree: true,
+        characterData: true,
+      });
     });
     const { peer: key } = await until(`the name ${name}`, () => this.ask('anna', 'balance', name).catch(() => null));
     this.players.push({ name, key, page, bet: (bet) => place(page, bet, STAKE), roll: () => go(page, 'roll') });
@@ -150,7 +181,10 @@ export class Game {
     const stake = (/** @type {any} */ table, /** @type {string} */ key, /** @type {string} */ bet) =>
       table.bets.find((/** @type {any} */ it) => it.player === key && it.bet === bet)?.amount;
     const table = await this.#table(witness, (table) => present.every(({ key }) => stake(table, key, 'field')));
-    assert.deepEqual(present.map(({ key }) => stake(table, key, 'field')), present.map(() => STAKE));
+    assert.deepEqual(
+      present.map(({ key }) => stake(table, key, 'field')),
+      present.map(() => STAKE),
+    );
 
     const shooter = this.players.find(({ key }) => key === table.shooter) ?? assert.fail('the table has no shooter');
     if (!table.point && !stake(table, shooter.key, 'pass')) await shooter.bet('pass');
@@ -178,11 +212,13 @@ export class Game {
   /** Returns how each of the six pairs of validators is linked: `tcp`, `direct`, `relayed` or `none`. */
   async paths() {
     const statuses = await Promise.all(VALIDATORS.map((name) => this.ask(name, 'status')));
-    return statuses.flatMap(({ peers, routes }, index) => statuses.slice(index + 1).map(({ peer }) => {
-      const isPeer = (/** @type {any} */ it) => it.peer === peer;
-      if (peers.find(isPeer)?.path === 'tcp') return 'tcp';
-      return routes.find(isPeer)?.route ?? 'none';
-    }));
+    return statuses.flatMap(({ peers, routes }, index) =>
+      statuses.slice(index + 1).map(({ peer }) => {
+        const isPeer = (/** @type {any} */ it) => it.peer === peer;
+        if (peers.find(isPeer)?.path === 'tcp') return 'tcp';
+        return routes.find(isPeer)?.route ?? 'none';
+      }),
+    );
   }
 
   /** @param {string} name */

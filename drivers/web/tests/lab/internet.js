@@ -70,14 +70,23 @@ export class Internet {
 
   /** Runs a program on a machine to its end, and returns its output. @param {string} machine @param {string[]} words @param {string} [input] */
   run(machine, words, input) {
-    return execFileSync('ip', ['netns', 'exec', machine, ...words], { cwd: this.folder, encoding: 'utf8', input, stdio: 'pipe' });
+    return execFileSync('ip', ['netns', 'exec', machine, ...words], {
+      cwd: this.folder,
+      encoding: 'utf8',
+      input,
+      stdio: 'pipe',
+    });
   }
 
   /** Starts a program that logs to `log(name)`. @param {string} name @param {string | null} machine @param {string[]} words @param {object} [env] */
   start(name, machine, words, env = {}) {
     const log = openSync(join(this.folder, `${name}.log`), 'a');
     const [program = '', ...rest] = machine ? ['ip', 'netns', 'exec', machine, ...words] : words;
-    const child = spawn(program, rest, { cwd: this.folder, env: { ...process.env, ...env }, stdio: ['pipe', log, log] });
+    const child = spawn(program, rest, {
+      cwd: this.folder,
+      env: { ...process.env, ...env },
+      stdio: ['pipe', log, log],
+    });
     this.#processes.set(name, child);
     return child;
   }
@@ -89,7 +98,11 @@ export class Internet {
     const earlier = this.#ends.get(name) ?? 0;
     return until(`"${text}" from ${name}`, () => {
       assert.equal(child.exitCode, null, `${name} has stopped:\n${this.log(name)}`);
-      return this.log(name).slice(earlier).split('\n').slice(0, -1).find((line) => line.includes(text));
+      return this.log(name)
+        .slice(earlier)
+        .split('\n')
+        .slice(0, -1)
+        .find((line) => line.includes(text));
     });
   }
 
@@ -149,7 +162,10 @@ export class Internet {
     ip(`-n ${router} link set lan up`);
     this.run(router, ['sysctl', '-qw', 'net.ipv4.ip_forward=1']);
     // Without the input chain, a peer's early packet would occupy the port that is to be preserved.
-    this.run(router, ['nft', '-f', '-'], `table ip router {
+    this.run(
+      router,
+      ['nft', '-f', '-'],
+      `table ip router {
       chain postrouting { type nat hook postrouting priority srcnat; oifname "wan" masquerade ${ROUTERS[kind].mapping}; }
       chain input { type filter hook input priority filter; iifname "wan" drop; }
       chain forward {
@@ -158,7 +174,8 @@ export class Internet {
         iifname "lan" udp dport 53 accept
         iifname "lan" ct state new ${ROUTERS[kind].outbound} accept
       }
-    }\n`);
+    }\n`,
+    );
     return this.#configure(name, `${subnet}.2`, `${subnet}.1`);
   }
 
@@ -197,12 +214,24 @@ export class Internet {
     await this.server('authority', AUTHORITY);
     const certificate = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout acme.key -out acme.pem -subj /CN=lab -addext subjectAltName=IP:${AUTHORITY} -addext basicConstraints=CA:FALSE`;
     this.run('authority', ['openssl', ...certificate.split(' ')]);
-    const pebble = { listenAddress: ':14000', managementListenAddress: ':15000', certificate: 'acme.pem', privateKey: 'acme.key', httpPort: 80, tlsPort: 443 };
+    const pebble = {
+      listenAddress: ':14000',
+      managementListenAddress: ':15000',
+      certificate: 'acme.pem',
+      privateKey: 'acme.key',
+      httpPort: 80,
+      tlsPort: 443,
+    };
     writeFileSync(join(this.folder, 'pebble.json'), JSON.stringify({ pebble }));
-    this.start('dns', 'authority', 'pebble-challtestsrv -dns01 :53 -defaultIPv4= -defaultIPv6= -http01= -https01= -tlsalpn01='.split(' '));
+    this.start(
+      'dns',
+      'authority',
+      'pebble-challtestsrv -dns01 :53 -defaultIPv4= -defaultIPv6= -http01= -https01= -tlsalpn01='.split(' '),
+    );
     const env = { PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '0' };
     this.start('pebble', 'authority', `pebble -config pebble.json -dnsserver ${AUTHORITY}:53`.split(' '), env);
-    const get = (/** @type {string} */ path) => this.#curl('--cacert', 'acme.pem', `https://${AUTHORITY}:15000/${path}/0`);
+    const get = (/** @type {string} */ path) =>
+      this.#curl('--cacert', 'acme.pem', `https://${AUTHORITY}:15000/${path}/0`);
     writeFileSync(this.roots, `${get('roots')}\n${readFileSync(join(this.folder, 'acme.pem'))}`);
     const key = new X509Certificate(get('intermediates')).publicKey.export({ type: 'spki', format: 'der' });
     this.issuer = createHash('sha256').update(key).digest('base64');
@@ -215,7 +244,17 @@ export class Internet {
 
   /** @param {string[]} words */
   #curl(...words) {
-    return this.run('authority', ['curl', '--silent', '--fail', '--retry', '30', '--retry-delay', '1', '--retry-all-errors', ...words]);
+    return this.run('authority', [
+      'curl',
+      '--silent',
+      '--fail',
+      '--retry',
+      '30',
+      '--retry-delay',
+      '1',
+      '--retry-all-errors',
+      ...words,
+    ]);
   }
 
   /** Stops all programs and removes all machines. @param {string} name The subdirectory for logs. */
@@ -224,7 +263,8 @@ export class Internet {
     if (process.env.LAB_LOGS) {
       const kept = join(process.env.LAB_LOGS, name.replace(/\W+/g, '-'));
       mkdirSync(kept, { recursive: true });
-      for (const file of readdirSync(this.folder)) if (/\.(log|png)$/.test(file)) copyFileSync(join(this.folder, file), join(kept, file));
+      for (const file of readdirSync(this.folder))
+        if (/\.(log|png)$/.test(file)) copyFileSync(join(this.folder, file), join(kept, file));
     }
     // Deleting a namespace removes its devices only later, and the next scenario reuses their names.
     for (const { ifname } of JSON.parse(ip('-json link show master hub'))) if (ifname) ip(`link delete ${ifname}`);

@@ -25,7 +25,8 @@ function summary(times) {
 }
 
 /** @param {Game} game @param {string} path */
-const allLinks = (game, path) => until(`six ${path} links`, async () => (await game.paths()).every((it) => it === path));
+const allLinks = (game, path) =>
+  until(`six ${path} links`, async () => (await game.paths()).every((it) => it === path));
 
 for (const impairment of [undefined, { delayMs: 50, lossPercent: 2 }]) {
   test(`four routers and two browsers, ${impairment ? '50 ms and 2 % loss' : 'clean lines'}`, async (context) => {
@@ -36,7 +37,9 @@ for (const impairment of [undefined, { delayMs: 50, lossPercent: 2 }]) {
     await game.addBrowser('eli', 'symmetric');
     await game.addBrowser('farah', 'web-only');
     const times = await game.play(ROLLS);
-    context.diagnostic(`${ROLLS} rolls, ${times.length} field bets: ${summary(times)}; links: ${(await game.paths()).join(' ')}`);
+    context.diagnostic(
+      `${ROLLS} rolls, ${times.length} field bets: ${summary(times)}; links: ${(await game.paths()).join(' ')}`,
+    );
   });
 }
 
@@ -90,8 +93,10 @@ test('play resumes after the loss of a gateway, an address or a node', async (co
     await measure(`gateway ${name} killed`, () => internet.kill(name));
     await game.startGateway(name);
   }
-  for (const name of ['anna', 'dev', 'eli']) await measure(`${name} moves to another network`, () => internet.move(name));
-  for (const name of ['ben', 'farah']) await measure(`${name}'s router gets a new address`, () => internet.renumber(name));
+  for (const name of ['anna', 'dev', 'eli'])
+    await measure(`${name} moves to another network`, () => internet.move(name));
+  for (const name of ['ben', 'farah'])
+    await measure(`${name}'s router gets a new address`, () => internet.renumber(name));
   assert.deepEqual(slow, []);
 });
 
@@ -101,7 +106,12 @@ test('a node with default settings contacts only its peers and the local network
   const [peer, own] = [await internet.server('anna'), await internet.home('ben', 'port-preserving')];
   const machines = { anna: peer, ben: own };
   for (const name of Object.keys(machines)) {
-    await internet.startUntil('listening on', `${name}-capture`, name, `tcpdump -Z root -Q out -U -i wan -w ${name}.pcap ip or ip6`.split(' '));
+    await internet.startUntil(
+      'listening on',
+      `${name}-capture`,
+      name,
+      `tcpdump -Z root -Q out -U -i wan -w ${name}.pcap ip or ip6`.split(' '),
+    );
   }
   const { link } = await game.start('anna', 'hosting', 'host');
   await game.start('ben', 'ready', 'join', link, '--name', 'ben');
@@ -110,13 +120,19 @@ test('a node with default settings contacts only its peers and the local network
   await sleep(45_000);
 
   const isLocal = (/** @type {string} */ address) => /^(224\.0\.0\.|ff02:|fe80:|192\.168\.)/.test(address);
-  const router = JSON.parse(internet.run('ben-router', 'ip -json -4 address show wan'.split(' ')))[0].addr_info[0].local;
+  const router = JSON.parse(internet.run('ben-router', 'ip -json -4 address show wan'.split(' ')))[0].addr_info[0]
+    .local;
   for (const [name, other] of Object.entries({ anna: router, ben: peer })) {
     await internet.kill(`${name}-capture`, 'SIGINT');
     const packets = internet.run(name, `tcpdump -Z root -n -q -r ${name}.pcap`.split(' ')).trim().split('\n');
-    const targets = new Set(packets.map((line) => line.match(/ > ((?:\d+\.){3}\d+|[\da-f:]+?)(?:\.\d+)?: /)?.[1] ?? line));
+    const targets = new Set(
+      packets.map((line) => line.match(/ > ((?:\d+\.){3}\d+|[\da-f:]+?)(?:\.\d+)?: /)?.[1] ?? line),
+    );
     context.diagnostic(`${name} sent ${packets.length} packets to ${[...targets].join(' ')}`);
-    assert.deepEqual([...targets].filter((address) => !isLocal(address)), [other]);
+    assert.deepEqual(
+      [...targets].filter((address) => !isLocal(address)),
+      [other],
+    );
   }
 });
 
@@ -136,7 +152,10 @@ for (const [path, router] of Object.entries(KINDS)) {
     });
     const before = sent();
     const times = await game.play(rolls);
-    const perRoll = (/** @type {keyof typeof before} */ who) => `${Math.round((sent()[who] - before[who]) / rolls / 1000)} kB`;
-    context.diagnostic(`bet to final: ${summary(times)}; sent per roll: ${perRoll('validators')} by the validators, ${perRoll('gateway')} by the gateway`);
+    const perRoll = (/** @type {keyof typeof before} */ who) =>
+      `${Math.round((sent()[who] - before[who]) / rolls / 1000)} kB`;
+    context.diagnostic(
+      `bet to final: ${summary(times)}; sent per roll: ${perRoll('validators')} by the validators, ${perRoll('gateway')} by the gateway`,
+    );
   });
 }

@@ -40,7 +40,8 @@ afterEach(async () => {
 const run = async (program, ...words) => (await promisify(execFile)(program, words)).stdout;
 
 /** Runs a command of either platform. @param {string} program @param {string} home @param {string[]} words */
-const command = async (program, home, ...words) => JSON.parse(await run(program, '--data-dir', home, '--json', ...words));
+const command = async (program, home, ...words) =>
+  JSON.parse(await run(program, '--data-dir', home, '--json', ...words));
 
 /** Starts a program that is killed after the test. @param {string[]} words @param {string} ready */
 async function begin(words, ready) {
@@ -51,7 +52,16 @@ async function begin(words, ready) {
 
 /** Starts or resumes a night. @param {string} program @param {string} home */
 async function host(program, home) {
-  const options = ['--as', 'Anna', '--buy-in', '500', '--rules', join(folder, 'rules.json'), '--web', `127.0.0.1:${await freePort()}`];
+  const options = [
+    '--as',
+    'Anna',
+    '--buy-in',
+    '500',
+    '--rules',
+    join(folder, 'rules.json'),
+    '--web',
+    `127.0.0.1:${await freePort()}`,
+  ];
   return begin([program, '--data-dir', home, '--json', 'host', ...options, ...LOCAL], '"hosting"');
 }
 
@@ -130,7 +140,10 @@ test('a backup of a running node restores a lost directory, and replaces a journ
 });
 
 test('a data directory moves from Linux to Windows and back, and the reverse', async () => {
-  for (const [number, programs] of [[LINUX, WINDOWS, LINUX], [WINDOWS, LINUX, WINDOWS]].entries()) {
+  for (const [number, programs] of [
+    [LINUX, WINDOWS, LINUX],
+    [WINDOWS, LINUX, WINDOWS],
+  ].entries()) {
     const home = join(folder, `host ${number}`);
     for (const [turn, program] of programs.entries()) {
       // A copy from Windows has no Unix permissions; this is the manual's step.
@@ -153,14 +166,36 @@ test('a Windows validator completes the quorum of a network with three Linux one
   );
   const [windows, linux] = nodes;
   assert.ok(windows && linux);
-  await command(LINUX, linux.home, 'network', 'new', '--name', 'mixed', ...nodes.flatMap(({ card }) => ['--validator', card]));
-  const common = ['node', '--lan', 'off', '--genesis', join(linux.home, 'genesis'), '--peers', nodes.map(({ listen }) => listen).join()];
-  const running = await Promise.all(nodes.map(({ program, home, listen }) => begin([program, '--data-dir', home, ...common, '--listen', listen], 'ready:')));
+  await command(
+    LINUX,
+    linux.home,
+    'network',
+    'new',
+    '--name',
+    'mixed',
+    ...nodes.flatMap(({ card }) => ['--validator', card]),
+  );
+  const common = [
+    'node',
+    '--lan',
+    'off',
+    '--genesis',
+    join(linux.home, 'genesis'),
+    '--peers',
+    nodes.map(({ listen }) => listen).join(),
+  ];
+  const running = await Promise.all(
+    nodes.map(({ program, home, listen }) =>
+      begin([program, '--data-dir', home, ...common, '--listen', listen], 'ready:'),
+    ),
+  );
   await command(LINUX, linux.home, 'transfer', windows.address, '7');
   await ask(windows.home, ['table', 'open', 'Mixed', '20000', '--rules', join(folder, 'rules.json')]);
   await ask(windows.home, ['sit', '1']);
   await ask(windows.home, ['bet', '1', 'pass', '5']);
-  await until('the validators have a dice key', async () => (await ask(windows.home, ['status'])).dice.state.startsWith('in use'));
+  await until('the validators have a dice key', async () =>
+    (await ask(windows.home, ['status'])).dice.state.startsWith('in use'),
+  );
   await ask(windows.home, ['roll', '1']);
   await until('Linux has the roll', async () => (await command(LINUX, linux.home, 'table', 'show', '1')).round === 2);
   // From now on, every block needs the vote of the Windows node.
@@ -174,7 +209,9 @@ test('a Windows validator completes the quorum of a network with three Linux one
 
 test('the simulator gives the same digest as on Linux', async (context) => {
   const words = ['run', '--seed', '7', '--rolls', '3', '--json'];
-  const [windows, linux] = await Promise.all([WINDOWS, LINUX].map(async (program) => JSON.parse(await run(`${program}-sim`, ...words)).digest));
+  const [windows, linux] = await Promise.all(
+    [WINDOWS, LINUX].map(async (program) => JSON.parse(await run(`${program}-sim`, ...words)).digest),
+  );
   assert.match(windows, /^[0-9a-f]+$/);
   assert.equal(windows, linux);
   context.diagnostic(`digest ${windows}`);
@@ -200,10 +237,12 @@ test('plugins reach the node, and their processes end with it', async () => {
   const directory = join(home, 'plugins', 'idle');
   await mkdir(directory, { recursive: true });
   await writeFile(join(directory, 'idle.cmd'), 'bitcraps --json status >status.json\r\nping -n 600 127.0.0.1\r\n');
-  const player = 'name = "player"\nrun = ["bitcraps-player", "3-point molly", "1", "100"]\nrights = ["read", "play"]\nbudget = 100';
+  const player =
+    'name = "player"\nrun = ["bitcraps-player", "3-point molly", "1", "100"]\nrights = ["read", "play"]\nbudget = 100';
   await writeFile(join(home, 'bitcraps.toml'), `[[plugin]]\nname = "idle"\nrun = ["./idle"]\n[[plugin]]\n${player}\n`);
   const programs = async () => {
-    const read = async (/** @type {string} */ id) => ((await readlink(`/proc/${id}/cwd`)).startsWith(dirname(directory)) ? readFile(`/proc/${id}/cmdline`, 'utf8') : '');
+    const read = async (/** @type {string} */ id) =>
+      (await readlink(`/proc/${id}/cwd`)).startsWith(dirname(directory)) ? readFile(`/proc/${id}/cmdline`, 'utf8') : '';
     return (await Promise.all((await readdir('/proc')).map((id) => read(id).catch(() => '')))).join('');
   };
   for (const signal of /** @type {const} */ (['SIGKILL', 'SIGINT'])) {
