@@ -1,7 +1,7 @@
 //! Gateways, and the endpoints of nodes that are reached through them.
 //!
 //! A gateway is an iroh relay, usually a `bitcraps gateway`. A node connects to each of its
-//! gateways under two keys: its *link key*, which other nodes dial over iroh, and its *door key*,
+//! gateways under two keys: its *link key*, which other nodes dial over iroh, and its *page key*,
 //! to which pages send datagrams. Neither proves an identity; the Noise handshake does. This module
 //! only parses and encodes, and does not depend on iroh.
 
@@ -256,7 +256,7 @@ pub enum PageEndpoint {
     /// Datagrams through a gateway.
     #[doc(alias = "GatewayEndpoint")]
     Door {
-        /// The node's door key.
+        /// The node's page key.
         key: RelayKey,
         /// The gateway. Its token is never encoded.
         gateway: Gateway,
@@ -266,7 +266,8 @@ pub enum PageEndpoint {
 }
 
 impl PageEndpoint {
-    /// Encodes a door as 0, the key and the gateway's address, and a local address as 1 and UTF-8.
+    /// Encodes a gateway endpoint as 0, the key and the gateway's address, and a local address as 1
+    /// and UTF-8.
     pub fn to_endpoint(&self) -> Endpoint {
         let bytes = match self {
             Self::Door { key, gateway } => keyed(&[GATEWAY], *key, gateway),

@@ -9,8 +9,8 @@
 //! view that never comes, and responses need no certificate.
 //!
 //! It journals the highest of these views as `maximum` and votes only above `maximum + 1`. It
-//! nullifies and answers inquiries only once it holds a notarization from such a view. With f = 0
-//! no response can be trusted, and only the operator can decide.
+//! nullifies and answers view requests only once it holds a notarization from such a view. With f =
+//! 0 no response can be trusted, and only the operator can decide.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -64,7 +64,7 @@ pub struct ViewRequest {
     signature: Signature,
 }
 
-/// A validator's signed response to an [`ViewRequest`], stating its current view.
+/// A validator's signed response to a [`ViewRequest`], stating its current view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewResponse {
     pub(super) requester: ValidatorIndex,
@@ -74,7 +74,7 @@ pub struct ViewResponse {
     signature: Signature,
 }
 
-/// Maximum number of doublings of the delay between inquiries, or responses to one validator.
+/// Maximum number of doublings of the delay between view requests, or responses to one validator.
 const DOUBLINGS: u32 = 5;
 
 /// The delay after `times` attempts, with exponential backoff.
@@ -82,7 +82,7 @@ pub(super) fn pause(first: Duration, times: u32) -> Duration {
     first * (1 << times.min(DOUBLINGS))
 }
 
-/// The signed payload of an inquiry or testimony, in [`Domain::Recovery`].
+/// The signed payload of a view request or response, in [`Domain::Recovery`].
 #[derive(Serialize)]
 enum Signed {
     ViewRequest(ValidatorIndex, Hash),
@@ -156,7 +156,9 @@ impl Consensus {
         if matches!(self.memory, Memory::Asking { .. }) {
             return;
         }
+        // Votes that still wait for the disk may contradict forgotten ones, so they are not sent.
         self.parked.clear();
+        // A replayed response to an earlier request could report a view below the forgotten votes.
         let nonce = Hash(self.rng.bytes32());
         let (answers, ask_at) = (BTreeMap::new(), self.now);
         self.memory = Memory::Asking { nonce, answers, ask_at, attempt: 0 };
@@ -168,6 +170,7 @@ impl Consensus {
         match self.memory {
             Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
+            // The responses only show the view before the last forgotten vote, hence the extra one.
             Memory::Barred { maximum } => view > maximum.next(),
         }
     }
@@ -177,6 +180,8 @@ impl Consensus {
         match self.memory {
             Memory::Intact => self.jump_at().is_none(),
             Memory::Asking { .. } => false,
+            // A nullify vote covers every view above the highest notarization (S2), and that range
+            // must not include a forgotten finalize vote.
             Memory::Barred { maximum } => self.highest_view() > maximum.next(),
         }
     }
@@ -220,7 +225,8 @@ impl Consensus {
         }
     }
 
-    /// Completes recovery if there are enough responses, or repeats the inquiry when it is due.
+    /// Completes recovery if there are enough responses, or repeats the view request when it is
+    /// due.
     pub(super) fn drive_recovery(&mut self) {
         self.try_to_recover();
         if self.next_view_request_at().is_none_or(|at| at > self.now) {
@@ -242,7 +248,7 @@ impl Consensus {
         self.outputs.push_back(Output::Broadcast { message, attempt: sent });
     }
 
-    /// Handles another validator's inquiry.
+    /// Handles another validator's view request.
     pub(super) fn on_view_request(&mut self, link: LinkId, view_request: ViewRequest) {
         let ViewRequest { requester, nonce, signature } = view_request;
         let bytes = encode(&Signed::ViewRequest(requester, nonce));
@@ -255,7 +261,7 @@ impl Consensus {
         self.answer_view_request(link, &view_request);
     }
 
-    /// Signs this validator's response to an inquiry.
+    /// Signs this validator's response to a view request.
     pub(super) fn send_view_response(
         &self,
         requester: ValidatorIndex,
@@ -296,7 +302,7 @@ impl Consensus {
         self.is_signed(link, *voter, &bytes, signature)
     }
 
-    /// Stores a response to this validator's own inquiry.
+    /// Stores a response to this validator's own view request.
     fn count_answer(&mut self, view_response: ViewResponse) {
         let ViewResponse { requester, nonce, voter, view, .. } = view_response;
         let mine = self.index() == Some(requester) && voter != requester;
@@ -311,6 +317,8 @@ impl Consensus {
     /// Sets the views in which it may vote, once it has reached the views of enough responses.
     fn try_to_recover(&mut self) {
         let Memory::Asking { answers, .. } = &self.memory else { return };
+        // 2f responders share at least f validators with the other signers of the last certificate
+        // by which this one entered a view. It is faulty itself, so one of those is honest.
         let enough = self.validators.len() - self.validators.quorum() + self.validators.faults();
         let reached = answers.values().filter(|view| **view <= self.view);
         if self.validators.faults() == 0 || reached.clone().count() < enough {
@@ -318,6 +326,7 @@ impl Consensus {
         }
         let maximum = reached.max().copied().unwrap_or_default();
         self.memory = Memory::Barred { maximum };
+        // This record precedes every new vote, so no restart finds such a vote without the bar.
         self.persist(Entry::Barred { maximum });
     }
 

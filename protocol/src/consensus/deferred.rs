@@ -67,7 +67,7 @@ impl Consensus {
         }
     }
 
-    /// Verifies all deferred votes of a view, so that its holdings are complete.
+    /// Verifies all deferred votes of a view, so that its vote summary is complete.
     pub(super) fn verify_all_deferred(&mut self, view: View) {
         Kind::ALL.into_iter().for_each(|kind| self.verify_deferred(view, kind));
     }
@@ -81,6 +81,7 @@ impl Consensus {
         let votes: Vec<Vote> = deferred.iter().map(|(_, vote)| *vote).collect();
         match Verified::all(votes, &self.validators, &self.context) {
             Some(verified) => verified.for_each(|vote| self.accept_deferred(vote)),
+            // A failed batch does not show which vote is forged, and the others must still count.
             None => deferred.into_iter().for_each(|(link, vote)| self.verify_one(link, vote)),
         }
         self.tally(view);

@@ -76,6 +76,7 @@ impl Consensus {
     fn gatherers(&self, view: View) -> impl Iterator<Item = ValidatorIndex> {
         let later = (1..=self.validators.len() as u64).map(move |turn| View(view.0 + turn));
         let leaders = later.map(|view| (view, self.validators.leader(view)));
+        // Each vote that goes only to an absent leader is lost until its retransmission.
         let present = move |(_, leader): &(View, ValidatorIndex)| {
             self.index() == Some(*leader) || is_active(self.seen[usize::from(leader.0)], view)
         };
@@ -147,8 +148,8 @@ impl Consensus {
         }
     }
 
-    /// Handles a gathered certificate. Only the first of its kind is relayed: a view has many valid
-    /// certificates, and one is enough.
+    /// Handles an aggregated certificate. Only the first of its kind is relayed: a view has many
+    /// valid certificates, and one is enough.
     pub(super) fn on_aggregate(&mut self, link: LinkId, quorum: &Quorum) {
         let round = self.rounds.get(&quorum.view());
         let is_known = round.is_some_and(|round| match quorum {

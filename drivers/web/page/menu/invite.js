@@ -10,7 +10,7 @@ import { isLoopback, pageUrl } from '../join/address.js';
 import { groupLink } from '../join/group-link.js';
 import { ticketFor } from '../join/keys.js';
 import { post, retry } from '../node/server.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { menuText } from '../text/menu.js';
 import { copyable } from '../ui/device.js';
 import { h, put, s } from '../ui/dom.js';
@@ -37,11 +37,14 @@ export async function joinCode(node) {
 /** Returns a paragraph that shows the group link's short code, once the server has told it. @param {string} link */
 export function shortCode(link) {
   const paragraph = h('p', { class: 'short-code', hidden: true });
-  const [open, type] = doorText.code.spoken;
-  post('code', { type: 'show', ticket: link }).then(({ address, code }) => {
-    put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
-    paragraph.hidden = false;
-  }, () => {});
+  const [open, type] = joinText.code.spoken;
+  post('code', { type: 'show', ticket: link }).then(
+    ({ address, code }) => {
+      put(paragraph, `${open} `, h('b', {}, address), ` ${type} `, h('b', {}, code));
+      paragraph.hidden = false;
+    },
+    () => {},
+  );
   return paragraph;
 }
 
@@ -50,16 +53,25 @@ export function qrCode(node, link, label) {
   /** @type {string[]} */
   const rows = node.tool({ tool: 'qr', text: link });
   const size = rows.length + 2 * QUIET_ZONE;
-  const runs = rows.flatMap((row, y) => [...row.matchAll(/1+/g)].map(({ 0: { length }, index }) => `M${index + QUIET_ZONE} ${y + QUIET_ZONE}h${length}v1h-${length}z`));
-  return s('svg', { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': label, 'shape-rendering': 'crispEdges' },
-    s('rect', { width: size, height: size, fill: '#fff' }), s('path', { d: runs.join(''), fill: '#000' }));
+  const runs = rows.flatMap((row, y) =>
+    [...row.matchAll(/1+/g)].map(
+      ({ 0: { length }, index }) => `M${index + QUIET_ZONE} ${y + QUIET_ZONE}h${length}v1h-${length}z`,
+    ),
+  );
+  return s(
+    'svg',
+    { class: 'qr', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': label, 'shape-rendering': 'crispEdges' },
+    s('rect', { width: size, height: size, fill: '#fff' }),
+    s('path', { d: runs.join(''), fill: '#000' }),
+  );
 }
 
 /** Shows a link for others to scan, copy or be sent. @param {PageNode} node @param {string} id @param {string} link */
 export function shareable(node, id, link) {
   const share = () => void navigator.share({ title: document.title, url: link }).catch(() => {});
   return [
-    qrCode(node, link, words.code), copyable(id, words.link, link),
+    qrCode(node, link, words.code),
+    copyable(id, words.link, link),
     'share' in navigator && h('button', { type: 'button', onclick: share }, words.share),
     isLoopback(link) && h('p', { class: 'warning' }, words.local),
   ];

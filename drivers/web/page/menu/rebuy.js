@@ -6,13 +6,13 @@
  */
 
 import { sentence } from '../text/format.js';
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { execute } from '../ui/forms.js';
 
 /** A player is short of chips with at most this share of a buy-in. */
 const SHORT = 0.1;
 
-const words = doorText.rebuy;
+const words = joinText.rebuy;
 
 export class Rebuy extends EventTarget {
   /** @type {import('../../types.js').Membership | null} */
@@ -42,7 +42,9 @@ export class Rebuy extends EventTarget {
   /** Whether the player can ask and is nearly out of chips: offer `request()`. */
   get isOffered() {
     const { seat } = this.game;
-    return Boolean(seat && this.#membership && !this.isPending && seat.balance + seat.on_table <= SHORT * this.#membership.buy_in);
+    return Boolean(
+      seat && this.#membership && !this.isPending && seat.balance + seat.on_table <= SHORT * this.#membership.buy_in,
+    );
   }
 
   request() {
@@ -80,7 +82,8 @@ export class Rebuy extends EventTarget {
       try {
         const now = id === null ? null : await node.membership(id);
         const before = this.#membership;
-        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.game.tell(now.bought > before.bought ? words.granted : words.declined);
+        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending)
+          this.game.tell(now.bought > before.bought ? words.granted : words.declined);
         if (before && now && now.bought > before.bought && before.wants_rebuy) void this.game.attend();
         if (!this.#isSending) this.#membership = now;
       } catch {

@@ -2,13 +2,13 @@
 /**
  * Requests about spare keys, to a host's node through a gateway. `drivers/iroh/src/pages/keys.rs` defines the session.
  *
- * The node signs the handshake with the host's key, so it does not matter who named the door, or who runs the gateway.
+ * The node signs the handshake with the host's key, so it does not matter who named the endpoint, or who runs the gateway.
  * Gateways and static hosts use HTTPS, so the browser's cryptography is available.
  *
  * @module
  */
 
-import { doorText } from '../text/join.js';
+import { joinText } from '../text/join.js';
 import { Refused, encode, unhex } from './core.js';
 
 /** @typedef {import('./relay.js').Connection} Connection */
@@ -19,16 +19,16 @@ const DOMAIN = encode('bitcraps/1/key-requests\0');
 const [PAGE, NODE] = [0, 1];
 /** The timeout for connecting, and for each response. */
 const TIMEOUT_MS = 10_000;
-/** The time after which an unused connection gives up its place at the door. */
+/** The time after which an unused connection gives up its slot at the page endpoint. */
 const IDLE_MS = 5000;
 
-const unsupported = () => new Refused('unsupported', doorText.noKeySession);
-const unreachable = (code = 'unreachable') => new Refused(code, doorText.unreachableRelayed);
+const unsupported = () => new Refused('unsupported', joinText.noKeySession);
+const unreachable = (code = 'unreachable') => new Refused(code, joinText.unreachableRelayed);
 
 /** @param {Uint8Array[]} parts */
 const concat = (...parts) => Uint8Array.from(parts.flatMap((part) => [...part]));
 
-/** One connection to a door, on which each frame gets one frame in response. */
+/** One connection to a page endpoint, on which each frame gets one frame in response. */
 class Channel {
   #connection;
   /** @type {{resolve: (frame: Uint8Array) => void, reject: (why: Refused) => void} | null} */
@@ -37,7 +37,11 @@ class Channel {
 
   /** @param {Dial} dial */
   constructor(dial) {
-    this.#connection = dial({ opened: () => this.#waiting?.resolve(new Uint8Array()), received: (frame) => this.#waiting?.resolve(frame), closed: () => this.close() });
+    this.#connection = dial({
+      opened: () => this.#waiting?.resolve(new Uint8Array()),
+      received: (frame) => this.#waiting?.resolve(frame),
+      closed: () => this.close(),
+    });
     this.opened = this.#next();
   }
 
@@ -71,10 +75,21 @@ async function shakeHands(channel, network, host) {
     const reply = await channel.exchange(concat(HELLO, own));
     const [other, signature] = [reply.slice(0, 32), reply.slice(32)];
     const identity = await subtle.importKey('raw', unhex(host), 'Ed25519', false, ['verify']);
-    if (!(await subtle.verify('Ed25519', identity, signature, concat(DOMAIN, unhex(network), own, other)))) throw unsupported();
-    const shared = await subtle.deriveBits({ name: 'X25519', public: await subtle.importKey('raw', other, 'X25519', false, []) }, pair.privateKey, 256);
+    if (!(await subtle.verify('Ed25519', identity, signature, concat(DOMAIN, unhex(network), own, other))))
+      throw unsupported();
+    const shared = await subtle.deriveBits(
+      { name: 'X25519', public: await subtle.importKey('raw', other, 'X25519', false, []) },
+      pair.privateKey,
+      256,
+    );
     const hkdf = { name: 'HKDF', hash: 'SHA-256', salt: new Uint8Array(), info: concat(HELLO, own, other) };
-    return await subtle.deriveKey(hkdf, await subtle.importKey('raw', shared, 'HKDF', false, ['deriveKey']), { name: 'AES-GCM', length: 256 }, false, ['encrypt', 'decrypt']);
+    return await subtle.deriveKey(
+      hkdf,
+      await subtle.importKey('raw', shared, 'HKDF', false, ['deriveKey']),
+      { name: 'AES-GCM', length: 256 },
+      false,
+      ['encrypt', 'decrypt'],
+    );
   } catch (error) {
     // The browser lacks an algorithm, or the node has closed the link or is not the host's.
     throw error instanceof Refused && error.code === 'timed_out' ? error : unsupported();
@@ -91,7 +106,7 @@ function cipherFor(sender, number) {
 
 export class KeySession {
   #network;
-  #doors;
+  #endpoints;
   /** @type {{channel: Channel, key: CryptoKey, requests: number} | null} */
   #open = null;
   /** Settles after the latest request. @type {Promise<unknown>} */
@@ -99,11 +114,11 @@ export class KeySession {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #idle;
 
-  /** @param {string} network @param {string} host The host's key. @param {() => Dial[]} doors Lists the doors where its node may be. */
-  constructor(network, host, doors) {
+  /** @param {string} network @param {string} host The host's key. @param {() => Dial[]} endpoints Lists the endpoints where its node may be. */
+  constructor(network, host, endpoints) {
     this.#network = network;
     this.host = host;
-    this.#doors = doors;
+    this.#endpoints = endpoints;
   }
 
   /**
@@ -116,7 +131,9 @@ export class KeySession {
   request(body) {
     const response = this.#queue.then(async () => {
       clearTimeout(this.#idle);
-      const answer = await this.#send(body).finally(() => (this.#idle = setTimeout(() => this.#open?.channel.close(), IDLE_MS)));
+      const answer = await this.#send(body).finally(
+        () => (this.#idle = setTimeout(() => this.#open?.channel.close(), IDLE_MS)),
+      );
       if (answer?.error) throw new Refused(answer.error.code, answer.error.message);
       return answer;
     });
@@ -129,18 +146,22 @@ export class KeySession {
     if (!this.#open || this.#open.channel.isClosed) this.#open = await this.#connect();
     const { channel, key } = this.#open;
     const number = this.#open.requests++;
-    const response = await channel.exchange(new Uint8Array(await crypto.subtle.encrypt(cipherFor(PAGE, number), key, encode(JSON.stringify(body)))));
+    const response = await channel.exchange(
+      new Uint8Array(await crypto.subtle.encrypt(cipherFor(PAGE, number), key, encode(JSON.stringify(body)))),
+    );
     try {
-      return JSON.parse(new TextDecoder().decode(await crypto.subtle.decrypt(cipherFor(NODE, number), key, response.slice())));
+      return JSON.parse(
+        new TextDecoder().decode(await crypto.subtle.decrypt(cipherFor(NODE, number), key, response.slice())),
+      );
     } catch {
       channel.close();
       throw unreachable();
     }
   }
 
-  /** Tries all doors at once, and keeps the first at which the host proves its key. */
+  /** Tries all endpoints at once, and keeps the first at which the host proves its key. */
   async #connect() {
-    const channels = this.#doors().flatMap((dial) => {
+    const channels = this.#endpoints().flatMap((dial) => {
       try {
         return [new Channel(dial)];
       } catch {
@@ -148,7 +169,11 @@ export class KeySession {
         return [];
       }
     });
-    const attempts = channels.map(async (channel) => ({ channel, key: await shakeHands(channel, this.#network, this.host), requests: 0 }));
+    const attempts = channels.map(async (channel) => ({
+      channel,
+      key: await shakeHands(channel, this.#network, this.host),
+      requests: 0,
+    }));
     const open = await Promise.any(attempts).catch(() => null);
     for (const channel of channels) if (channel !== open?.channel) channel.close();
     if (open) return open;

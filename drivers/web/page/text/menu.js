@@ -5,22 +5,26 @@
  * @module
  */
 
-import { doorText } from './join.js';
+import { joinText } from './join.js';
 
 export const menuText = {
   key: {
-    ...doorText.key,
+    ...joinText.key,
     title: 'Key and recovery',
     what: 'Your chips belong to a key in this browser, which may forget it when a private window closes, or after a week away. Use it in one place at a time.',
     advice: 'Your chips exist only in this browser. Protect them in the menu, under More › Key and recovery.',
     copied: 'The host keeps a spare key, and can give it back to you in any browser. The host could also use it.',
-    uncopied: 'The host has no spare key. With one, the host can give you your chips back, but could also use them. Never share the key of an installed node.',
-    copyGone: 'The host no longer has your spare key. You can leave a new one in the menu, under More › Key and recovery.',
+    uncopied:
+      'The host has no spare key. With one, the host can give you your chips back, but could also use them. Never share the key of an installed node.',
+    copyGone:
+      'The host no longer has your spare key. You can leave a new one in the menu, under More › Key and recovery.',
     noCopies: 'This host keeps no spare keys. Save your return link or your 24 words.',
-    standalone: 'At this address, the host cannot keep a spare key for you, or this browser is too old for it. Save your return link or your 24 words.',
+    standalone:
+      'At this address, the host cannot keep a spare key for you, or this browser is too old for it. Save your return link or your 24 words.',
     noTable: 'Go to a table to manage the spare key with its host.',
     hostIs: 'This table’s host is {name}.',
-    shared: 'This key is also yours in another game, “{game}”. With a spare key, this host could use your chips there too.',
+    shared:
+      'This key is also yours in another game, “{game}”. With a spare key, this host could use your chips there too.',
     reported: 'The host says that it has a spare key. You can remove it in the browser that left it.',
     addCopy: 'Leave a spare key with the host',
     removeCopy: 'Remove the spare key',
@@ -28,7 +32,8 @@ export const menuText = {
     link: 'Your return link',
     linkLabel: 'Return link',
     linkCode: 'QR code of your return link',
-    linkHow: 'Open it on another device to play there. If the host’s address has changed, open the new invitation, tap “I’ve played here before” and paste it.',
+    linkHow:
+      'Open it on another device to play there. If the host’s address has changed, open the new invitation, tap “I’ve played here before” and paste it.',
     phrase: 'Your 24 words',
     save: 'Save as a file',
     move: 'To play with an installed node: close this page, run “bitcraps key import” with a new data directory, then “bitcraps join” with any invitation link.',
@@ -61,7 +66,7 @@ export const menuText = {
   },
 
   host: {
-    ...doorText.host,
+    ...joinText.host,
     title: 'Host tools',
     requests: 'Requests',
     noRequests: 'Nobody is waiting.',
@@ -71,7 +76,8 @@ export const menuText = {
     checkCode: 'Enter the code only if it comes from {name}.',
     code: 'Code on {name}’s screen',
     giveBack: 'Give {name}’s chips back',
-    returned: 'Approved. {name}’s page has two minutes to collect the key. If it shows another code by now, enter that one.',
+    returned:
+      'Approved. {name}’s page has two minutes to collect the key. If it shows another code by now, enter that one.',
     table: 'Table',
     closed: 'The table is closing or closed. Run “bitcraps host” again for the next night.',
     shooter: '{name} has the dice.',
@@ -97,15 +103,27 @@ export const menuText = {
       decline: ['Decline', 'You declined {name}’s request.'],
       rebuy: ['Give {n}', '{name} got {n} chips.'],
       give: ['Add {n}', '{name} got {n} chips.', 'This is a re-buy for {name}, paid from your account.'],
-      skip: ['Pass the dice on', 'The dice have passed on. {name} can bet again at once.', 'This frees {name}’s seat and returns their removable bets. They can sit down again at once.'],
+      skip: [
+        'Pass the dice on',
+        'The dice have passed on. {name} can bet again at once.',
+        'This frees {name}’s seat and returns their removable bets. They can sit down again at once.',
+      ],
       mute: ['Mute', '{name} is muted in the chat.'],
       unmute: ['Unmute', '{name} can chat again.'],
       remove: ['Remove', '{name} is off the table.', 'Their bets come down or play out.'],
       readmit: ['Let back in', '{name} can sit down again.'],
-      forget: ['Forget', '{name} is no longer a member.', 'They keep their chips, but leave the standings. If they come back, they join as a new player, with another buy-in.'],
+      forget: [
+        'Forget',
+        '{name} is no longer a member.',
+        'They keep their chips, but leave the standings. If they come back, they join as a new player, with another buy-in.',
+      ],
       pause: ['Pause', 'The game is paused.'],
       resume: ['Resume', 'The game is on.'],
-      last_hand: ['Last hand', 'Last hand called.', 'The table closes after the seven-out, or now if no hand is under way.'],
+      last_hand: [
+        'Last hand',
+        'Last hand called.',
+        'The table closes after the seven-out, or now if no hand is under way.',
+      ],
       cancel_last_hand: ['Cancel last hand', 'The game goes on.'],
       renew: ['Renew', 'The link has all its places again, for 12 hours.'],
       replace: ['New link', 'Here is the new link.', 'The old link stops working. Players who have joined stay.'],
