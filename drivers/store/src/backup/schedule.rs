@@ -62,6 +62,14 @@ impl Schedule {
         is_due: false,
     };
 
+    /// Makes a backup due at every run.
+    #[doc(hidden)]
+    #[deprecated(since = "0.5.0", note = "use `backup::create` for a backup on demand")]
+    #[must_use]
+    pub fn immediate(self) -> Self {
+        Self { every: Duration::ZERO, ..self }
+    }
+
     /// Makes a backup due at the next run.
     #[doc(hidden)]
     pub const fn expedite(&mut self) {

@@ -6,7 +6,7 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::secrets::Secrets;
-use super::{Effect, Move, Rescue, Site, highest_block, is_game, is_loss_accepted};
+use super::{Effect, Move, Plan, Site, highest_block, is_game, is_loss_accepted};
 use crate::backup::{self, Backup, BackupError, Catalog, Target as _, Unusable};
 use crate::data_dir::DataDir;
 use crate::files;
@@ -28,7 +28,7 @@ pub enum Key<'a> {
 
 /// A reason not to start a game as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Trouble {
+pub enum Problem {
     /// The game is on its way to or from another computer.
     #[error(transparent)]
     Moved(Move),
@@ -86,7 +86,7 @@ pub struct Start {
 #[derive(Debug)]
 pub struct Advice {
     /// The trouble, if there is any.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<Problem>,
     /// The next step.
     pub step: Step,
     /// The effect of a restore on the journal, if that is the step and the key is open.
@@ -114,22 +114,22 @@ impl Advice {
         // A node among other validators gets its blocks back from them.
         let needs_blocks = start.hosts || self.is_sole;
         match trouble {
-            Trouble::OtherKey => false,
-            Trouble::Moved(_)
-            | Trouble::NoIdentity
-            | Trouble::NoGenesis
-            | Trouble::NoKeys
-            | Trouble::Damaged => true,
-            Trouble::Behind => needs_blocks && !start.accepts_loss,
-            Trouble::Missing | Trouble::Empty if can_restore => needs_blocks,
+            Problem::OtherKey => false,
+            Problem::Moved(_)
+            | Problem::NoIdentity
+            | Problem::NoGenesis
+            | Problem::NoKeys
+            | Problem::Damaged => true,
+            Problem::Behind => needs_blocks && !start.accepts_loss,
+            Problem::Missing | Problem::Empty if can_restore => needs_blocks,
             // `node` may fetch the blocks from players, and `host` waits for them after a loss.
-            Trouble::Missing => start.hosts && (self.was_played || !start.accepts_loss),
-            Trouble::Empty => false,
+            Problem::Missing => start.hosts && (self.was_played || !start.accepts_loss),
+            Problem::Empty => false,
         }
     }
 }
 
-impl Trouble {
+impl Problem {
     /// Checks a journal by itself.
     pub(super) fn of_journal(
         data_dir: &DataDir,
@@ -155,7 +155,7 @@ impl Site<'_> {
     /// Examines the data directory and its backups. It changes nothing.
     pub fn advise(&self, key: Key<'_>) -> Result<Advice, Unusable> {
         if let Some(moved) = Move::of(self.data_dir) {
-            return Ok(self.advice(Some(Trouble::Moved(moved)), Step::ImportGame));
+            return Ok(self.advice(Some(Problem::Moved(moved)), Step::ImportGame));
         }
         let (peer, keypair) = match key {
             Key::Missing => return Ok(self.without_network(None)?),
@@ -178,7 +178,7 @@ impl Site<'_> {
             for target in self.targets() {
                 if !self.own_backups(backup::list(target)?, peer)?.is_empty() {
                     let step = Step::Restore(self.flag_for(target.place()));
-                    return Ok(self.advice(Some(Trouble::NoGenesis), step));
+                    return Ok(self.advice(Some(Problem::NoGenesis), step));
                 }
             }
         }
@@ -187,9 +187,9 @@ impl Site<'_> {
             listing.is_some_and(|listing| !listing.backups.is_empty())
         };
         Ok(match (is_used, peer) {
-            (true, Some(_)) => self.advice(Some(Trouble::NoGenesis), Step::FindBackup),
-            (true, None) => self.advice(Some(Trouble::NoIdentity), Step::ImportKey),
-            (false, _) if has_others() => self.advice(Some(Trouble::OtherKey), Step::ImportKey),
+            (true, Some(_)) => self.advice(Some(Problem::NoGenesis), Step::FindBackup),
+            (true, None) => self.advice(Some(Problem::NoIdentity), Step::ImportKey),
+            (false, _) if has_others() => self.advice(Some(Problem::OtherKey), Step::ImportKey),
             (false, _) => self.advice(None, self.plain_start()),
         })
     }
@@ -217,8 +217,8 @@ impl Site<'_> {
             known = known.max(highest_block(&path, origin).unwrap_or_default());
         }
         let is_founder = genesis.validators.iter().all(|card| card.address.peer == peer);
-        let lag = if height == Height(0) { Trouble::Empty } else { Trouble::Behind };
-        let trouble = Trouble::of_journal(self.data_dir, genesis, origin)?;
+        let lag = if height == Height(0) { Problem::Empty } else { Problem::Behind };
+        let trouble = Problem::of_journal(self.data_dir, genesis, origin)?;
         let trouble = trouble.or((height < known).then_some(lag));
         advice.is_sole = is_founder;
 
@@ -228,18 +228,18 @@ impl Site<'_> {
                 self.plan(genesis, keypair, &catalogs, trouble, &mut advice)?
             }
             (Some(trouble), None) => {
-                (known > Height(0) || trouble == Trouble::Damaged).then(|| highest(&catalogs))
+                (known > Height(0) || trouble == Problem::Damaged).then(|| highest(&catalogs))
             }
         };
         let lacks_keys = keypair.is_some_and(|key| Secrets::lacks_keys(self, &catalogs, key));
         (advice.trouble, advice.step) = match (trouble, restore) {
             _ if lacks_keys => {
                 let place = self.configured.map(|target| target.place());
-                (Some(Trouble::NoKeys), self.restore_from(place, &catalogs))
+                (Some(Problem::NoKeys), self.restore_from(place, &catalogs))
             }
             (_, Some(place)) => (trouble, self.restore_from(place, &catalogs)),
-            (Some(Trouble::Damaged), None) => (trouble, Step::FindBackup),
-            (Some(Trouble::Missing | Trouble::Empty), None) if is_founder => {
+            (Some(Problem::Damaged), None) => (trouble, Step::FindBackup),
+            (Some(Problem::Missing | Problem::Empty), None) if is_founder => {
                 (trouble, Step::FindBackup)
             }
             (_, None) => {
@@ -256,18 +256,18 @@ impl Site<'_> {
         genesis: &Genesis,
         keypair: &Keypair,
         catalogs: &[Catalog<'_>],
-        trouble: Trouble,
+        trouble: Problem,
         advice: &mut Advice,
     ) -> Result<Option<Option<String>>, Unusable> {
         let targets: Vec<_> = catalogs.iter().map(|catalog| catalog.target).collect();
-        match Rescue::plan(self.data_dir, genesis, keypair, &targets, self.now) {
+        match Plan::new(self.data_dir, genesis, keypair, &targets, self.now) {
             Ok(None) => Ok(None),
-            Ok(Some(Rescue { effect, .. })) => {
+            Ok(Some(Plan { effect, .. })) => {
                 advice.is_sole = effect.is_sole;
                 Ok(Some(advice.effect.insert(effect).place.clone()))
             }
             // The operator can still choose this journal, and the restore reports the error.
-            Err(_) if trouble == Trouble::Behind => Ok(Some(highest(catalogs))),
+            Err(_) if trouble == Problem::Behind => Ok(Some(highest(catalogs))),
             Err(error) => Err(error),
         }
     }
@@ -309,7 +309,7 @@ impl Site<'_> {
         Step::Start(Start { hosts: is_game(self.data_dir), accepts_loss: false })
     }
 
-    fn advice(&self, trouble: Option<Trouble>, step: Step) -> Advice {
+    fn advice(&self, trouble: Option<Problem>, step: Step) -> Advice {
         let unconfigured = self.remembered.as_ref().filter(|_| self.configured.is_none());
         Advice {
             trouble,

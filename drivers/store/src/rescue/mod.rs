@@ -7,6 +7,7 @@
 //! [`Staging`] directory to move it.
 
 mod advice;
+mod compat;
 mod moving;
 mod secrets;
 mod site;
@@ -22,7 +23,9 @@ use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
 
-pub use self::advice::{Advice, Key, Start, Step, Trouble};
+pub use self::advice::{Advice, Key, Problem, Start, Step};
+#[expect(deprecated, reason = "released paths")]
+pub use self::compat::{Rescue, Trouble, find_genesis};
 pub use self::moving::{ImportError, Imported, Move, Staging, portable};
 pub use self::site::{Restored, Site, remember_target};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};
@@ -38,8 +41,10 @@ const ACCEPTED: &str = "loss-accepted";
 
 /// The plan to restore a game's journal.
 #[derive(Debug)]
-struct Rescue<'a> {
+struct Plan<'a> {
     effect: Effect,
+    /// The number of validators at the last restored block, if the key is one of them.
+    validators: Option<usize>,
     directory: PathBuf,
     source: Source<'a>,
 }
@@ -81,10 +86,10 @@ struct Merge<'a> {
     lost_blocks: u64,
 }
 
-impl<'a> Rescue<'a> {
+impl<'a> Plan<'a> {
     /// Plans to restore the game from its journals and from `targets`. Returns `None` if that would
     /// gain nothing. The caller must hold the data directory's lock.
-    fn plan(
+    fn new(
         data_dir: &DataDir,
         genesis: &Genesis,
         keypair: &'a Keypair,
@@ -137,6 +142,8 @@ impl<'a> Rescue<'a> {
             }
         };
         let node = node.map_err(|reason| journal::refusal(&directory, reason))?;
+        let endpoints = node.validator_endpoints();
+        let validators = endpoints.contains_key(&origin.peer).then_some(endpoints.len());
         let effect = Effect {
             height,
             time: node.header().time,
@@ -144,9 +151,9 @@ impl<'a> Rescue<'a> {
             aside: Aside::Damaged.path(&directory)?,
             other_branch: latest.filter(|_| is_fork).map(|(place, backup)| (place, backup.name)),
             place,
-            is_sole: node.validator_endpoints().keys().eq([&origin.peer]),
+            is_sole: validators == Some(1),
         };
-        Ok(Some(Self { effect, directory, source }))
+        Ok(Some(Self { effect, validators, directory, source }))
     }
 
     /// Writes the new journal, or with `dry_run` only checks that it can.

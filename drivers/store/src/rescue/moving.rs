@@ -7,7 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
-use super::{Rescue, Site, highest_block, is_game};
+use super::{Plan, Site, highest_block, is_game};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::{DataDir, DataDirError, write_whole};
 use crate::{files, journal};
@@ -238,7 +238,7 @@ fn recoverable(
     keypair: &Keypair,
     backup: &Backup,
 ) -> Result<Height, Unusable> {
-    let plan = Rescue::plan(site.data_dir, genesis, keypair, &[&site.local], site.now)?;
+    let plan = Plan::new(site.data_dir, genesis, keypair, &[&site.local], site.now)?;
     let own = highest_block(&journal::directory(site.data_dir.directory()), backup.origin)?;
     Ok(plan.map_or(own, |plan| own.max(plan.effect.height)))
 }

@@ -10,7 +10,7 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 
 use super::secrets::Secrets;
-use super::{ACCEPTED, Effect, Rescue, Trouble};
+use super::{ACCEPTED, Effect, Plan, Problem};
 use crate::backup::attachment::BACKUP_TARGET;
 use crate::backup::{self, Backup, BackupError, Directory, Records, Target, Unusable};
 use crate::data_dir::{DataDir, DataDirError};
@@ -35,7 +35,7 @@ pub struct Restored {
     /// The new state of the journal, unless it is left as it is.
     pub effect: Option<Effect>,
     /// The trouble with a journal that is left as it is, because nothing can replace it.
-    pub unresolved: Option<Trouble>,
+    pub unresolved: Option<Problem>,
     /// The other files that are written.
     pub files: Vec<String>,
     /// Whether the network may have been private, although no key was found.
@@ -104,10 +104,10 @@ impl<'a> Site<'a> {
         dry_run: bool,
     ) -> Result<Restored, Unusable> {
         let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        let plan = Rescue::plan(self.data_dir, genesis, keypair, &self.targets(), self.now)?;
+        let plan = Plan::new(self.data_dir, genesis, keypair, &self.targets(), self.now)?;
         let unresolved = match &plan {
             Some(plan) => plan.run(true).map(|()| None)?,
-            None => Trouble::of_journal(self.data_dir, genesis, origin)?,
+            None => Problem::of_journal(self.data_dir, genesis, origin)?,
         };
         // The keys come first, so that a crash cannot leave a public network behind.
         let mut restored = self.restore_secrets(genesis, keypair, link, dry_run)?;

@@ -96,8 +96,7 @@ impl Backups {
 
     /// Starts a hosted game's local backups, unless they are running.
     pub fn add_game(&self) {
-        let target = Directory::new(&DataDir::new(&self.source.data_dir).game_backups());
-        self.add(Job::new(GAME, self.source.clone(), Box::new(target), Schedule::GAME));
+        self.add(Job::game(self.source.clone()));
     }
 
     fn add(&self, job: Job) {
@@ -123,12 +122,17 @@ impl Job {
         Self::new(CONFIGURED, source, target, Schedule::NODE)
     }
 
+    pub(super) fn game(source: Source) -> Self {
+        let target = Directory::new(&DataDir::new(&source.data_dir).game_backups());
+        Self::new(GAME, source, Box::new(target), Schedule::GAME)
+    }
+
     fn new(name: &'static str, source: Source, target: Box<dyn Target>, plan: Schedule) -> Self {
         Self { name, source, target: target.into(), schedule: Arc::new(plan.into()) }
     }
 
     /// Runs the schedule forever. With a `node`, it follows its stage and reports to its health checks.
-    pub(super) async fn run(&self, node: Option<&Handle>) {
+    pub(super) async fn run(&self, node: Option<&Handle>) -> ! {
         let Some(node) = node else {
             loop {
                 sleep(self.run_once(None).await).await;

@@ -22,8 +22,8 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 
 #[doc(hidden)]
-#[expect(deprecated, reason = "released path")]
-pub use self::compat::keep_making;
+#[expect(deprecated, reason = "released paths")]
+pub use self::compat::{keep_making, run_game_schedule};
 #[doc(hidden)]
 pub use self::jobs::{Backups, FinalBackup};
 

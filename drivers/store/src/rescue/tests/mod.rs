@@ -113,7 +113,7 @@ impl Game {
         self.machine.data_dir.game_backups().join(&backup.name)
     }
 
-    fn trouble(&self) -> Option<Trouble> {
+    fn trouble(&self) -> Option<Problem> {
         self.site().advise(Key::Open(&self.machine.keypair)).unwrap().trouble
     }
 
@@ -180,10 +180,10 @@ fn rescue_joins_a_backup_with_the_blocks_after_the_damage() {
         game.back_up();
         game.play_to(INTERVAL + 5);
         game.damage_block(INTERVAL + 1);
-        assert!(matches!(game.trouble(), Some(Trouble::Damaged)));
+        assert!(matches!(game.trouble(), Some(Problem::Damaged)));
         if was_repaired {
             assert_eq!(game.repair(None).lost_blocks, 5);
-            assert!(matches!(game.trouble(), Some(Trouble::Behind)));
+            assert!(matches!(game.trouble(), Some(Problem::Behind)));
         }
         let effect = game.restore();
         assert_eq!((game.height(), effect.lost_blocks), (INTERVAL + 5, 0));

@@ -9,7 +9,7 @@ use bitcraps_host::api::{CheckView, Code, Failure};
 use bitcraps_host::backup::Target;
 use bitcraps_host::config::Source;
 use bitcraps_host::lock::{Lock, LockError};
-use bitcraps_host::rescue::{Advice, Effect, Key, Move, Site, Start, Step, Trouble, is_game};
+use bitcraps_host::rescue::{Advice, Effect, Key, Move, Problem, Site, Start, Step, is_game};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::{target, unix_seconds};
 use bitcraps_tokio::client::ClientError;
@@ -52,11 +52,11 @@ pub(crate) fn check_start(config: &Config, keypair: &Keypair, start: Start) -> a
     let Some(trouble) = advice.trouble else { return Ok(()) };
     let text = words(config, &advice);
     match trouble {
-        Trouble::NoGenesis if !start.hosts => bail!(Usage(text)),
+        Problem::NoGenesis if !start.hosts => bail!(Usage(text)),
         _ if advice.refuses(start) => bail!(Unsafe(text)),
         // The operator has chosen this journal.
-        Trouble::Behind if start.accepts_loss => {}
-        Trouble::OtherKey if !start.hosts => {}
+        Problem::Behind if start.accepts_loss => {}
+        Problem::OtherKey if !start.hosts => {}
         _ => aside(&format!("warning: {text}")),
     }
     Ok(())
@@ -135,7 +135,7 @@ pub(crate) fn words(config: &Config, advice: &Advice) -> String {
 }
 
 /// Describes `trouble` that no known backup resolves, and the way out.
-pub(super) fn no_backup(trouble: Trouble) -> String {
+pub(super) fn no_backup(trouble: Problem) -> String {
     format!("{trouble}, {NO_BACKUP}\n{FIND_BACKUP}")
 }
 
@@ -156,7 +156,7 @@ fn next_step(config: &Config, advice: &Advice) -> String {
             format!("Restore it with: bitcraps game restore{}", flag("--target", place.as_deref()))
         }
         Step::FindBackup => FIND_BACKUP.into(),
-        Step::ImportKey if advice.trouble == Some(Trouble::OtherKey) => other_key(config),
+        Step::ImportKey if advice.trouble == Some(Problem::OtherKey) => other_key(config),
         Step::ImportKey => "Restore it from its recovery phrase with: bitcraps key import".into(),
         // The trouble names the step.
         Step::ImportGame => String::new(),
@@ -255,7 +255,7 @@ pub(crate) fn explain_stopped(config: &Config, error: anyhow::Error) -> anyhow::
 /// Adds the trouble of a stopped game to the `checks` of `doctor`, and gives its step to the failed
 /// checks that have the same cause.
 pub(crate) fn amend_checks(config: &Config, checks: &mut Vec<CheckView>) {
-    let Some(advice) = if_stopped(config).filter(|it| it.trouble != Some(Trouble::OtherKey)) else {
+    let Some(advice) = if_stopped(config).filter(|it| it.trouble != Some(Problem::OtherKey)) else {
         return;
     };
     let Some(problem) = problem(&advice) else { return };

@@ -6,7 +6,7 @@ use anyhow::bail;
 use bitcraps_host::backup::{self, Target};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{self, Key, Restored, Site, Trouble, is_game};
+use bitcraps_host::rescue::{self, Key, Problem, Restored, Site, is_game};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::unix_seconds;
@@ -69,7 +69,7 @@ pub(crate) fn run(
     }
     let link = link.map(|link| read_link(link, &genesis)).transpose()?;
     let restored = site.restore(&genesis, &keypair, link.as_ref(), dry_run)?;
-    if let Some(trouble @ (Trouble::Missing | Trouble::Damaged)) = restored.unresolved {
+    if let Some(trouble @ (Problem::Missing | Problem::Damaged)) = restored.unresolved {
         bail!(Unsafe(advice::no_backup(trouble)));
     }
     let view = View::of(&restored, dry_run);
@@ -150,7 +150,7 @@ pub(crate) fn with_secrets(
             aside(PRIVACY_UNKNOWN);
         }
         let next = advice::examine(config, Key::Open(keypair))?;
-        if next.trouble == Some(Trouble::Behind) {
+        if next.trouble == Some(Problem::Behind) {
             aside("note: to keep this older state, start `host` with --accept-lost-journal");
         }
         aside(&advice::words(config, &next));

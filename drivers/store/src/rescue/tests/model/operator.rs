@@ -24,7 +24,7 @@ use crate::data_dir::DataDir;
 use crate::files::quota::FREE;
 use crate::journal::{self, Repair, Scanner, tips};
 use crate::rescue::{
-    Advice, ImportError, Key, Move, Site, Staging, Start, Step, Trouble, clear_acceptance, is_game,
+    Advice, ImportError, Key, Move, Problem, Site, Staging, Start, Step, clear_acceptance, is_game,
     is_loss_accepted, remember_target,
 };
 use crate::{Identity, files};
@@ -247,7 +247,7 @@ impl Model {
             let advice = self.advise(uses_second);
             // With the flag, the host chooses an older journal or a new start on purpose.
             let is_choice =
-                advice.trouble == Some(Trouble::Behind) || advice.step == Step::FindBackup;
+                advice.trouble == Some(Problem::Behind) || advice.step == Step::FindBackup;
             let has_network = self.has_key() && self.machine.data_dir.has_genesis();
             let attempt = habit.take().filter(|habit| {
                 has_network && !advice.refuses(*habit) && !(habit.accepts_loss && is_choice)
