@@ -6,7 +6,8 @@ use bitcraps_store::history::{self, EntryKind, Owner, Page, Scope};
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
-use super::{Code, Failure, ask, peer};
+use super::query_string::{Parameter, numeric, parameters};
+use super::{Code, Failure, ask};
 use crate::runtime::Handle;
 
 /// The maximum number of entries in a response.
@@ -180,16 +181,15 @@ pub struct SessionView {
     pub complete: bool,
 }
 
-/// Parses the query of `GET /v1/history`.
-pub(super) fn query(text: &str) -> Result<HistoryQuery, Failure> {
+/// Parses the parameters of `GET /v1/history` other than `player`, which may be a label.
+pub(super) fn query(parameters: &[Parameter<'_>]) -> Result<HistoryQuery, Failure> {
     let bad = |message: String| Failure::new(Code::BadRequest, message);
     let number = |name: &str, value: &str| {
-        value.parse::<u64>().map_err(|_| bad(format!("{name} must be a number, not {value:?}")))
+        numeric::<u64>(value).map_err(|_| bad(format!("{name} must be a number, not {value:?}")))
     };
     let mut query = HistoryQuery::default();
-    for pair in text.split('&').filter(|pair| !pair.is_empty()) {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        let is_first = match name {
+    for (name, value) in parameters {
+        let is_first = match name.as_ref() {
             "table" => {
                 let table = u32::try_from(number(name, value)?);
                 let table = table.map_err(|_| bad(format!("there is no table {value}")))?;
@@ -205,10 +205,9 @@ pub(super) fn query(text: &str) -> Result<HistoryQuery, Failure> {
                 query.last.replace(last).is_none()
             }
             "since" => query.since.replace(number(name, value)?).is_none(),
-            "player" => query.player.replace(peer(value)?).is_none(),
             _ => {
                 let known = "the parameters are table, last, since and player";
-                return Err(bad(format!("unexpected {pair:?}: {known}")));
+                return Err(bad(format!("unexpected {name:?}: {known}")));
             }
         };
         if !is_first {
@@ -219,21 +218,18 @@ pub(super) fn query(text: &str) -> Result<HistoryQuery, Failure> {
 }
 
 /// Splits the query of `GET /v1/history/pages` into its cursor and the rest.
-pub(super) fn cursor(text: &str) -> Result<(HistoryCursor, String), Failure> {
+pub(super) fn cursor(query: &str) -> Result<(HistoryCursor, Vec<Parameter<'_>>), Failure> {
     let bad = |message: &str| Failure::new(Code::BadRequest, message);
-    let (mut cursor, mut rest) = (HistoryCursor::default(), Vec::new());
-    for pair in text.split('&') {
-        match pair.split_once('=') {
-            Some(("from", from)) => {
-                cursor.from = from.parse().map_err(|_| bad("from must be a number"))?;
-            }
-            Some(("bank", bank)) => {
-                cursor.bank = bank.parse().map_err(|_| bad("bank must be true or false"))?;
-            }
-            Some(_) | None => rest.push(pair),
+    let mut cursor = HistoryCursor::default();
+    let mut rest = Vec::new();
+    for (name, value) in parameters(query) {
+        match name.as_ref() {
+            "from" => cursor.from = numeric(&value).map_err(|_| bad("from must be a number"))?,
+            "bank" => cursor.bank = value.parse().map_err(|_| bad("bank must be true or false"))?,
+            _ => rest.push((name, value)),
         }
     }
-    Ok((cursor, rest.join("&")))
+    Ok((cursor, rest))
 }
 
 /// Handles `GET /v1/history/pages`.
@@ -413,15 +409,14 @@ mod tests {
 
     #[test]
     fn query_errors_name_the_invalid_parameter() {
-        let id = "1f".repeat(32);
-        let all = format!("table=3&last=20&since=1800000000000&player={id}");
+        let query = |text| query(&parameters(text).collect::<Vec<_>>());
         let wanted = HistoryQuery {
             table: Some(3),
             last: Some(20),
             since: Some(1_800_000_000_000),
-            player: Some(PeerId([0x1f; 32])),
+            player: None,
         };
-        assert_eq!(query(&all), Ok(wanted));
+        assert_eq!(query("table=3&last=20&since=1800000000000"), Ok(wanted));
         assert_eq!(query(""), Ok(HistoryQuery::default()));
         let wrong = [
             ("table=one", "table must be a number"),
@@ -430,7 +425,6 @@ mod tests {
             ("last=10001", "from 1 to 10000"),
             ("last=5&last=6", "twice"),
             ("since=-1", "since must be a number"),
-            ("player=me", "the account"),
             ("before=1", "unexpected"),
             ("table", "table must be a number"),
         ];

@@ -36,6 +36,7 @@ mod odds_memory;
 mod openapi;
 mod page;
 mod purse;
+mod query_string;
 mod receipt;
 mod rotation;
 pub mod route;

@@ -10,6 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use percent_encoding::percent_decode_str;
 
 use super::answer::Answer;
+use super::query_string::{Parameter, numeric, only, parameters};
 use super::{Code, Failure, Follow, HistoryCursor, HistoryQuery, LABEL_KEYS, Probe, names, peer};
 
 /// The maximum number of streams, and of long waits, per listener; see
@@ -151,7 +152,7 @@ impl Route {
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["games"] => (GET, Ok(Self::Games)),
             ["games", host] => (GET, peer(host).map(Self::Game)),
-            ["history"] => (GET, history(query, Self::History)),
+            ["history"] => (GET, history(parameters(query).collect(), Self::History)),
             ["history", "pages"] => (GET, history_page(query)),
             ["activity"] => (GET, activity(query)),
             ["header"] => (GET, Ok(Self::Header)),
@@ -303,47 +304,49 @@ fn table(id: &str) -> Result<TableId, Failure> {
 }
 
 fn seat(id: &str, query: &str) -> Result<Route, Failure> {
-    with_player(Route::Seat(table(id)?, None), only(query, "player")?)
+    with_player(Route::Seat(table(id)?, None), only(query, "player")?.as_deref())
 }
 
 fn receipt(id: &str, round: &str, query: &str) -> Result<Route, Failure> {
     let table = table(id)?;
     let number = round.parse().map_err(|_| bad(format!("{round:?} is not a round number")));
-    with_player(Route::Receipt(table, Round(number?), None), only(query, "player")?)
+    with_player(Route::Receipt(table, Round(number?), None), only(query, "player")?.as_deref())
 }
 
-fn history(query: &str, route: impl FnOnce(HistoryQuery) -> Route) -> Result<Route, Failure> {
+fn history(
+    parameters: Vec<Parameter<'_>>,
+    route: impl FnOnce(HistoryQuery) -> Route,
+) -> Result<Route, Failure> {
     let (players, rest): (Vec<_>, Vec<_>) =
-        query.split('&').partition(|pair| pair.starts_with("player="));
-    if let [player] = players[..] {
-        let route = route(super::history::query(&rest.join("&"))?);
-        return with_player(route, only(player, "player")?);
+        parameters.into_iter().partition(|(name, _)| name == "player");
+    if players.len() > 1 {
+        return Err(bad("player is given twice".into()));
     }
-    super::history::query(query).map(route)
+    let player = players.first().map(|(_, player)| player.as_ref());
+    with_player(route(super::history::query(&rest)?), player)
 }
 
 fn history_page(query: &str) -> Result<Route, Failure> {
     let (cursor, rest) = super::history::cursor(query)?;
-    history(&rest, |query| Route::HistoryPage(query, cursor))
+    history(rest, |query| Route::HistoryPage(query, cursor))
 }
 
 fn peer_chat(id: &str) -> Result<Route, Failure> {
-    // The placeholder is replaced. In a path, a plus sign is not a space.
-    with_player(Route::Lines(Room::Peer(PeerId([0; 32]))), Some(&id.replace('+', "%2B")))
+    // The placeholder is replaced.
+    with_player(Route::Lines(Room::Peer(PeerId([0; 32]))), Some(&decoded(id)))
 }
 
-/// Adds the player from a query value to `route`.
+/// Adds a player, given by label, address or key, to `route`.
 fn with_player(route: Route, player: Option<&str>) -> Result<Route, Failure> {
     let Some(player) = player else { return Ok(route) };
-    let player = decoded(&player.replace('+', " "));
-    if names::is_label(&player) {
-        return Ok(Route::ByName(Box::new(route), player));
+    if names::is_label(player) {
+        return Ok(Route::ByName(Box::new(route), player.into()));
     }
-    Ok(route.for_player(peer(&player)?))
+    Ok(route.for_player(peer(player)?))
 }
 
 fn labels(query: &str) -> Result<Route, Failure> {
-    let keys = decoded(only(query, "keys")?.unwrap_or_default());
+    let keys = only(query, "keys")?.unwrap_or_default();
     let keys: Vec<_> = keys.split_terminator(',').map(peer).collect::<Result<_, _>>()?;
     if keys.len() > LABEL_KEYS {
         return Err(bad(format!("request at most {LABEL_KEYS} keys at a time")));
@@ -351,25 +354,27 @@ fn labels(query: &str) -> Result<Route, Failure> {
     Ok(Route::Labels(keys))
 }
 
-fn decoded(text: &str) -> String {
-    percent_decode_str(text).decode_utf8_lossy().into_owned()
+/// Decodes a path segment, in which a plus sign is not a space.
+fn decoded(segment: &str) -> String {
+    percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
 fn blocks(query: &str) -> Result<Route, Failure> {
-    let from = only(query, "from")?.and_then(|from| from.parse().ok());
+    let from = only(query, "from")?.and_then(|from| numeric(&from).ok());
     let from = from.ok_or_else(|| bad("the first height is missing: ?from=NUMBER".into()));
     from.map(|from| Route::Blocks(Height(from)))
 }
 
 fn events(query: &str) -> Result<Route, Failure> {
     let mut follow = Follow::default();
-    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        match pair.split_once('=').unwrap_or((pair, "")) {
+    for (name, value) in parameters(query) {
+        match (name.as_ref(), value.as_ref()) {
             ("after", "") => {}
-            ("after", seen) => follow.after = Some(seen.parse()?),
+            ("after", seen) => follow.after = Some(numeric(seen)?),
             ("snapshot", "" | "true") => follow.snapshot = true,
             ("snapshot", "false") => follow.snapshot = false,
             _ => {
+                let pair = format!("{name}={value}");
                 let known = "the parameters are after=EVENT_ID and snapshot";
                 return Err(bad(format!("unexpected {pair:?}: {known}")));
             }
@@ -379,31 +384,19 @@ fn events(query: &str) -> Result<Route, Failure> {
 }
 
 fn activity(query: &str) -> Result<Route, Failure> {
-    let after = only(query, "after")?.unwrap_or("0");
+    let after = only(query, "after")?.unwrap_or("0".into());
     let invalid = |_| bad(format!("after must be a block height, not {after:?}"));
-    after.parse().map(Route::Activity).map_err(invalid)
+    numeric(&after).map(Route::Activity).map_err(invalid)
 }
 
 fn transaction(id: &str, query: &str) -> Result<Route, Failure> {
-    let wait = match only(query, "wait")? {
+    let wait = match only(query, "wait")?.as_deref() {
         None | Some("false") => false,
         Some("true") => true,
         Some(other) => return Err(bad(format!("wait must be true or false, not {other:?}"))),
     };
     let id = id.parse().map_err(|_| bad(format!("{id:?} is not a transaction id")))?;
     Ok(Route::Transaction { id, wait })
-}
-
-/// Returns the value of `name`, which must be the query's only parameter.
-fn only<'a>(query: &'a str, name: &str) -> Result<Option<&'a str>, Failure> {
-    let mut value = None;
-    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        match pair.split_once('=') {
-            Some((key, text)) if key == name && value.is_none() => value = Some(text),
-            _ => return Err(bad(format!("unexpected {pair:?}: the only parameter is {name}=…"))),
-        }
-    }
-    Ok(value)
 }
 
 #[cfg(test)]
@@ -479,6 +472,34 @@ mod tests {
     }
 
     #[test]
+    fn plus_and_percent_signs_are_decoded_by_position() {
+        let name = |target: &str| match route(GET, target) {
+            Ok(Route::ByName(_, name)) => name,
+            other => panic!("{target}: {other:?}"),
+        };
+        for (given, expected) in [
+            ("a+b%2Bc", "a b+c"),
+            ("100%", "100%"),
+            ("%zz%2", "%zz%2"),
+            ("%2541", "%41"),
+            ("a%ff", "a\u{fffd}"),
+            ("a=b%26last=1", "a=b&last=1"),
+        ] {
+            for path in ["tables/7/seat?", "history?last=2&&", "history/pages?from=3&"] {
+                assert_eq!(name(&format!("/v1/{path}player={given}")), expected);
+            }
+        }
+        assert_eq!(name("/v1/peers/a+b%20c/chat"), "a+b c");
+        let paths = "blocks?from activity?after events?after history?last history/pages?from";
+        for path in paths.split(' ') {
+            let plain = route(GET, &format!("/v1/{path}=5")).unwrap();
+            for five in ["+5", "%35"] {
+                assert_eq!(route(GET, &format!("/v1/{path}={five}")), Ok(plain.clone()), "{path}");
+            }
+        }
+    }
+
+    #[test]
     fn unknown_paths_get_404_and_invalid_parameters_400() {
         for target in ["", "/", "*", "/v1", "/v1/", "/v2/status", "v1/status", "/v1/status/"] {
             assert_eq!(route(GET, target), Err(404), "{target}");
@@ -498,6 +519,7 @@ mod tests {
             "/v1/blocks",
             "/v1/blocks?from=-1",
             "/v1/blocks?from=1&from=2",
+            "/v1/history?player=anna&player=bert",
             "/v1/events?after=yesterday",
             "/v1/events?afer=18",
             "/v1/events?snapshot=1",

@@ -66,12 +66,14 @@ pub(super) fn events_token(token: &str) -> String {
 }
 
 /// Splits `GET /v1/events?token=…` into the token and the target without it.
-pub(super) fn split_events_token<'a>(method: &Method, uri: &'a Uri) -> Option<(&'a str, String)> {
+pub(super) fn split_events_token(method: &Method, uri: &Uri) -> Option<(String, String)> {
     const PATH: &str = "/v1/events";
-    let pairs = uri.query().filter(|_| method == Method::GET && uri.path() == PATH)?.split('&');
-    let token = pairs.clone().find_map(|pair| pair.strip_prefix("token="))?;
-    let rest: Vec<&str> = pairs.filter(|pair| !pair.starts_with("token=")).collect();
-    Some((token, format!("{PATH}?{}", rest.join("&"))))
+    let query = uri.query().filter(|_| method == Method::GET && uri.path() == PATH)?;
+    let pairs = form_urlencoded::parse(query.as_bytes());
+    let (_, token) = pairs.clone().find(|(name, _)| name == "token")?;
+    let rest = pairs.filter(|(name, _)| name != "token");
+    let rest = form_urlencoded::Serializer::new(String::new()).extend_pairs(rest).finish();
+    Some((token.into_owned(), format!("{PATH}?{rest}")))
 }
 
 /// Checks a request for events that has the token `given` in its URL.
@@ -184,7 +186,9 @@ mod tests {
             split_events_token(&method, &uri).map(|(token, rest)| format!("{token} {rest}"))
         };
         let events = "/v1/events?after=1&token=t&snapshot";
-        assert_eq!(split(Method::GET, events).unwrap(), "t /v1/events?after=1&snapshot");
+        assert_eq!(split(Method::GET, events).unwrap(), "t /v1/events?after=1&snapshot=");
+        let encoded = "/v1/events?after=+1%26token=x&token=%74&token=u";
+        assert_eq!(split(Method::GET, encoded).unwrap(), "t /v1/events?after=+1%26token%3Dx");
         assert_eq!(split(Method::POST, events), None);
         assert_eq!(split(Method::GET, "/v1/status?token=t"), None);
 
