@@ -224,10 +224,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Audit(command) => audit::run(&data_dir, command, output),
         // Handled in `run`, before the configuration is validated.
         Command::Config(_) | Command::Doctor | Command::Bugreport { .. } => Ok(()),
-        Command::Completions { shell } => {
-            shell::completions(shell);
-            Ok(())
-        }
+        Command::Completions { shell } => Ok(shell::completions(shell)?),
         Command::Man { out } => shell::manual(out, output),
     }
 }

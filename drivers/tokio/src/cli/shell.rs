@@ -10,7 +10,7 @@ use clap::CommandFactory as _;
 use clap_complete::Shell;
 
 use super::args::Cli;
-use super::output::{Output, aside};
+use super::output::{Output, aside, write_stdout};
 use super::sys;
 
 const NAME: &str = "bitcraps";
@@ -69,8 +69,11 @@ pub(super) fn open_in_browser(link: &str) {
     }
 }
 
-pub(super) fn completions(shell: Shell) {
-    clap_complete::generate(shell, &mut Cli::command(), NAME, &mut std::io::stdout());
+pub(super) fn completions(shell: Shell) -> std::io::Result<()> {
+    // The generator panics if a write fails, as it does on a closed pipe.
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Cli::command(), NAME, &mut script);
+    write_stdout(&script)
 }
 
 pub(super) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Result<()> {

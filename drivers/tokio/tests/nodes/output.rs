@@ -131,6 +131,17 @@ fn node_under_nohup_outlives_the_signal_and_its_output() {
 }
 
 #[test]
+fn completions_and_man_page_end_quietly_at_a_closed_pipe() {
+    for arguments in [&["completions", "bash"][..], &["man"]] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let mut command = Command::new(BITCRAPS);
+        let output = command.env_clear().args(arguments).stdout(writer).output().unwrap();
+        assert_eq!((output.status.code(), text(&output.stderr)), (Some(0), String::new()));
+    }
+}
+
+#[test]
 fn nodes_of_dev_stop_when_it_is_killed() {
     let directory = tempfile::tempdir().unwrap();
     let mut dev = command(directory.path(), &["dev", "--processes", "--nodes", "2", "--bots", "1"]);
