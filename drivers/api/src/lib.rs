@@ -90,6 +90,9 @@ pub use status::{
 pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tables};
 pub use transaction::{TransactionState, TransactionView};
 pub use trust::{TrustView, TrustedVerdict};
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub use verdict::decode_receipt;
 pub use verdict::{FailedView, VerdictView, check};
 
 /// Encodes bytes as lowercase hex.

@@ -62,6 +62,13 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
     }
 }
 
+/// Decodes a receipt in any form that [`check`] accepts, without verifying it.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub fn decode_receipt(bytes: &[u8]) -> Option<Receipt> {
+    parse(bytes).ok().map(|(_, receipt)| receipt)
+}
+
 /// Explains why a receipt's JSON fields differ from what it proves.
 fn mismatch(stated: &ReceiptView) -> String {
     let mut why = String::from("its JSON fields do not match the encoded receipt");

@@ -5,9 +5,9 @@
     python3 verify.py table-1-roll-17.receipt --genesis genesis [--roll 1:17] [--player KEY]
     python3 verify.py table-1-roll-17.receipt --header HEX
 
-It reads the binary form (see `mod.rs`), prints each step, and exits with 0 if all pass, 1 if one
-fails, 2 if one cannot be checked here. Ristretto255 is implemented from RFC 9496; BLAKE3 and
-Ed25519 are PyPI's `blake3` and `pynacl` (libsodium).
+It reads the binary form (see `mod.rs`), prints each step and what was proved, and exits with 0 if
+all pass, 1 if one fails, 2 if one cannot be checked here. Ristretto255 is implemented from RFC 9496;
+BLAKE3 and Ed25519 are PyPI's `blake3` and `pynacl` (libsodium).
 
 Limitations:
 * Payouts are recomputed for line and come bets and their odds, place and place_to_lose, big6/8,
@@ -566,6 +566,27 @@ def follow(ends, trusted, wanted):
     return epoch, known
 
 
+def count(number, noun):
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def numbers(validators):
+    return ", ".join(f"#{index}" for index in validators)
+
+
+def player_name(key):
+    return f"player {key.hex()[:8]}"
+
+
+def anchor(trusted):
+    return "genesis" if "peers" in trusted else "header"
+
+
+def is_dealt(header, trusted):
+    """Whether the network's creator is known to have made the dice key."""
+    return header["epoch"] == 0 and trusted.get("insecure", False)
+
+
 def steps(data, trusted, roll=None, player=None):
     """Yields (step, summary) for each step that passes; raises Refused at the first that fails."""
     try:
@@ -580,11 +601,12 @@ def steps(data, trusted, roll=None, player=None):
 
     expect("subject", roll in (None, (claim["table"], claim["round"])), "it is for another roll")
     expect("subject", player in (None, claim["player"]), "it is for another player")
-    yield "subject", f"table {claim['table']}, roll {claim['round']}"
+    whom = player_name(claim["player"]) if claim["player"] else "all players"
+    yield "subject", f"roll {claim['round']} of table {claim['table']}, for {whom}"
 
     network, epoch = header["network"], header["epoch"]
     expect("network", network == trusted["network"], f"it is for network {network.hex()}")
-    yield "network", network.hex()[:8]
+    yield "network", f"{network.hex()[:8]}, the network of the trusted {anchor(trusted)}"
 
     validators, raw_validators = receipt["validators"]
     n = len(validators)
@@ -595,7 +617,7 @@ def steps(data, trusted, roll=None, player=None):
     expect("validators", header["validators"] == known, "they are not the trusted ones")
     expect("validators", derive("validators", raw_validators) == header["validators"], "the list does not match the block")
     expect("validators", n == len(set(validators)) > 0, "the list is empty or has duplicates")
-    yield "validators", f"{n}, {quorum} decide"
+    yield "validators", f"{n} in epoch {epoch}; quorum {quorum}"
 
     last, last_hash = header, derive("block header", raw_header)
     for after, raw in receipt["trail"]:
@@ -611,7 +633,9 @@ def steps(data, trusted, roll=None, player=None):
     for voter, signature in votes:
         good = is_signed(b"bitcraps/1/vote", network, epoch, statement, validators[voter], signature)
         expect("finality", good, f"validator {voter} did not sign")
-    yield "finality", f"block {header['height']} of view {header['view']}, signed by {voters}"
+    later = f", {count(len(receipt['trail']), 'block')} later" if receipt["trail"] else ""
+    yield "finality", (f"block {header['height']} ({derive('block header', raw_header).hex()[:8]}), "
+                       f"signed by {quorum} of {n} validators ({numbers(voters)}){later}")
 
     table, raw_table = receipt["table"]
     table_key, table_entry = b"\x05" + varint(claim["table"]), b"\x05" + raw_table
@@ -620,7 +644,9 @@ def steps(data, trusted, roll=None, player=None):
     expect("table", table["phase"], "the table has no roll in progress")
     expect("table", table["round"] == claim["round"], "the table is at another roll")
     expect("table", table["phase"]["view"] == header["view"], "another view's coin decides it")
-    yield "table", f"{table['name']!r}, {sum(len(bets) for _, bets in table['layout'])} bets"
+    locked = count(sum(len(bets) for _, bets in table["layout"]), "bet")
+    name = repr(table["name"])[1:-1]  # escapes control characters
+    yield "table", f'"{name}" had {locked}, locked in that block'
 
     key, raw_key = receipt["key"]
     state_key = b"\x02" + varint(epoch) + varint(key["version"])
@@ -628,11 +654,8 @@ def steps(data, trusted, roll=None, player=None):
     expect("dice key", is_in_state(header["state"], receipt["key_proof"], state_key, b"\x02" + raw_key),
            "it is not in the certified state")
     expect("dice key", len(key["members"]) == n and key["threshold"] == quorum, "it does not match the validators")
-    is_dealt = trusted.get("insecure") and epoch == 0
-    warning = "; INSECURE: whoever made the network could know every roll" if is_dealt else ""
-    if quorum < n and not is_dealt:
-        warning = "; a receipt alone cannot exclude a later redraw"
-    yield "dice key", f"version {key['version']}, {quorum} of {n} make a coin{warning}"
+    warning = "; INSECURE: made by one party" if is_dealt(header, trusted) else ""
+    yield "dice key", f"version {key['version']}; a roll needs shares from {quorum} of {n} validators{warning}"
 
     if receipt["signed"] is None:
         entry, who = b"\x03" + varint(claim["table"]), "the house"
@@ -646,10 +669,10 @@ def steps(data, trusted, roll=None, player=None):
         sender, _ = r.hash(), [r.int() for _ in range(3)]
         expect("throw", r.data[r.at:] == b"\x08" + varint(claim["table"]) + varint(claim["round"]), "the transaction is not this roll")
         expect("throw", is_signed(b"bitcraps/1/transaction", network, 0, content, sender, signature), "it is not signed")
-        who = sender.hex()[:8]
-    if receipt["faulty_dealers"]:
-        who += "; REDRAWN after invalid shares from " + ", ".join(key.hex()[:8] for key in receipt["faulty_dealers"])
-    yield "throw", f"by {who}"
+        who = f"the shooter, {player_name(sender)},"
+    dealers = ", ".join(key.hex()[:8] for key in receipt["faulty_dealers"])
+    redrawn = f"; REDRAWN after invalid shares from {dealers}" if dealers else ""
+    yield "throw", f"{who} threw the dice in that block{redrawn}"
 
     shares = receipt["shares"]
     sharers = [index for index, *_ in shares]
@@ -658,7 +681,7 @@ def steps(data, trusted, roll=None, player=None):
     for index, image, challenge, response in shares:
         good = is_share(coin_id, key["members"][index], image, challenge, response)
         expect("shares", good, f"the share of {index} does not verify")
-    yield "shares", f"of {sharers}"
+    yield "shares", f"{quorum} valid, from validator{'' if quorum == 1 else 's'} {numbers(sharers)}"
 
     def weight(index):
         over, under = 1, 1
@@ -670,24 +693,68 @@ def steps(data, trusted, roll=None, player=None):
     total = combination([(weight(index), decode_point(image)) for index, image, *_ in shares])
     coin = derive("coin", coin_id + encode_point(total))
     expect("coin", coin == claim["coin"], f"the shares combine to {coin.hex()}")
-    yield "coin", coin.hex()
+    yield "coin", f"the shares combine to the random value {coin.hex()}"
 
     stream = derive("dice", coin + varint(claim["table"]) + varint(claim["round"]), 1024)
     outcome = next(byte for byte in stream if byte < 252) % 36
     dice = (outcome // 6 + 1, outcome % 6 + 1)
     expect("dice", dice == claim["dice"], f"the coin yields {dice}")
-    yield "dice", f"{dice[0]}-{dice[1]} = {sum(dice)}"
+    yield "dice", f"that value gives {dice[0]} and {dice[1]}, total {sum(dice)}"
 
     layout = table["layout"]
-    mine = [f"{bet} {wager['stake']}" for who, bets in layout for bet, wager in bets if who == claim["player"]]
+    mine = [f"{wager['stake']} on {bet}" for who, bets in layout for bet, wager in bets if who == claim["player"]]
     expect("bet", claim["player"] is None or mine, "the player has no bet on the roll")
-    yield "bet", ", ".join(mine) or "no particular player"
+    yield "bet", f"{whom} had {', '.join(mine)}" if mine else "the receipt covers every bet on the table"
 
     paid = [(who, sum(credited(bet, wager, table["rules"], table["point"], dice) for bet, wager in bets))
             for who, bets in layout]
     paid = [(who, chips) for who, chips in paid if chips]
     expect("payout", paid == claim["payouts"], f"the rules pay {[(who.hex()[:8], chips) for who, chips in paid]}")
-    yield "payout", ", ".join(f"{chips} to {who.hex()[:8]}" for who, chips in paid) or "no payouts"
+    shown = [f"{count(chips, 'chip')} to {player_name(who)}" for who, chips in paid if claim["player"] in (None, who)]
+    yield "payout", f"the table's rules pay {', '.join(shown) or 'nothing'}"
+
+
+def fairness(header, n, trusted):
+    """Yields the lines that say who could have known or chosen the dice."""
+    quorum = n - (n - 1) // 3
+    if is_dealt(header, trusted):
+        yield "- That the dice were fair."
+        yield "  The network's creator made the dice key and can know the dice in advance."
+    elif n == 1:
+        yield "- That the dice were fair."
+        yield "  The host's computer, the only validator, can know the dice in advance."
+        yield "  A dishonest host could delay a throw until the dice suit them, and the receipt"
+        yield "  would still be valid. With one validator, you have to trust the host."
+    else:
+        who = "both" if n == 2 else f"all {n}" if quorum == n else f"{quorum} of the {n}"
+        may_be_dealt = header["epoch"] == 0 and anchor(trusted) == "header"
+        creator = " or the network's creator made the dice key, which only the genesis shows" if may_be_dealt else ""
+        yield "- That the validators were honest and independent."
+        yield f"  Nobody can know the dice in advance unless {who} validators collude{creator}."
+        if quorum < n:
+            yield f"  {2 * quorum - n} of them together could see a roll and then discard it."
+
+
+def conclusion(receipt, trusted, is_payout_checked):
+    """Yields the lines that say what a receipt proves, and what remains a matter of trust."""
+    claim = receipt["claim"]
+    header = receipt["header"][0]
+    n = len(receipt["validators"][0])
+    yield "Proved:"
+    yield f"- These bets and this throw are final, in block {header['height']}."
+    yield "- These are the only dice that the dice key gives for a throw in that block."
+    if is_payout_checked:
+        yield "- The payouts follow from these dice and the table's rules."
+    yield "Not proved:"
+    if not is_payout_checked:
+        yield "- That the payouts follow the table's rules. `bitcraps verify` checks every kind of bet."
+    yield from fairness(header, n, trusted)
+    if receipt["key"][0]["threshold"] < n and not is_dealt(header, trusted):
+        yield "- That these dice were paid: a receipt alone cannot exclude a later redraw."
+        yield "  If a faulty dealer had this roll redrawn, other dice were paid. To exclude that,"
+        yield f"  compare with `bitcraps receipt {claim['table']}:{claim['round']} --anybody` on your own node."
+    yield f"- That this is the game you played: the validators are trusted because of the {anchor(trusted)}."
+    yield "  Take it from your own node, not from the sender of the receipt."
 
 
 def is_accepted(data, trusted):
@@ -720,10 +787,13 @@ def main():
             print(f"ok   {step:<11} {found}")
     except Refused as refused:
         step, why = refused.args
-        sys.exit(print(f"NO   {step:<11} {why}") or 1)
+        print(f"NO   {step:<11} {why}\n\nNothing is proved: the receipt failed a check.")
+        sys.exit(1)
     except Undecided as undecided:
         step, why = undecided.args
-        sys.exit(print(f"??   {step:<11} {why}") or 2)
+        print(f"??   {step:<11} {why}")
+        print("", *conclusion(read_receipt(data), trusted, is_payout_checked=False), sep="\n")
+        sys.exit(2)
     if arguments.flips:
         bits = range(0, 8 * len(data), arguments.step)
         for bit in bits:
@@ -732,6 +802,7 @@ def main():
             if is_accepted(bytes(wrong), trusted):
                 sys.exit(print(f"NO   flipping bit {bit} goes undetected") or 1)
         print(f"ok   flips       all {len(bits)} changed bits are refused")
+    print("", *conclusion(read_receipt(data), trusted, is_payout_checked=True), sep="\n")
 
 
 if __name__ == "__main__":

@@ -49,6 +49,8 @@ mod table_name;
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, FailureBody, Lines};
 pub use application::apply_on_start;
+#[doc(hidden)]
+pub use bitcraps_api::decode_receipt;
 pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::names;
 pub use bitcraps_api::{

@@ -13,9 +13,10 @@ use bitcraps_protocol::receipt::{Asked, REDRAW_CAVEAT, Receipt, Step, Trust};
 use serde_json::Value;
 
 use crate::cli::BITCRAPS;
-use crate::cli::blocking::command;
+use crate::cli::blocking::{answer, command};
 use crate::process::Process;
 use crate::sampling::{sample, step};
+use crate::walkthrough::start_node;
 
 const VERIFIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/receipt/verify.py");
 const ROLLS: &str = "6";
@@ -75,18 +76,58 @@ fn golden_receipts_pass_both_verifiers() {
         let (text, code) =
             stdout_and_code(&[&["verify", file.to_str().unwrap()], &arguments[..]].concat());
         assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
-        let has_caveat = text.contains(REDRAW_CAVEAT);
-        assert_eq!(text.contains(&format!("`bitcraps receipt {roll} --anybody`")), has_caveat);
-        assert_eq!(
-            has_caveat,
-            text.contains("3 of 4 make") && !text.contains("INSECURE"),
-            "{text}"
+        let (json, _) = stdout_and_code(
+            &[&["verify", "--json", file.to_str().unwrap()], &arguments[..]].concat(),
         );
+        let has_caveat = text.contains("3 of 4 validators") && !text.contains("INSECURE");
+        assert_eq!(json.contains(REDRAW_CAVEAT), has_caveat, "{json}");
+        assert_eq!(text.contains("cannot exclude a later redraw"), has_caveat, "{text}");
+        assert_eq!(text.contains(&format!(" receipt {roll} --anybody`")), has_caveat, "{text}");
         if let Some(python) = &python {
-            let (text, code) = verify_in_python(python, &file, &arguments);
-            assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
-            assert_eq!(text.contains(REDRAW_CAVEAT), has_caveat, "{text}");
+            assert_python_agrees(python, &file, &arguments, &text);
         }
+    }
+}
+
+/// Asserts that `verify.py` prints the steps and conclusion of `text`, from `bitcraps verify`.
+fn assert_python_agrees(python: &str, receipt: &Path, arguments: &[&str], text: &str) {
+    let paragraphs: Vec<&str> = text.split("\n\n").collect();
+    let [steps, _roll, conclusion] = paragraphs[..] else { panic!("{text}") };
+    let expected = format!("{steps}\n\n{conclusion}").replace(BITCRAPS, "bitcraps");
+    assert_eq!(verify_in_python(python, receipt, arguments), (expected, Some(0)));
+}
+
+#[test]
+fn manual_shows_the_output_of_verify() {
+    let receipt = format!("{KEPT}/3.receipt");
+    let (text, _) =
+        stdout_and_code(&["verify", &receipt, "--genesis", &format!("{KEPT}/3.genesis")]);
+    let manual = include_str!("../../../docs/play/verify.md");
+    let shown = manual.split("```text\n").nth(1).unwrap().split("```").next().unwrap();
+    assert_eq!(text.replace(BITCRAPS, "bitcraps"), shown);
+}
+
+#[test]
+fn verify_says_that_a_lone_validator_must_be_trusted() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path().join("host");
+    answer(&home, &["network", "new", "--validator", &answer(&home, &["key", "card"])]);
+    let _node = start_node(&home, &["node", "--listen", "off", "--lan", "off"]);
+    for line in ["table open kitchen 20000 --betting-time 0", "sit 1", "bet 1 pass 10", "roll 1"] {
+        answer(&home, &line.split(' ').collect::<Vec<_>>());
+    }
+    let file = directory.path().join("receipt");
+    let path = file.to_str().unwrap();
+    answer(&home, &["receipt", "1:1", "--out", path]);
+    let genesis = home.join("genesis");
+    let arguments = ["--genesis", genesis.to_str().unwrap()];
+    let (text, _) = stdout_and_code(&[&["verify", path], &arguments[..]].concat());
+    let (_, unproved) = text.split_once("Not proved:\n").unwrap();
+    assert!(unproved.starts_with("- That the dice were fair.\n"), "{text}");
+    assert!(unproved.contains("you have to trust the host") && !unproved.contains("redraw"));
+    assert!(text.contains("signed by 1 of 1 validators (#0)"), "{text}");
+    if let Some(python) = python() {
+        assert_python_agrees(&python, &file, &arguments, &text);
     }
 }
 
@@ -123,14 +164,14 @@ fn both_verifiers_accept_live_receipts_and_reject_tampering() {
         for (arguments, step) in refused {
             let (text, code) = stdout_and_code(&[&["verify", path], &arguments[..]].concat());
             assert!(text.contains(step) && code == Some(1), "{arguments:?}: {text}");
+            assert!(text.ends_with("Nothing is proved: the receipt failed a check.\n"), "{text}");
             if let Some(python) = &python {
                 let (text, code) = verify_in_python(python, &file, &arguments);
                 assert!(text.contains(step) && code == Some(1), "{arguments:?}: {text}");
             }
         }
         if let Some(python) = &python {
-            let (text, code) = verify_in_python(python, &file, &["--genesis", &genesis]);
-            assert_eq!((text.matches("ok   ").count(), code), (Step::ALL.len(), Some(0)), "{text}");
+            assert_python_agrees(python, &file, &["--genesis", &genesis], &text);
         }
     }
 

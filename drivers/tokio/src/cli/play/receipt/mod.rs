@@ -1,20 +1,20 @@
 //! `receipt` and `verify`: export the proof of a roll, and verify it offline.
 
+mod explain;
+
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bitcraps_host::api::{
-    self, FailedView, ReceiptView, TrustView, TrustedVerdict, VerdictView, check,
+    self, FailedView, ReceiptView, TrustView, TrustedVerdict, check, decode_receipt,
 };
 use bitcraps_host::saved_text::decoded;
 use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::receipt::{
-    Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, REDRAW_CAVEAT, Step, Trust,
-};
+use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Receipt, Step, Trust};
 use bitcraps_protocol::wire::{decode, is_cut_short};
 use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
@@ -97,7 +97,7 @@ pub(crate) fn verify(
     let bytes = read(&file)?;
     let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
     let result = TrustedVerdict::new(check(&bytes, trust, &asked), genesis);
-    output.answer(&result, || verdict_words(&result))?;
+    output.answer(&result, || verdict_words(&result, decode_receipt(&bytes).as_ref(), trust))?;
     match result.verdict.failed {
         None => Ok(()),
         Some(FailedView { step, why }) if genesis.is_none() && step == Step::Validators.to_string() => {
@@ -146,32 +146,25 @@ fn header_digits(text: &str) -> Option<String> {
     (is_hex && digits.len() > 64).then_some(digits)
 }
 
-fn verdict_words(TrustedVerdict { verdict, trust, .. }: &TrustedVerdict) -> String {
+fn verdict_words(result: &TrustedVerdict, receipt: Option<&Receipt>, trust: Trust<'_>) -> String {
+    let TrustedVerdict { verdict, trust: parties, .. } = result;
     let mut text = String::new();
     let mut line = |sign: &str, step: &str, found: &str| {
         writeln!(text, "{sign:<4} {step:<11} {found}").expect("writing to a string cannot fail");
     };
-    for Passed { step, found } in &verdict.passed {
-        line("ok", &step.to_string(), found);
+    if let Some(receipt) = receipt {
+        for Passed { step, .. } in &verdict.passed {
+            line("ok", &step.to_string(), &explain::step(*step, receipt, trust));
+        }
     }
     if let Some(FailedView { step, why }) = &verdict.failed {
         line("NO", step, why);
     }
-    let shows =
-        verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
-    format!("{text}{shows}{}{}", redraw_line(verdict), trust_line(trust.as_ref()))
-}
-
-/// Says how to exclude a redraw, if the receipt is valid and cannot.
-fn redraw_line(verdict: &VerdictView) -> String {
-    let has_caveat = verdict.passed.iter().any(|it| it.found.ends_with(REDRAW_CAVEAT));
-    verdict.shows.as_ref().filter(|_| has_caveat).map_or(String::new(), |view| {
-        format!(
-            "If a faulty dealer had this roll redrawn, other dice were paid. To exclude that, compare \
-             with `bitcraps receipt {}:{} --anybody` on your own node.\n",
-            view.table, view.round
-        )
-    })
+    let (Some(view), Some(receipt), Some(parties)) = (&verdict.shows, receipt, parties) else {
+        return text + "\nNothing is proved: the receipt failed a check.";
+    };
+    let roll = words(view, &Labels::default());
+    format!("{text}\n{roll}\n{}", explain::conclusion(receipt, trust, parties))
 }
 
 fn trust_line(trust: Option<&TrustView>) -> String {
