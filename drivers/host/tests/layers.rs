@@ -37,7 +37,8 @@ const STORE: &str = "
 
 const TOKIO: &str = "
     cli
-    client compat";
+    compat
+    client";
 
 const TOKIO_NODE: &str = "
     runtime
@@ -208,6 +209,8 @@ impl Tree {
 
     fn of_driver(src: &Path, name: &str) -> Self {
         let mut tree = Self::parse(src, name);
+        // As in the core, a former name keeps its released path by a re-export.
+        tree.uses.retain(|path| !path.is_reexport || below(&path.to, &["compat"]).is_none());
         for Use { from, to, is_reexport } in std::mem::take(&mut tree.uses) {
             for to in tree.resolve(to) {
                 tree.uses.push(Use { from: from.clone(), to, is_reexport });
