@@ -33,6 +33,15 @@ session = requests.Session()
 session.headers["Authorization"] = sys.argv[2]
 api = session.get(sys.argv[1] + "/v1/openapi.json", timeout=120).json()
 
+# The examples must be valid by the schemas beside them.
+for path, methods in api["paths"].items():
+    for operation in methods.values():
+        for body in (operation.get("requestBody", {}), *operation["responses"].values()):
+            for content in body.get("content", {}).values():
+                if "example" in content:
+                    schema = {**content["schema"], "components": api["components"]}
+                    jsonschema_rs.validate(schema, content["example"])
+
 def check(path, query="", body=None, lines=1, **parameters):
     method, url = "post" if body else "get", sys.argv[1] + path.format(**parameters) + query
     response = session.request(method, url, json=body, stream=True, timeout=120)

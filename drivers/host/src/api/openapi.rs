@@ -1,9 +1,11 @@
 //! Generates `openapi.json`, the OpenAPI description that nodes serve, and tests that it is current.
 //!
-//! Schemas and their descriptions are derived from the Rust types; the operations are listed here.
+//! Schemas and their descriptions are derived from the Rust types; the operations are listed here,
+//! and their examples come from the API reference.
 //! Only tests compile this module, so an ordinary build does not pay for the derives.
 
 mod clients;
+mod examples;
 mod house;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -303,6 +305,8 @@ impl Description {
         house::add_rules(&mut schemas);
         describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
+        let mut paths = json!(api.paths);
+        examples::add(&mut paths);
         let license = env!("CARGO_PKG_LICENSE");
         json!({
             "openapi": "3.1.0",
@@ -313,7 +317,7 @@ impl Description {
                 "license": { "name": license, "identifier": license },
             },
             "security": [{ "token": [] }],
-            "paths": api.paths,
+            "paths": paths,
             "components": {
                 "schemas": schemas,
                 "responses": errors,

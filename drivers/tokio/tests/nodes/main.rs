@@ -41,6 +41,7 @@ mod lan;
 mod laptop;
 mod light;
 mod limits;
+mod manual;
 mod mesh;
 mod missing;
 mod names;

@@ -1,0 +1,186 @@
+//! Runs the examples of the API reference against a node, in the order of the page.
+//!
+//! A response must have the example's status, media type, fields, types, flags and words. Numbers
+//! and abbreviated strings may differ, and an example may omit items of a list or a stream.
+
+#[path = "../../../host/tests/shared/api_examples.rs"]
+mod api_examples;
+
+use std::collections::BTreeMap;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+use bitcraps_api::key_copy::{Deposit, Recipient};
+use bitcraps_host::Identity;
+use data_encoding::HEXLOWER;
+use serde_json::{Value, json};
+
+use self::api_examples::{Example, JSON, examples};
+use crate::cli::blocking::{self, answer};
+use crate::cluster::{TIMEOUT, block_until, free_place};
+use crate::http;
+use crate::walkthrough::start_node;
+
+/// The fields whose type or words depend on the dice or on timing.
+const VARYING: [&str; 10] = [
+    "betting_left_ms",
+    "call",
+    "life",
+    "moved",
+    "point",
+    "result",
+    "stays",
+    "voted",
+    "waiting_for",
+    "words",
+];
+
+/// The number of lines of an endless stream within which its example must appear.
+const STREAM_LINES: usize = 1000;
+
+/// The real values of the page's placeholders, such as `c863cb09…`.
+type Placeholders = BTreeMap<String, String>;
+
+#[test]
+fn api_examples_match_a_real_node() {
+    let directory = tempfile::tempdir().unwrap();
+    let alice = directory.path().join("alice");
+    let bert = directory.path().join("bert");
+    let card = answer(&alice, &["key", "card"]);
+    answer(&alice, &["network", "new", "--name", "friends", "--private", "--validator", &card]);
+    let web = free_place();
+    let _alice =
+        start_node(&alice, &["node", "--listen", &free_place(), "--web", &web, "--lan", "off"]);
+    let ticket = answer(&alice, &["invite", "--chips", "500"]);
+    let _bert = start_node(&bert, &["join", &ticket, "--listen", "127.0.0.1:0", "--lan", "off"]);
+    answer(&bert, &["name", "bert"]);
+    block_until("a roll is possible", || {
+        let status = blocking::json(&alice, &["status"]);
+        status["dice"]["version"].as_u64()
+    });
+    let mut placeholders = Placeholders::from([("card1…".into(), answer(&bert, &["key", "card"]))]);
+
+    let examples = examples();
+    assert!(!examples.is_empty());
+    let mut failures = Vec::new();
+    for example in &examples {
+        if example.request.first_line == "GET /v1/key-copies" {
+            placeholders.insert("K7Q-M2X-PD4".into(), ask_for_spare_key(&web, &bert));
+        }
+        if let Err(actual) = run(&alice, example, &mut placeholders) {
+            let request = &example.request;
+            failures.push(format!("{}\n{}\nreturned {actual}", request.first_line, request.body));
+        }
+    }
+    assert!(failures.is_empty(), "stale examples:\n\n{}", failures.join("\n\n"));
+}
+
+/// Does what a player's page does to leave a spare key and ask for it back. Returns its code.
+fn ask_for_spare_key(web: &str, home: &Path) -> String {
+    let post = |body: Value| {
+        let headers = format!("Origin: http://localhost\r\n{}", http::JSON);
+        let request = http::request("POST /keys", &headers, &body.to_string());
+        let stream = TcpStream::connect(web).unwrap();
+        let response = http::blocking_send(stream, str::from_utf8(&request).unwrap()).unwrap();
+        assert_eq!(response.status, 200, "{:?}", response.body);
+        response.json()
+    };
+    let bytes = |hex: &Value| HEXLOWER.decode(hex.as_str().unwrap().as_bytes()).unwrap();
+    let keypair = Identity::load(home, None).unwrap().unwrap().keypair;
+    let player = keypair.peer().to_string();
+    let terms = post(json!({ "type": "terms", "player": player }));
+    let challenge = bytes(&terms["challenge"]).try_into().unwrap();
+    let deposit = Deposit { is_wanted: true, challenge, seed: keypair.seed() };
+    let message = deposit.seal(&bytes(&terms["to"]).try_into().unwrap(), [1; 32]).unwrap();
+    post(json!({ "type": "deposit", "message": HEXLOWER.encode(&message) }));
+    let to = HEXLOWER.encode(&Recipient::new([2; 32]).public());
+    post(json!({ "type": "return", "player": player, "to": to }))["code"].as_str().unwrap().into()
+}
+
+/// Sends an example's request. If the response differs from the example's, returns what was read.
+fn run(home: &Path, example: &Example, placeholders: &mut Placeholders) -> Result<(), String> {
+    let Example { request, response } = example;
+    let fill = |text: &str| {
+        placeholders.iter().fold(text.to_owned(), |text, (short, real)| text.replace(short, real))
+    };
+    let body = fill(&request.body);
+    let headers: String = request.headers.iter().map(|header| header.clone() + "\r\n").collect();
+    let mut stream = UnixStream::connect(home.join("api.sock")).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    // HTTP/1.0, so that streams are not chunked.
+    let line = fill(&request.first_line);
+    let length = body.len();
+    write!(
+        stream,
+        "{line} HTTP/1.0\r\nContent-Length: {length}\r\n{}{headers}\r\n{body}",
+        http::JSON
+    )
+    .unwrap();
+
+    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    let head = lines.by_ref().take_while(|line| !line.is_empty()).collect::<Vec<_>>().join("\n");
+    let media_type = response.media_type();
+    let has_head = head.starts_with(&format!("HTTP/1.0 {}", example.status()))
+        && head.contains(&format!("content-type: {media_type}"));
+    let mut read = Vec::new();
+    let has_body = if media_type == JSON {
+        read.extend(lines);
+        let actual = serde_json::from_str(&read.concat()).unwrap_or_default();
+        matches(&response.values()[0], &actual, placeholders)
+    } else {
+        let mut lines = lines.take(STREAM_LINES).inspect(|line| read.push(line.clone()));
+        if media_type.ends_with("json") {
+            let actual = lines.map(|line| serde_json::from_str(&line).unwrap());
+            has_in_order(&response.values(), actual, placeholders)
+        } else {
+            let words = |line: &str| line.replace(char::is_numeric, "");
+            response.body.lines().all(|wanted| lines.any(|line| words(&line) == words(wanted)))
+        }
+    };
+    let status = head.lines().next().unwrap_or_default();
+    if has_head && has_body { Ok(()) } else { Err(format!("{status}\n{}", read.join("\n"))) }
+}
+
+/// Compares a value with its example, and notes what the abbreviated strings stand for.
+fn matches(example: &Value, actual: &Value, placeholders: &mut Placeholders) -> bool {
+    match (example, actual) {
+        (Value::Number(_), Value::Number(_)) => true,
+        (Value::String(short), Value::String(real)) if short.ends_with('…') => {
+            placeholders.insert(short.clone(), real.clone());
+            true
+        }
+        (Value::Array(shown), Value::Array(all)) if !shown.is_empty() => {
+            has_in_order(shown, all.iter().cloned(), placeholders)
+        }
+        (Value::Object(shown), Value::Object(_)) if shown.is_empty() => true,
+        (Value::Object(shown), Value::Object(all)) => {
+            shown.len() == all.len()
+                && shown.iter().all(|(name, value)| {
+                    all.get(placeholders.get(name).unwrap_or(name)).is_some_and(|actual| {
+                        VARYING.contains(&name.as_str()) || matches(value, actual, placeholders)
+                    })
+                })
+        }
+        _ => example == actual,
+    }
+}
+
+fn has_in_order(
+    examples: &[Value],
+    mut actual: impl Iterator<Item = Value>,
+    placeholders: &mut Placeholders,
+) -> bool {
+    examples.iter().all(|example| {
+        actual.any(|item| {
+            // An item that matches only in part must not define placeholders.
+            let mut tried = placeholders.clone();
+            let is_match = matches(example, &item, &mut tried);
+            if is_match {
+                *placeholders = tried;
+            }
+            is_match
+        })
+    })
+}
