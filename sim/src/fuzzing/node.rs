@@ -582,8 +582,8 @@ fn seeds_for_first_rules() -> Vec<Vec<u8>> {
     ] {
         let others = if network == ALONE { 1 } else { 4 };
         let mut decisions = Decisions::default();
-        let gathered = disturbed.is_some_and(|kind| kind > 15);
-        decisions.put(network, 3).put(u64::from(gathered), 2);
+        let aggregates = disturbed.is_some_and(|kind| kind > 15);
+        decisions.put(network, 3).put(u64::from(aggregates), 2);
         for step in 0..24_u64 {
             let kind = [0, 0, 3, 12, 0, 5][step as usize % 6];
             let kind = disturbed.filter(|_| step % 5 == 2).unwrap_or(kind);
@@ -594,7 +594,7 @@ fn seeds_for_first_rules() -> Vec<Vec<u8>> {
             match kind {
                 0 => decisions.put(3, 4),
                 3 => decisions.put(step % 5, 7),
-                12 if step == 3 && !gathered => decisions.put(0, 2).put(0, 8).put(5_000, 1 << 14),
+                12 if step == 3 && !aggregates => decisions.put(0, 2).put(0, 8).put(5_000, 1 << 14),
                 12 => decisions.put(0, 2).put(2, 8).put(step % 4, 4).put(5, 256),
                 5 => decisions.put(1, 4),
                 15 => &mut decisions,

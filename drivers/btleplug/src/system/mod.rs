@@ -147,9 +147,9 @@ fn check(ended: Result<(), JoinError>) -> Result<(), String> {
 
 /// Calls the Bluetooth service with a timeout.
 async fn call<T, E: std::fmt::Display>(
-    question: impl Future<Output = Result<T, E>>,
+    call: impl Future<Output = Result<T, E>>,
 ) -> Result<T, String> {
-    match timeout(CALL, question).await {
+    match timeout(CALL, call).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(error)) => Err(advice(&error.to_string())),
         Err(_) => Err("the Bluetooth service is not responding; restart it".to_owned()),

@@ -243,9 +243,9 @@ impl RadioCluster {
     /// Waits until the nodes form a full mesh.
     pub(crate) fn gather(&mut self) {
         let all = |cluster: &Self| cluster.links() >= cluster.pairs();
-        let gathered = self.run_until(3 * MINUTE, all);
+        let is_linked = self.run_until(3 * MINUTE, all);
         let links: Vec<usize> = (0..self.stations.len()).map(|it| self.links_of(it)).collect();
-        assert!(gathered, "links of each: {links:?}");
+        assert!(is_linked, "links of each: {links:?}");
     }
 
     /// Opens a table if there is none, and settles `rolls` rolls, each with a bet.

@@ -87,8 +87,8 @@ fn follower_of(genesis: &Genesis, state: &State) -> Result<Follower, (Check, Str
         let (query, least) = (Query::Entry(key), follower.height());
         let answer = Response { subject: query, trail: None, found: found(state, &key) };
         let verified = follower.verify(&query, least, answer);
-        verified.map_err(|lie| {
-            (Check::Certificate, format!("a light node rejects {key:?}: {lie:?}"))
+        verified.map_err(|error| {
+            (Check::Certificate, format!("a light node rejects {key:?}: {error:?}"))
         })?;
     }
     Ok(follower)

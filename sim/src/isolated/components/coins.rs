@@ -266,14 +266,11 @@ impl Test {
         for (whose, receipt, expected) in
             [(player, it(), true), (None, it(), false), (player, of(), false)]
         {
-            let subject = Query::Receipt { table: TABLE, round, player: whose };
-            let answer = Response { subject, trail: None, found: Found::Receipt(receipt.into()) };
-            let is_accepted = follower.verify(&subject, Height(0), answer).is_ok();
-            same(
-                &format!("a light node accepts a receipt for {subject:?}"),
-                is_accepted,
-                expected,
-            )?;
+            let query = Query::Receipt { table: TABLE, round, player: whose };
+            let answer =
+                Response { subject: query, trail: None, found: Found::Receipt(receipt.into()) };
+            let is_accepted = follower.verify(&query, Height(0), answer).is_ok();
+            same(&format!("a light node accepts a receipt for {query:?}"), is_accepted, expected)?;
         }
         Ok(())
     }

@@ -117,7 +117,7 @@ impl Test {
         let (query, header, state) = (Query::Entry(self.key), self.header(), self.script.state());
         let (honest, headers) =
             (self.answer(query, header, state)?, self.answer(Query::Headers, header, state)?);
-        let (stale, lie) =
+        let (stale, forgery) =
             (self.answer(query, old_header, &old_state)?, self.answer(query, header, &old_state)?);
         self.rig.unicast(self.links[0], &headers)?;
 
@@ -125,7 +125,7 @@ impl Test {
         let lagging = self.asked()?;
         self.rig.unicast(lagging, &stale)?;
         let liar = self.asked()?;
-        self.rig.unicast(liar, &lie)?;
+        self.rig.unicast(liar, &forgery)?;
         self.rig.blames(liar, Fault::BadBlock, "a proof for another state")?;
         let lost = self.asked()?;
         self.rig.disconnect(lost)?;
