@@ -56,8 +56,12 @@ async fn members_play_through_a_relay_and_change_the_key() {
         StatusView { relay: Some(RelayView { carried: 1.., in_the_clear: 0, .. }), height: 0, .. }
     ));
     for member in cluster.running() {
-        let status = member.client.status().await.unwrap();
-        assert_eq!(status.private.unwrap().strangers, 1, "the relay");
+        // A new link counts as a stranger's until its peer has proved its membership.
+        until("the relay is the only stranger", async || {
+            let status = member.client.status().await.unwrap();
+            (status.private.unwrap().strangers == 1).then_some(())
+        })
+        .await;
     }
 
     // A node without the key, or that is not admitted as a member, receives nothing.
