@@ -18,10 +18,10 @@ use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use self::api_examples::{Example, JSON, examples};
-use crate::cli::blocking::{self, answer};
-use crate::cluster::{TIMEOUT, block_until, free_place};
+use crate::cli::blocking::answer;
+use crate::cluster::{TIMEOUT, free_place};
 use crate::http;
-use crate::walkthrough::start_node;
+use crate::walkthrough::{start_node, wait_for_first_upgrade};
 
 /// The fields whose type or words depend on the dice or on timing.
 const VARYING: [&str; 10] = [
@@ -53,13 +53,11 @@ fn api_examples_match_a_real_node() {
     let web = free_place();
     let _alice =
         start_node(&alice, &["node", "--listen", &free_place(), "--web", &web, "--lan", "off"]);
+    wait_for_first_upgrade(&alice);
     let ticket = answer(&alice, &["invite", "--chips", "500"]);
     let _bert = start_node(&bert, &["join", &ticket, "--listen", "127.0.0.1:0", "--lan", "off"]);
+    wait_for_first_upgrade(&bert);
     answer(&bert, &["name", "bert"]);
-    block_until("a roll is possible", || {
-        let status = blocking::json(&alice, &["status"]);
-        status["dice"]["version"].as_u64()
-    });
     let mut placeholders = Placeholders::from([("card1…".into(), answer(&bert, &["key", "card"]))]);
 
     let examples = examples();

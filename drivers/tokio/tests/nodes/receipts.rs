@@ -16,7 +16,7 @@ use crate::cli::BITCRAPS;
 use crate::cli::blocking::{answer, command};
 use crate::process::Process;
 use crate::sampling::{sample, step};
-use crate::walkthrough::start_node;
+use crate::walkthrough::{start_node, wait_for_first_upgrade};
 
 const VERIFIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/receipt/verify.py");
 const ROLLS: &str = "6";
@@ -113,6 +113,7 @@ fn verify_says_that_a_lone_validator_must_be_trusted() {
     let home = directory.path().join("host");
     answer(&home, &["network", "new", "--validator", &answer(&home, &["key", "card"])]);
     let _node = start_node(&home, &["node", "--listen", "off", "--lan", "off"]);
+    wait_for_first_upgrade(&home);
     for line in ["table open kitchen 20000 --betting-time 0", "sit 1", "bet 1 pass 10", "roll 1"] {
         answer(&home, &line.split(' ').collect::<Vec<_>>());
     }

@@ -9,12 +9,20 @@ use serde_json::Value;
 
 use crate::cli::blocking::{answer, command, json, run};
 use crate::cli::{BITCRAPS, text};
-use crate::cluster::free_place;
+use crate::cluster::{block_until, free_place};
 use crate::process::Process;
 
 /// Starts a node that logs only warnings, and waits until it is ready.
 pub(crate) fn start_node(data_dir: &Path, arguments: &[&str]) -> Process {
     Process::spawn_ready(command(data_dir, arguments).args(["--log", "warn"]))
+}
+
+/// Waits until a node of a new network has the newest rules and knows their dice key.
+pub(crate) fn wait_for_first_upgrade(data_dir: &Path) {
+    block_until("epoch 1 has a dice key", || {
+        let status = json(data_dir, &["status"]);
+        status["dice"]["version"].as_u64().filter(|_| status["epoch"] == 1)
+    });
 }
 
 #[test]
