@@ -110,7 +110,8 @@ pub struct NightResults {
 }
 
 impl NightPlan {
-    /// Returns the chat message that announces the plan. Older clients show it as it is.
+    /// Returns the chat message that announces the plan (`protocol/docs/formats.md`, Night
+    /// notices). Older clients show it as it is.
     pub fn notice(&self) -> String {
         let goal = self.goal.map(|goal| {
             format!("{}, through roll {}", counted(goal.rolls, "roll"), goal.last_round)
@@ -125,10 +126,11 @@ impl NightPlan {
     pub fn from_chat(game: &GameView, lines: &[LineView]) -> Option<Self> {
         let since_start = lines.iter().rev().take_while(|line| line.at_ms >= game.started_ms);
         let mut of_host = since_start.filter(|line| line.from == game.host.peer);
-        of_host.find_map(|line| Self::parse(&line.text, game))
+        let link_buy_in = game.invitation.as_ref().map_or(0, |link| link.buy_in);
+        of_host.find_map(|line| Self::parse(&line.text, game.buy_in, link_buy_in))
     }
 
-    fn parse(text: &str, game: &GameView) -> Option<Self> {
+    fn parse(text: &str, buy_in: u64, link_buy_in: u64) -> Option<Self> {
         let mut plan = Self::default();
         for part in text.strip_prefix(PREFIX)?.split("; ") {
             match part.split(' ').collect::<Vec<_>>()[..] {
@@ -137,8 +139,7 @@ impl NightPlan {
                     plan.goal = Some(NightGoal { rolls, last_round });
                 }
                 [limit, _, "each"] => {
-                    let first = game.invitation.as_ref().map_or(0, |link| link.buy_in);
-                    plan.rebuys = Some(RebuyLimit::new(limit.parse().ok()?, game.buy_in, first));
+                    plan.rebuys = Some(RebuyLimit::new(limit.parse().ok()?, buy_in, link_buy_in));
                 }
                 _ => {
                     let mut kinds = [HoldKind::Break, HoldKind::Rest].into_iter();
@@ -217,4 +218,33 @@ impl NightResults {
 pub fn counted(number: impl Into<u64>, noun: &str) -> String {
     let number = number.into();
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The golden file, which the page's parser is tested on too.
+    #[derive(Deserialize)]
+    struct Golden {
+        buy_in: u64,
+        link_buy_in: u64,
+        plans: BTreeMap<String, NightPlan>,
+        stopped: String,
+        not_plans: Vec<String>,
+    }
+
+    #[test]
+    fn notices_match_the_golden_file() {
+        let golden: Golden = serde_json::from_str(include_str!("night-notices.json")).unwrap();
+        let parse = |text: &str| NightPlan::parse(text, golden.buy_in, golden.link_buy_in);
+        for (text, plan) in &golden.plans {
+            assert_eq!(plan.notice(), *text);
+            assert_eq!(parse(text).as_ref(), Some(plan), "{text}");
+        }
+        assert_eq!(STOPPED, golden.stopped);
+        for text in golden.not_plans.iter().chain([&golden.stopped]) {
+            assert_eq!(parse(text), None, "{text}");
+        }
+    }
 }

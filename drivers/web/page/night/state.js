@@ -17,6 +17,8 @@ import { hasCode, sleep } from '../node/server.js';
 /** The start of the host's announcements. */
 const NOTICE = '[night] ';
 const STOPPED = `${NOTICE}the host has stopped`;
+const PLAN =
+  /^\[night\] (?:no goal, limit or break; |(?:(\d+) rolls?, through roll (\d+); )?(?:\d+ re-buys? each; )?(?:(break) until somebody says \/back; |play (rests) until a player with bets is back; )?)$/;
 /** The chat lines with which players start and end a break. */
 export const [BREAK, BACK] = ['/break', '/back'];
 /** The delays before the retries of a request. The host's program learns of a block a moment after the page. */
@@ -28,15 +30,21 @@ const STOPPING_MS = 3000;
 export const isSignal = ({ from, text }, host) =>
   text === BREAK || text === BACK || (from === host && text.startsWith(NOTICE));
 
-/** The terms that a notice states. @param {string} notice @param {NightRecord} record @returns {NightTerms} */
-function termsOf(notice, { night }) {
-  const goal = /(\d+) rolls?, through roll (\d+)/.exec(notice);
-  const kind = notice.includes('break until') ? 'break' : notice.includes('play rests') ? 'rest' : null;
+/**
+ * The terms that a notice states, or `null` if it is not a plan (`formats.md`, Night notices).
+ *
+ * @param {string} notice @param {{night: {table: number, started_ms: number}}} record @returns {NightTerms | null}
+ */
+export function termsOf(notice, { night }) {
+  const plan = PLAN.exec(`${notice}; `);
+  if (!plan) return null;
+  const [, rolls, last, isBreak, isRest] = plan;
+  const kind = isBreak ? 'break' : isRest ? 'rest' : null;
   return {
     table: night.table,
     started_ms: night.started_ms,
     first_round: null,
-    goal: goal && { rolls: Number(goal[1]), last_round: Number(goal[2]) },
+    goal: rolls ? { rolls: Number(rolls), last_round: Number(last) } : null,
     rebuys: null,
     hold: kind && { kind },
     next_break: null,
@@ -160,11 +168,8 @@ export class NightState extends EventTarget {
   #announcedFor(record) {
     if (this.#announced?.record !== record) {
       const { table, started_ms: startedMs } = record.night;
-      const lines = this.#game.node.chat(table).filter(({ at_ms: atMs }) => atMs >= startedMs);
-      const latest = lines.findLast(
-        ({ from, text }) => from === record.host && text.startsWith(NOTICE) && text !== STOPPED,
-      );
-      this.#announced = { record, terms: latest ? termsOf(latest.text, record) : null };
+      const lines = this.#game.node.chat(table).filter((line) => line.from === record.host && line.at_ms >= startedMs);
+      this.#announced = { record, terms: lines.map(({ text }) => termsOf(text, record)).findLast(Boolean) ?? null };
     }
     return this.#announced.terms;
   }
@@ -175,7 +180,9 @@ export class NightState extends EventTarget {
       this.record.stoppedAt = Date.now();
       this.#changed();
     } else {
-      this.#announced = this.record && { record: this.record, terms: termsOf(notice, this.record) };
+      const record = this.record;
+      const terms = record && termsOf(notice, record);
+      if (terms) this.#announced = { record, terms };
       if (!this.#terms) this.#game.changed();
       this.#clearStop();
       void this.refresh();
