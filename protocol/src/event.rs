@@ -380,7 +380,7 @@ pub enum Notice {
         /// The reason.
         reason: &'static str,
     },
-    /// This node has halted.
+    /// This node has halted. [`Node::halted`](crate::node::Node::halted) has the cause.
     Halted {
         /// A sentence that gives the cause and what to do.
         reason: String,

@@ -11,7 +11,9 @@ use crate::chain::{Chain, Operation, Reconfiguration, State, rules};
 use crate::consensus::Consensus;
 use crate::event::{Action, CloseReason, Endpoint, LinkId, Notice};
 use crate::light::{Follower, Proven, Query, Response, Verified, VerifyError};
-use crate::node::{LightNode, LightOutput, QueryError, Relay, RequestId};
+use crate::node::{
+    HaltCause, LightNode, LightOutput, QueryError, RESTORED_GAME, Relay, RequestId, Status,
+};
 
 /// The predecessor of [`LightOutput`], which duplicates variants of [`Action`].
 #[deprecated(since = "0.2.0", note = "use `LightOutput`, from `poll_output`")]
@@ -171,6 +173,25 @@ impl Chain {
     #[deprecated(since = "0.5.0", note = "it ignores the closing block's rules")]
     pub fn may_close(&self, parent: &BlockHash) -> bool {
         self.wanted_rules(parent) > rules::FIRST || self.must_close(parent)
+    }
+}
+
+impl HaltCause {
+    /// Classifies the description of a halt as [`GameRestored`](Self::GameRestored) or
+    /// [`Other`](Self::Other).
+    #[doc(hidden)]
+    #[deprecated(since = "0.6.0", note = "use `Node::halted` or `LightNode::halted`")]
+    pub fn of(reason: &str) -> Self {
+        if reason == RESTORED_GAME { Self::GameRestored } else { Self::Other }
+    }
+}
+
+impl Status {
+    /// Applies [`HaltCause::of`] to [`halted`](Self::halted).
+    #[doc(hidden)]
+    #[deprecated(since = "0.6.0", note = "use `Node::halted` or `LightNode::halted`")]
+    pub fn halt_cause(&self) -> Option<HaltCause> {
+        self.halted.as_deref().map(HaltCause::of)
     }
 }
 

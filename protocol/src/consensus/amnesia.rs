@@ -17,6 +17,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::abstention::Abstention;
 use super::jump::Doubt;
 use super::{Consensus, Entry, Message, Output, Vote};
 use crate::block::{ValidatorIndex, View};
@@ -190,33 +191,25 @@ impl Consensus {
 
     /// A human-readable reason why this validator is not voting; `None` if it is.
     pub fn abstains(&self) -> Option<&'static str> {
+        self.abstention().map(Abstention::reason)
+    }
+
+    pub(crate) fn abstention(&self) -> Option<Abstention> {
+        let needs_operator = self.validators.faults() == 0;
         match self.memory {
             Memory::Intact => None,
-            Memory::Asking { .. } if self.is_impersonated && self.validators.faults() == 0 => Some(
-                "there are votes with its key that it did not cast: another process uses a copy of \
-                 its data directory, or this copy is outdated. Stop the other process, then start \
-                 this one with --accept-lost-journal",
-            ),
+            Memory::Asking { .. } if self.is_impersonated && needs_operator => {
+                Some(Abstention::KeyInUse)
+            }
             Memory::Asking { .. } | Memory::Barred { .. }
                 if self.is_impersonated && !self.has_recovered() =>
             {
-                Some(
-                    "there are votes with its key that it did not cast: another process uses a \
-                     copy of its data directory, or this copy is outdated. Stop the other process; \
-                     this one is asking the other validators when it may vote again",
-                )
+                Some(Abstention::KeyInUseAsking)
             }
-            Memory::Asking { .. } if self.validators.faults() == 0 => Some(
-                "its journal was lost, and this network has too few validators for automatic \
-                 recovery: start it with --accept-lost-journal if no other process uses its key",
-            ),
-            Memory::Asking { .. } => {
-                Some("its journal was lost, and it is asking the other validators for their views")
-            }
+            Memory::Asking { .. } if needs_operator => Some(Abstention::JournalLost),
+            Memory::Asking { .. } => Some(Abstention::JournalLostAsking),
             Memory::Barred { .. } if self.has_recovered() => None,
-            Memory::Barred { .. } => {
-                Some("its journal was lost, and it is waiting for a view it cannot have voted in")
-            }
+            Memory::Barred { .. } => Some(Abstention::JournalLostWaiting),
         }
     }
 

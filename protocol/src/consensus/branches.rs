@@ -6,9 +6,9 @@
 //! older branches.
 
 use alloc::format;
-use alloc::string::String;
 use core::time::Duration;
 
+use super::halt::{Halt, HaltCause};
 use super::{Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
 use crate::block::{Header, Height, View};
 use crate::identity::{Context, Epoch};
@@ -47,17 +47,18 @@ pub(crate) fn is_older(validators: &ValidatorSet, own: View, other: View) -> boo
 }
 
 /// Explains why a node in view `own` halts on a conflicting block.
-pub(crate) fn conflict_reason(validators: &ValidatorSet, own: View, other: &Header) -> String {
+pub(crate) fn conflict_halt(validators: &ValidatorSet, own: View, other: &Header) -> Halt {
     let n = validators.len();
     if n == 1 || is_jump(own, other.view) || is_jump(other.view, own) {
-        return RESTORED_GAME.into();
+        return Halt::game_restored();
     }
-    format!(
+    let reason = format!(
         "two conflicting chains were finalized at height {}: at least {} of the {n} validators \
          signed both, so this network cannot be trusted",
         other.height,
         n - 2 * validators.faults()
-    )
+    );
+    Halt::new(HaltCause::ConflictingChains, reason)
 }
 
 /// Whether `decided` claims to be on its validators' chain. A sole validator builds on every block
@@ -212,7 +213,7 @@ impl Consensus {
         if !is_certified(other, &self.validators, &self.context) {
             self.blame(link, Fault::BadBlock);
         } else if !is_older || is_from_authority {
-            self.halt(conflict_reason(&self.validators, root.view, header));
+            self.halt(conflict_halt(&self.validators, root.view, header));
         } else if self.sync.announced_view(link).is_some_and(|view| is_jump(root.view, view)) {
             self.disputed = Some(root.height);
         }
@@ -243,7 +244,7 @@ impl Consensus {
         // That epoch may have had other validators on the sender's branch, so a bad signature is
         // not a fault.
         if voter.is_some() && voter != self.index() && vote.verify(&earlier, &context).is_some() {
-            self.halt(RESTORED_GAME.into());
+            self.halt(Halt::game_restored());
         }
     }
 }

@@ -23,7 +23,7 @@ impl Consensus {
     #[doc(hidden)]
     pub fn handle_unrelayed_vote(&mut self, now: Time, link: LinkId, vote: Vote) {
         self.now = now;
-        if self.halted || !self.may_defer(link, &vote) {
+        if self.halted.is_some() || !self.may_defer(link, &vote) {
             return self.handle(now, Input::Received { link, message: Message::Vote(vote) });
         }
         self.note_activity(&vote);

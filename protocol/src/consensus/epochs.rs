@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::amnesia::{Memory, UNKNOWN};
 use super::branches::is_jump;
+use super::halt::{Halt, HaltCause};
 use super::jump::Doubt;
 use super::restore::ReplayError;
 use super::{
@@ -114,12 +115,13 @@ impl Consensus {
     pub(super) fn end_epoch(&mut self, end: Decided) {
         let closing = end.as_end().expect("a closing block with its own finalization");
         if self.is_misplaced_closing(&end.block) {
-            return self.halt(format!(
+            let reason = format!(
                 "a quorum finalized a block that ends epoch {} and begins epoch {}: its leader is \
                  faulty, and its voters are faulty or run an older release. Upgrade all validators",
                 self.epoch().0,
                 closing.epoch.0,
-            ));
+            );
+            return self.halt(Halt::new(HaltCause::InvalidEpochEnd, reason));
         }
         // A validator that lost its journal may already have voted in the next epoch. It can rule
         // that out if this epoch continued after the others responded (docs/epochs.md, E10).
@@ -148,7 +150,7 @@ impl Consensus {
             self.start_recovery();
         }
         if self.signer.is_none() && self.has(Flaw::LeaverStops) {
-            self.halt("it has left the validator set".into());
+            self.halt(Halt::new(HaltCause::Other, "it has left the validator set".into()));
         }
         self.outputs.push_back(Output::Entered(self.view));
     }

@@ -20,7 +20,7 @@ impl Consensus {
 
     /// Whether this demand for a block on `tip` would change anything.
     pub(crate) fn is_new_demand(&self, tip: BlockHash, demand: Demand) -> bool {
-        !self.halted && (self.demand_on, self.demand) != (Some(tip), demand)
+        self.halted.is_none() && (self.demand_on, self.demand) != (Some(tip), demand)
     }
 
     /// The headers from the tip down to the latest finalized block, as far as they are known.

@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::block::is_body_of;
 use super::branches::is_jump;
+use super::halt::{Halt, HaltCause};
 use super::tree::Verdict;
 use super::{
     Block, Certificate, CompactProposal, Consensus, Decided, Entry, Finalization, Input,
@@ -399,13 +400,14 @@ impl Consensus {
             None => return,
             Some(Verdict::Valid) => {}
             Some(Verdict::Invalid | Verdict::Unknown) => {
-                return self.halt(format!(
+                let reason = format!(
                     "a quorum finalized block {} of view {}, which this node finds invalid: \
                      more than {} validators are faulty, or this version has a bug",
                     hash.short(),
                     finalization.view,
                     self.validators.faults(),
-                ));
+                );
+                return self.halt(Halt::new(HaltCause::InvalidBlock, reason));
             }
         }
         let path = self.tree.path(&hash).unwrap_or_default();

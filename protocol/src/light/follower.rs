@@ -9,9 +9,10 @@ use super::{Found, HeaderChain, Query, Response, Unavailable};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
 use crate::consensus::branches::{
-    RESTORED_GAME, claims_finality, conflict_reason, conflicts, indispensable, is_certified,
-    is_jump, is_older, naming_epoch,
+    claims_finality, conflict_halt, conflicts, indispensable, is_certified, is_jump, is_older,
+    naming_epoch,
 };
+use crate::consensus::halt::Halt;
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch};
@@ -79,6 +80,22 @@ pub enum VerifyError {
     Contradiction(String),
 }
 
+/// A [`VerifyError`] with the cause of the halt, for which that type has no room.
+#[derive(Clone, Debug)]
+pub(crate) enum FollowError {
+    Unproven(Fault),
+    Halt(Halt),
+}
+
+impl From<FollowError> for VerifyError {
+    fn from(error: FollowError) -> Self {
+        match error {
+            FollowError::Unproven(fault) => Self::Unproven(fault),
+            FollowError::Halt(halt) => Self::Contradiction(halt.reason),
+        }
+    }
+}
+
 impl HeaderChain {
     /// Whether each header extends the previous one and the finalization refers to the last. Does
     /// not verify signatures.
@@ -136,9 +153,13 @@ impl Follower {
     ///
     /// If the milestone contradicts a verified epoch end.
     pub fn expect_milestone(&mut self, milestone: Milestone) -> Result<(), VerifyError> {
+        Ok(self.pin(milestone).map_err(FollowError::Halt)?)
+    }
+
+    pub(crate) fn pin(&mut self, milestone: Milestone) -> Result<(), Halt> {
         let mut closings = self.ends.iter().filter_map(Decided::as_end);
         if closings.any(|closing| milestone.contradicts(&closing)) {
-            return Err(VerifyError::Contradiction(milestone.contradiction()));
+            return Err(Halt::contradicted(&milestone));
         }
         self.milestone = Some(milestone);
         Ok(())
@@ -199,7 +220,7 @@ impl Follower {
         };
         if ends.into_iter().all(|end| self.cross(&end).is_ok()) {
             // If the header chain is invalid, this node requests headers from its neighbours.
-            let _ = self.follow(&header_chain);
+            let _ = self.accept_headers(&header_chain);
         }
     }
 
@@ -233,8 +254,8 @@ impl Follower {
     }
 
     /// Verifies the current epoch's end, from any source, and advances to the next epoch.
-    fn cross(&mut self, end: &Decided) -> Result<(), VerifyError> {
-        let unproven = VerifyError::Unproven(Fault::BadCertificate);
+    fn cross(&mut self, end: &Decided) -> Result<(), FollowError> {
+        let unproven = FollowError::Unproven(Fault::BadCertificate);
         let closing = end.verify_end(&self.validators, &self.context).ok_or(unproven)?;
         let is_last = self.height() <= closing.height;
         let known = self.header(closing.height);
@@ -242,7 +263,7 @@ impl Follower {
             return Err(self.contradiction(&Header { height: closing.height, ..end.block.header }));
         }
         if let Some(milestone) = self.milestone.filter(|it| it.contradicts(&closing)) {
-            return Err(VerifyError::Contradiction(milestone.contradiction()));
+            return Err(FollowError::Halt(Halt::contradicted(&milestone)));
         }
         let context = Context { network: self.context.network, epoch: closing.epoch };
         let hooks = self.validators.hooks().clone();
@@ -270,7 +291,11 @@ impl Follower {
     ///
     /// If the header chain is invalid or conflicts with known headers. The follower is unchanged.
     pub fn follow(&mut self, header_chain: &HeaderChain) -> Result<(), VerifyError> {
-        let unproven = VerifyError::Unproven(Fault::BadCertificate);
+        Ok(self.accept_headers(header_chain)?)
+    }
+
+    fn accept_headers(&mut self, header_chain: &HeaderChain) -> Result<(), FollowError> {
+        let unproven = FollowError::Unproven(Fault::BadCertificate);
         let last = *header_chain.headers.last().ok_or(unproven.clone())?;
         let is_of_us = |header: &Header| {
             (header.network, header.epoch) == (self.context.network, self.context.epoch)
@@ -319,7 +344,7 @@ impl Follower {
     }
 
     /// Checks that a finalized header is consistent with the cached ones.
-    fn compare(&self, header: &Header) -> Result<(), VerifyError> {
+    fn compare(&self, header: &Header) -> Result<(), FollowError> {
         let below = header.height.0.checked_sub(1).map(Height);
         let parent = below.and_then(|height| self.header(height));
         let fits = self.header(header.height).is_none_or(|known| known == header)
@@ -328,9 +353,9 @@ impl Follower {
         if fits { Ok(()) } else { Err(self.contradiction(header)) }
     }
 
-    fn contradiction(&self, header: &Header) -> VerifyError {
+    fn contradiction(&self, header: &Header) -> FollowError {
         let own = self.tip().map_or(header.view, |tip| tip.view);
-        VerifyError::Contradiction(conflict_reason(&self.validators, own, header))
+        FollowError::Halt(conflict_halt(&self.validators, own, header))
     }
 
     /// Whether a header, if it conflicts with the tip, is of a branch that a restore has replaced.
@@ -349,7 +374,7 @@ impl Follower {
         &self,
         decided: &Decided,
         is_current: bool,
-    ) -> Result<(), VerifyError> {
+    ) -> Result<(), FollowError> {
         let header = &decided.block.header;
         if header.epoch != self.epoch()
             || !claims_finality(decided, &self.validators)
@@ -360,13 +385,13 @@ impl Follower {
         self.compare(header).map_err(|conflict| {
             match is_certified(decided, &self.validators, &self.context) {
                 true => conflict,
-                false => VerifyError::Unproven(Fault::BadCertificate),
+                false => FollowError::Unproven(Fault::BadCertificate),
             }
         })
     }
 
     /// Fails if the validators have jumped in an earlier epoch, and so have lost this one.
-    fn check_earlier(&self, header_chain: &HeaderChain) -> Result<(), VerifyError> {
+    fn check_earlier(&self, header_chain: &HeaderChain) -> Result<(), FollowError> {
         let end_of = |epoch: Epoch| self.ends.get(usize::try_from(epoch.0).ok()?);
         let is_lost = || {
             let last = header_chain.headers.last()?;
@@ -379,7 +404,7 @@ impl Follower {
             Some(is_signed && header_chain.is_linked())
         };
         match is_lost() {
-            Some(true) => Err(VerifyError::Contradiction(RESTORED_GAME.into())),
+            Some(true) => Err(FollowError::Halt(Halt::game_restored())),
             Some(false) | None => Ok(()),
         }
     }
@@ -392,8 +417,17 @@ impl Follower {
         least: Height,
         answer: Response,
     ) -> Result<Verified, VerifyError> {
+        Ok(self.accept(query, least, answer)?)
+    }
+
+    pub(crate) fn accept(
+        &mut self,
+        query: &Query,
+        least: Height,
+        answer: Response,
+    ) -> Result<Verified, FollowError> {
         let Response { subject: of, trail: header_chain, found } = answer;
-        let unproven = Err(VerifyError::Unproven(Fault::BadBlock));
+        let unproven = Err(FollowError::Unproven(Fault::BadBlock));
         if of != *query {
             return unproven;
         }
@@ -421,7 +455,7 @@ impl Follower {
                 None
             }
             Some(header_chain) => {
-                self.follow(header_chain)?;
+                self.accept_headers(header_chain)?;
                 header_chain.headers.last().copied()
             }
             None => None,

@@ -33,6 +33,7 @@ use crate::identity::PeerId;
 use crate::receipt::Receipt;
 use crate::wire::List;
 
+pub(crate) use follower::FollowError;
 pub use follower::{Follower, HEADERS, Proven, Verified, VerifyError};
 pub use push::{DIRECTORY_ENTRIES, EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
 pub(crate) use push::{PUSHED_RECEIPTS, is_page_endpoint};

@@ -38,7 +38,9 @@ mod tests;
 #[expect(deprecated, reason = "released path")]
 pub use crate::compat::LightAction;
 pub use crate::consensus::JournalState;
+pub use crate::consensus::abstention::Abstention;
 pub use crate::consensus::branches::RESTORED_GAME;
+pub use crate::consensus::halt::{Halt, HaltCause};
 pub use common::newcomer::{Introduction, OutdatedKeyError};
 pub use common::output::{LightOutput, QueryError, RequestId, SubmissionId, SubmitError};
 #[cfg(all(test, not(feature = "simulation")))]
@@ -47,8 +49,8 @@ pub(crate) use common::packet::Packet;
 pub use common::packet::{Agreement, Packet};
 pub use common::signer::EXPIRES_AFTER_BLOCKS;
 pub use common::status::{
-    BanStatus, DiceStatus, HaltCause, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus,
-    RotationStatus, Status,
+    BanStatus, DiceStatus, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus, RotationStatus,
+    Status,
 };
 pub use full::Node;
 pub use full::epochs::standing::{Leaving, Marked, ValidatorReport};

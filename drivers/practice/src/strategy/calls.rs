@@ -63,6 +63,13 @@ pub fn parse_with_point(text: &str, point: Option<Number>) -> Result<Vec<(Typed,
     Ok(vec![(typed, spoken::some(amount).map_err(|error| error.to_string())?)])
 }
 
+/// Whether `text` resembles neither a bet nor a call of several.
+pub(super) fn is_unknown(text: &str) -> bool {
+    let is_keyword = |word: &str| word == "each" || GROUPS.iter().any(|(name, _)| *name == word);
+    !text.to_lowercase().split_whitespace().any(is_keyword)
+        && spoken::stake(text).is_err_and(|error| error.is_unknown_bet())
+}
+
 /// Returns a warning if the call `text` means another bet at a casino, where `no 4` is a lay.
 pub fn warning(text: &str) -> Option<String> {
     let lower = text.to_lowercase();

@@ -260,6 +260,14 @@ fn wagers(text: &str, lower: &str, points: &[Number]) -> Result<Vec<Wager>, Stri
     }
 }
 
+/// Whether `text` resembles none of the forms that [`wagers`] parses.
+fn is_unknown_wager(text: &str) -> bool {
+    let lower = text.to_lowercase();
+    !matches!(words(&lower)[..], ["take", "down", ..] | ["down" | "press" | "regress", ..])
+        && matches!(odds::parse(&lower), Ok(None))
+        && calls::is_unknown(text)
+}
+
 /// Parses a call that is made on any of `points`. A bet that it leaves out on some of them stays off
 /// the point.
 fn call(text: &str, points: &[Number]) -> Result<Vec<Wager>, String> {

@@ -13,6 +13,7 @@ use super::steps::{
 };
 use crate::block::{Closing, Header, Height, Parent, View};
 use crate::consensus::amnesia::UNKNOWN;
+use crate::consensus::halt::HaltCause;
 use crate::consensus::{
     Block, Consensus, Decided, Demand, Ended, Entry, Finalization, Input, JournalState,
     Justification, Message, Notarization, Output, Proposal, Request, Statement, Status,
@@ -112,6 +113,7 @@ fn not_even_a_quorum_can_restart_or_skip_an_epoch() {
         let ends = outputs.iter().any(|output| matches!(output, Output::Ended(_)));
         let halts = outputs.iter().any(|output| matches!(output, Output::Halt(_)));
         assert_eq!((ends, halts), (next == 1, next != 1), "{next}");
+        assert_eq!(node.halt_cause(), halts.then_some(HaltCause::InvalidEpochEnd));
     }
 }
 

@@ -27,7 +27,7 @@ pub fn chips(text: &str) -> Result<Chips, ParseError> {
     if let Ok(number) = text.parse() {
         return Ok(Chips(number));
     }
-    let wrong = || ParseError("not a number of chips: write it like 1000".into());
+    let wrong = || ParseError::new("not a number of chips: write it like 1000".into());
     if text.len() > MOST_BYTES {
         return Err(wrong());
     }
@@ -40,12 +40,12 @@ pub fn chips(text: &str) -> Result<Chips, ParseError> {
     };
     let digits = whole(number).ok_or_else(wrong)?;
     if let Some((one, other)) = digits.other {
-        return Err(ParseError(format!(
+        return Err(ParseError::new(format!(
             "this could be {one} or {other}: write it without the dot"
         )));
     }
     let value = digits.text.parse::<u64>().ok().and_then(|value| value.checked_mul(thousands));
-    value.map(Chips).ok_or_else(|| ParseError("the amount is too large".into()))
+    value.map(Chips).ok_or_else(|| ParseError::new("the amount is too large".into()))
 }
 
 struct Whole {

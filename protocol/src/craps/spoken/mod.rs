@@ -33,8 +33,27 @@ pub enum Typed {
 
 /// A parse error, with a hint on what to type instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct ParseError(String);
+#[error("{message}")]
+pub struct ParseError {
+    message: String,
+    is_unknown_bet: bool,
+}
+
+impl ParseError {
+    const fn new(message: String) -> Self {
+        Self { message, is_unknown_bet: false }
+    }
+
+    /// Starts the message with the part of the text that it is about.
+    fn about(self, part: &str) -> Self {
+        Self { message: format!("{part:?}: {}", self.message), ..self }
+    }
+
+    /// Whether the text resembles no bet at all, so that the error has no hint.
+    pub const fn is_unknown_bet(&self) -> bool {
+        self.is_unknown_bet
+    }
+}
 
 const MOST_BYTES: usize = 100;
 
@@ -44,7 +63,7 @@ pub fn bet(text: &str) -> Result<Typed, ParseError> {
         return Ok(Typed::Bet(bet));
     }
     if text.len() > MOST_BYTES {
-        return Err(ParseError(format!("not a bet: longer than {MOST_BYTES} bytes")));
+        return Err(ParseError::new(format!("not a bet: longer than {MOST_BYTES} bytes")));
     }
     if split::has_amount(text) {
         return Err(split::ambiguous());
@@ -60,7 +79,7 @@ pub fn whole_bet(text: &str) -> Result<Bet, ParseError> {
     match bet(text)? {
         Typed::Bet(bet) => Ok(bet),
         Typed::Odds(odds) => {
-            Err(ParseError(format!("specify which odds, such as {}", odds.example())))
+            Err(ParseError::new(format!("specify which odds, such as {}", odds.example())))
         }
     }
 }
@@ -69,7 +88,7 @@ pub fn whole_bet(text: &str) -> Result<Bet, ParseError> {
 pub fn stake(text: &str) -> Result<(Typed, Chips), ParseError> {
     let Some((name, amount)) = split(text)? else {
         let typed = bet(text)?;
-        return Err(ParseError(match chips(text) {
+        return Err(ParseError::new(match chips(text) {
             Ok(amount) => format!(
                 "this could be {typed} without an amount, or {amount} chips on no bet: give both, \
                  such as \"{typed} 12\""
@@ -79,15 +98,15 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), ParseError> {
     };
     match (bet(&name), chips(amount), bet(text)) {
         (Ok(typed), Ok(amount), _) => Ok((typed, amount)),
-        (Err(_), Ok(amount), Ok(whole)) => Err(ParseError(format!(
+        (Err(_), Ok(amount), Ok(whole)) => Err(ParseError::new(format!(
             "this could be {whole} without an amount, or {amount} chips on {name:?} without a \
              number: give both, such as \"{whole} 12\""
         ))),
         (_, Err(_), Ok(whole)) => {
-            Err(ParseError(format!("how many chips? Add them, such as \"{whole} 12\"")))
+            Err(ParseError::new(format!("how many chips? Add them, such as \"{whole} 12\"")))
         }
-        (Ok(_), Err(error), Err(_)) => Err(ParseError(format!("{amount:?}: {error}"))),
-        (Err(error), Ok(_), Err(_)) => Err(ParseError(format!("{name:?}: {error}"))),
+        (Ok(_), Err(error), Err(_)) => Err(error.about(amount)),
+        (Err(error), Ok(_), Err(_)) => Err(error.about(&name)),
         (Err(_), Err(_), Err(error)) => Err(error),
     }
 }
@@ -99,14 +118,14 @@ pub fn part(text: &str) -> Result<(Typed, Option<Chips>), ParseError> {
         return Ok((Typed::Bet(bet), Some(Chips(amount))));
     }
     match (bet(&name), chips(amount), bet(text)) {
-        (Ok(typed), Ok(amount), Ok(whole)) => Err(ParseError(format!(
+        (Ok(typed), Ok(amount), Ok(whole)) => Err(ParseError::new(format!(
             "this could be all of {whole}, or {amount} chips of {typed}: type \"{whole}\" or \
              \"{typed} {amount}\""
         ))),
         (_, _, Ok(whole)) => Ok((whole, None)),
         (Ok(typed), Ok(amount), Err(_)) => Ok((typed, Some(amount))),
-        (Ok(_), Err(error), Err(_)) => Err(ParseError(format!("{amount:?}: {error}"))),
-        (Err(error), Ok(_), Err(_)) => Err(ParseError(format!("{name:?}: {error}"))),
+        (Ok(_), Err(error), Err(_)) => Err(error.about(amount)),
+        (Err(error), Ok(_), Err(_)) => Err(error.about(&name)),
         (Err(_), Err(_), Err(error)) => Err(error),
     }
 }
@@ -114,7 +133,7 @@ pub fn part(text: &str) -> Result<(Typed, Option<Chips>), ParseError> {
 /// Rejects an amount of zero.
 pub fn some(amount: Chips) -> Result<Chips, ParseError> {
     if amount == Chips::ZERO {
-        return Err(ParseError("the amount is zero: enter at least one chip".into()));
+        return Err(ParseError::new("the amount is zero: enter at least one chip".into()));
     }
     Ok(amount)
 }

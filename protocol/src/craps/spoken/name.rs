@@ -101,7 +101,7 @@ pub(super) fn read(text: &str) -> Result<Bet, ParseError> {
     }
     let typed = key(text);
     if let Some((_, [one, other])) = EITHER.iter().find(|(key, _)| *key == typed) {
-        return Err(ParseError(format!("this could be {one} or {other}: specify which")));
+        return Err(ParseError::new(format!("this could be {one} or {other}: specify which")));
     }
     if let Some(number) = number(&typed) {
         return Ok(Bet::Place(number));
@@ -194,7 +194,7 @@ fn unknown(typed: &str) -> ParseError {
     };
     let family: Vec<String> = Bet::all().filter_map(|bet| of_family(&bet)).collect();
     if let [first, .., last] = &family[..] {
-        return ParseError(format!("this bet needs one of its numbers: {first} to {last}"));
+        return ParseError::new(format!("this bet needs one of its numbers: {first} to {last}"));
     }
     let names = Bet::all().map(|bet| (key(&bet.to_string()), bet));
     let synonyms = SYNONYMS.iter().map(|(key, bet)| (String::from(*key), *bet));
@@ -204,11 +204,11 @@ fn unknown(typed: &str) -> ParseError {
     near.dedup_by_key(|(_, bet)| *bet);
     let nearest = near.first().map_or(usize::MAX, |(distance, _)| *distance);
     if nearest > typed.len() / 3 {
-        return ParseError(UnknownBetError.to_string());
+        return ParseError { message: UnknownBetError.to_string(), is_unknown_bet: true };
     }
     let near = near.iter().filter(|(distance, _)| *distance == nearest).take(3);
     let near: Vec<String> = near.map(|(_, bet)| bet.to_string()).collect();
-    ParseError(format!("not a bet: did you mean {}?", near.join(" or ")))
+    ParseError::new(format!("not a bet: did you mean {}?", near.join(" or ")))
 }
 
 /// The Levenshtein distance between two strings.

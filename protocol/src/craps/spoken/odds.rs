@@ -43,7 +43,7 @@ pub(super) fn read(text: &str) -> Option<Result<Typed, ParseError>> {
         Ok(Bet::DontCome) => some(among(|bet| matches!(bet, Bet::DontComeOdds(_))), None),
         Ok(behind) => match Bet::all().find(|odds| odds.flat() == Some(behind)) {
             Some(odds) => Ok(Typed::Bet(odds)),
-            None => Err(ParseError(format!("{behind} takes no odds"))),
+            None => Err(ParseError::new(format!("{behind} takes no odds"))),
         },
         Err(error) => Err(error),
     })
@@ -87,11 +87,11 @@ impl SomeOdds {
 
     fn only(&self, found: &[Bet], none: &str) -> Result<Bet, ParseError> {
         match found {
-            [] => Err(ParseError(none.into())),
+            [] => Err(ParseError::new(none.into())),
             [odds] => Ok(*odds),
             several => {
                 let names: Vec<String> = several.iter().map(Bet::to_string).collect();
-                Err(ParseError(format!("which odds? You could mean {}", names.join(" or "))))
+                Err(ParseError::new(format!("which odds? You could mean {}", names.join(" or "))))
             }
         }
     }

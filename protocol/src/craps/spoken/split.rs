@@ -54,7 +54,7 @@ pub(super) fn has_amount(name: &str) -> bool {
 pub(super) fn ambiguous() -> ParseError {
     let message = "cannot tell the amount from the bet's number: name one bet, such as \"place 5\", \
                    or with an amount \"10 on place 5\"";
-    ParseError(message.into())
+    ParseError::new(message.into())
 }
 
 /// The texts before and after the first word `on`.

@@ -10,7 +10,6 @@ use crate::beacon::threshold;
 use crate::block::{BlockHash, Height, ValidatorIndex, View};
 use crate::chain::Genesis;
 use crate::consensus::ValidatorSet;
-use crate::consensus::branches::RESTORED_GAME;
 use crate::event::LinkId;
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::keyring::Keyring;
@@ -75,7 +74,7 @@ pub struct Status {
     pub waiting_for: String,
     /// Why this validator does not vote, if it does not.
     pub abstains: Option<&'static str>,
-    /// Why the node halted, if it did.
+    /// Why the node halted, if it did. [`Node::halted`](crate::node::Node::halted) has the cause.
     pub halted: Option<String>,
     /// The state of the network's keys, if the network is private.
     pub private: Option<PrivateStatus>,
@@ -187,31 +186,7 @@ impl PrivateStatus {
     }
 }
 
-/// The machine-readable cause of a halt.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum HaltCause {
-    /// The validators went back in time, as after a restore, and abandoned blocks that this node
-    /// has. It can continue with the restored game once its data is reset.
-    GameRestored,
-    /// Any other cause. A later release may give it a variant of its own.
-    Other,
-}
-
-impl HaltCause {
-    /// Classifies the reason in [`Notice::Halted`](crate::event::Notice::Halted) or
-    /// [`Status::halted`].
-    pub fn of(reason: &str) -> Self {
-        if reason == RESTORED_GAME { Self::GameRestored } else { Self::Other }
-    }
-}
-
 impl Status {
-    /// Returns why the node has halted, or `None` if it is running.
-    pub fn halt_cause(&self) -> Option<HaltCause> {
-        self.halted.as_deref().map(HaltCause::of)
-    }
-
     /// Creates a status with the node's identity and links, and no chain data.
     pub(crate) fn new(
         address: Address,

@@ -1,15 +1,15 @@
 //! The queue of actions for the driver.
 
 use alloc::collections::VecDeque;
-use alloc::string::String;
 
+use crate::consensus::halt::Halt;
 use crate::event::{Action, Notice};
 
 /// The actions that the driver has not polled yet, and whether the node has halted.
 #[derive(Debug, Default)]
 pub(crate) struct Actions {
     queue: VecDeque<Action>,
-    halt_reason: Option<String>,
+    halt: Option<Halt>,
 }
 
 impl Actions {
@@ -26,16 +26,16 @@ impl Actions {
     }
 
     /// Stops the node permanently and notifies the driver.
-    pub(super) fn halt(&mut self, reason: String) {
-        self.halt_reason = Some(reason.clone());
-        self.push(Action::Notify(Notice::Halted { reason }));
+    pub(super) fn halt(&mut self, halt: Halt) {
+        self.push(Action::Notify(Notice::Halted { reason: halt.reason.clone() }));
+        self.halt = Some(halt);
     }
 
-    pub(super) const fn halt_reason(&self) -> Option<&String> {
-        self.halt_reason.as_ref()
+    pub(super) const fn halted(&self) -> Option<&Halt> {
+        self.halt.as_ref()
     }
 
     pub(crate) const fn is_halted(&self) -> bool {
-        self.halt_reason.is_some()
+        self.halt.is_some()
     }
 }

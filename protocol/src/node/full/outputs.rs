@@ -3,6 +3,7 @@
 use super::Node;
 use crate::beacon;
 use crate::chain::{BlockError, Slot};
+use crate::consensus::halt::Halt;
 use crate::consensus::{self, Block, Finalization, Message};
 use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
 use crate::identity::PeerId;
@@ -85,7 +86,10 @@ impl Node {
                 let reason = self.consensus.abstains().unwrap_or_default();
                 self.notify(Notice::Abstains { reason });
             }
-            consensus::Output::Halt(reason) => self.actions.halt(reason),
+            consensus::Output::Halt(reason) => {
+                let cause = self.consensus.halt_cause().expect("consensus has halted");
+                self.actions.halt(Halt::new(cause, reason));
+            }
         }
     }
 

@@ -12,6 +12,7 @@ use crate::beacon::threshold;
 use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
+use crate::consensus::halt::Halt;
 use crate::identity::PeerId;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
 
@@ -46,7 +47,7 @@ impl Node {
             dice: self.dice_status(),
             waiting_for: self.waiting_for(),
             abstains: self.consensus.abstains(),
-            halted: self.actions.halt_reason().cloned(),
+            halted: self.halted().map(|halt| halt.reason.clone()),
             private: self.privacy.status(),
             ..Status::of_network(
                 self.address(),
@@ -56,6 +57,12 @@ impl Node {
                 &self.mesh,
             )
         }
+    }
+
+    /// Returns why the node has halted, or `None` if it is running. It is set by the time that
+    /// [`Notice::Halted`](crate::event::Notice::Halted) is polled.
+    pub const fn halted(&self) -> Option<&Halt> {
+        self.actions.halted()
     }
 
     fn dice_status(&self) -> DiceStatus {

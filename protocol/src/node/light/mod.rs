@@ -10,7 +10,7 @@ mod receive;
 mod subscription;
 
 use alloc::collections::{BTreeMap, VecDeque};
-use alloc::string::{String, ToString};
+use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -25,11 +25,12 @@ use super::common::signer::{Signer, nonce_gap};
 use super::common::status::{DiceStatus, PrivateStatus, Status};
 use crate::block::{Header, Milestone, View};
 use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, TransactionId};
+use crate::consensus::halt::Halt;
 use crate::event::{Action, Command, CommandError, Endpoint, Event, Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch, Keypair, PeerId, ProofOfWork};
 use crate::keyring::{Keyring, RotationError, StoredKeys};
-use crate::light::{Follower, Query, VerifyError};
+use crate::light::{Follower, Query};
 use crate::mesh::{self, Lane, Mesh, direct};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
@@ -127,7 +128,7 @@ pub struct LightNode {
     mutes: chat::Mutes,
     /// The last wall clock reading, and when it was taken.
     clock: Option<(BlockTime, Time)>,
-    halted: Option<String>,
+    halted: Option<Halt>,
     keyring: Keyring,
     /// Whether peers use a network key that this node does not have.
     saw_unknown_key: bool,
@@ -201,8 +202,8 @@ impl LightNode {
     /// See [`Node::expect_milestone`](super::Node::expect_milestone). Call it before anything
     /// else.
     pub fn expect_milestone(&mut self, milestone: Milestone) {
-        if let Err(VerifyError::Contradiction(reason)) = self.follower.expect_milestone(milestone) {
-            self.halt(reason);
+        if let Err(halt) = self.follower.pin(milestone) {
+            self.halt(halt);
         }
     }
 
@@ -365,10 +366,15 @@ impl LightNode {
                 ..status.dice
             },
             waiting_for: waiting_for.to_string(),
-            halted: self.halted.clone(),
+            halted: self.halted().map(|halt| halt.reason.clone()),
             private: PrivateStatus::of(&self.keyring),
             ..status
         }
+    }
+
+    /// See [`Node::halted`](super::Node::halted).
+    pub const fn halted(&self) -> Option<&Halt> {
+        self.halted.as_ref()
     }
 
     fn run_until_idle(&mut self) {
@@ -415,13 +421,14 @@ impl LightNode {
         self.poll_at = self.now;
     }
 
-    fn halt(&mut self, reason: String) {
+    fn halt(&mut self, halt: Halt) {
         for id in core::mem::take(&mut self.queries).into_keys() {
             self.answer(id, Err(QueryError::Halted));
         }
         self.outbox.halt();
         self.drive_outbox();
-        self.halted = Some(reason.clone());
+        let reason = halt.reason.clone();
+        self.halted = Some(halt);
         self.notify(Notice::Halted { reason });
     }
 

@@ -22,8 +22,8 @@ use crate::chain::{StateEntry, StateKey};
 use crate::consensus::branches::is_jump;
 use crate::event::{Fault, LinkId, Notice};
 use crate::light::{
-    Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable, Verified,
-    VerifyError,
+    FollowError, Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable,
+    Verified,
 };
 use crate::node::common::output::{LightOutput, QueryError, RequestId};
 use crate::node::common::packet::{Packet, READS_SLICES};
@@ -228,7 +228,7 @@ impl LightNode {
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
-        let verified = self.follower.verify(&requested, min_height, answer);
+        let verified = self.follower.accept(&requested, min_height, answer);
         if self.follower.epoch() != epoch {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);
@@ -248,11 +248,11 @@ impl LightNode {
             Ok(Verified::Nothing(unavailable)) => {
                 self.retry_elsewhere(&ids, QueryError::Lack(unavailable))
             }
-            Err(VerifyError::Unproven(fault)) => {
+            Err(FollowError::Unproven(fault)) => {
                 self.retry_elsewhere(&ids, QueryError::Lied);
                 self.penalise(link, fault);
             }
-            Err(VerifyError::Contradiction(reason)) => self.halt(reason),
+            Err(FollowError::Halt(halt)) => self.halt(halt),
         }
     }
 

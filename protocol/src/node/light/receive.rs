@@ -7,7 +7,7 @@ use super::queries::MIN_POLL_INTERVAL;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
-use crate::light::{PushMessage, VerifyError};
+use crate::light::{FollowError, PushMessage};
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{DIRECTORY_PROBE, Packet};
@@ -95,8 +95,8 @@ impl LightNode {
                 match blocks.first().map_or(Ok(()), |it| self.follower.check_branch(it, is_current))
                 {
                     Ok(()) => {}
-                    Err(VerifyError::Unproven(fault)) => self.penalise(link, fault),
-                    Err(VerifyError::Contradiction(reason)) => self.halt(reason),
+                    Err(FollowError::Unproven(fault)) => self.penalise(link, fault),
+                    Err(FollowError::Halt(halt)) => self.halt(halt),
                 }
             }
             Ok(Packet::Reaction { id, reaction: submit_status }) => {

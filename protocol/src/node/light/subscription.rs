@@ -15,8 +15,8 @@ use crate::chain::{StateEntry, StateKey, TableId};
 use crate::craps::{Round, Table};
 use crate::event::{Fault, LinkId};
 use crate::light::{
-    Found, Proven, Push, PushMessage, Query, Response, SUBSCRIBED_KEYS, Settlement, Subscription,
-    Verified, VerifyError, is_page_endpoint,
+    FollowError, Found, Proven, Push, PushMessage, Query, Response, SUBSCRIBED_KEYS, Settlement,
+    Subscription, Verified, is_page_endpoint,
 };
 use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::PUSH_PROBE;
@@ -258,26 +258,26 @@ impl LightNode {
                 self.report_progress(before);
                 match result {
                     Ok(()) => {}
-                    Err(VerifyError::Unproven(fault)) => self.penalise(link, fault),
-                    Err(VerifyError::Contradiction(reason)) => self.halt(reason),
+                    Err(FollowError::Unproven(fault)) => self.penalise(link, fault),
+                    Err(FollowError::Halt(halt)) => self.halt(halt),
                 }
             }
         }
     }
 
     /// Verifies the next push of a peer, and reports what is new.
-    fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), VerifyError> {
+    fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), FollowError> {
         let Push { sequence, trail: header_chain, entries, receipts, .. } = push;
         let query = Query::Headers;
         let headers = Response { subject: query, trail: Some(header_chain), found: Found::Headers };
-        let verified = self.follower.verify(&query, Height(0), headers)?;
+        let verified = self.follower.accept(&query, Height(0), headers)?;
         let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return Ok(()) };
         let Verified::Proven(Proven::Headers(header)) = verified else {
             // One of the two nodes is in an earlier epoch.
             feed.suspend(self.now + LEASE);
             return Ok(());
         };
-        let invalid = VerifyError::Unproven(Fault::BadBlock);
+        let invalid = FollowError::Unproven(Fault::BadBlock);
         if entries.len() != feed.keys.len() {
             return Err(invalid);
         }
@@ -308,10 +308,10 @@ impl LightNode {
         receipt: Receipt,
         header: &Header,
         entries: &Entries,
-    ) -> Result<(), VerifyError> {
+    ) -> Result<(), FollowError> {
         let (table, round, it) = (receipt.claim.table, receipt.claim.round, &self.subscriber);
         if it.table != Some(table) {
-            return Err(VerifyError::Unproven(Fault::Unsolicited));
+            return Err(FollowError::Unproven(Fault::Unsolicited));
         }
         if !it.is_new(round) {
             return Ok(());
@@ -319,7 +319,7 @@ impl LightNode {
         let query = Query::Receipt { table, round, player: None };
         let answer =
             Response { subject: query, trail: None, found: Found::Receipt(Box::new(receipt)) };
-        let Verified::Proven(proven) = self.follower.verify(&query, Height(0), answer)? else {
+        let Verified::Proven(proven) = self.follower.accept(&query, Height(0), answer)? else {
             return Ok(());
         };
         let settlement = match &proven {
@@ -331,7 +331,7 @@ impl LightNode {
         };
         match settlement {
             Settlement::Confirmed => self.subscriber.report_receipt(query, proven),
-            Settlement::Void => return Err(VerifyError::Unproven(Fault::BadBlock)),
+            Settlement::Void => return Err(FollowError::Unproven(Fault::BadBlock)),
             Settlement::Unknown if self.internal.len() < ROUNDS => {
                 self.mesh.charge(self.now, link, Work::Requests, QUERY_COST);
                 self.request_once(query);

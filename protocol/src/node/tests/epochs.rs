@@ -8,6 +8,7 @@ use crate::identity::{Context, Epoch};
 use crate::journal::Entry;
 use crate::keyring::NetworkKey;
 use crate::mesh::Attempt;
+use crate::node::HaltCause;
 use crate::node::common::packet::{Agreement, Packet};
 use crate::node::{Leaving, SnapshotConfig};
 use crate::wire::List;
@@ -446,6 +447,7 @@ fn a_newcomer_halts_if_the_chain_contradicts_its_milestone() {
     let halted = |net: &Network| net.node(5).status().halted;
     net.wait_until(MINUTE, |net| halted(net).is_some());
     assert!(halted(&net).unwrap().contains("contradicts the ticket"));
+    assert_eq!(net.node(5).halted().unwrap().cause, HaltCause::TicketContradicted);
     net.wait_until(MINUTE, |net| net.node(4).status().epoch == Epoch(1));
     assert!(!net.node(4).waiting_for().contains("catching up"));
     // It halts again after a restart, and also if it gets the ticket later.

@@ -7,6 +7,7 @@ use crate::block::Milestone;
 use crate::chain::{Change, Nonce, SignedTransaction, Transaction};
 use crate::identity::Epoch;
 use crate::light::{Proven, Query};
+use crate::node::HaltCause;
 use crate::receipt::{Asked, Receipt, Trust};
 use crate::wire::List;
 
@@ -566,6 +567,7 @@ fn a_light_node_trusts_no_epoch_before_that_of_its_ticket() {
         net.command(index, Command::Upgrade).unwrap();
     }
     net.wait_until(MINUTE, |net| status(net).halted.is_some());
+    assert_eq!(net.light(LIGHT).halted().unwrap().cause, HaltCause::TicketContradicted);
     let milestone = net.node(0).state().ends().last().unwrap().as_end().unwrap().milestone();
     invite(&mut net, milestone.closing);
     net.wait_until(MINUTE, |net| status(net).height > Height(0));

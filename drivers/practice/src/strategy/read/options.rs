@@ -1,6 +1,6 @@
 //! Parses the options that follow a bet: limits, skipped numbers and progressions.
 
-use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, UnknownBetError, spoken};
+use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, spoken};
 
 use super::super::calls::{amount, place_unit};
 use super::super::part::{Flat, Progression, Skip, Step, Steps, Wager, number_of};
@@ -121,7 +121,7 @@ fn system(words: &[&str]) -> Option<Result<BetOption, String>> {
 /// Returns the error for `text`, which follows a bet and is not an option. `reason` is why it is not
 /// a bet either.
 pub(super) fn explain(text: &str, reason: String) -> String {
-    if reason.ends_with(&UnknownBetError.to_string()) {
+    if super::is_unknown_wager(text) {
         format!("{text:?} is neither a bet nor an option such as {EXAMPLES}")
     } else if reason.starts_with('"') {
         reason

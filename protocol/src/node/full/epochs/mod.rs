@@ -44,8 +44,8 @@ impl Node {
     pub fn expect_milestone(&mut self, milestone: Milestone) {
         let newest = self.consensus.ended().map(|ended| &ended.end);
         let journal_state = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
-        if let Err(reason) = self.epochs.expect(milestone, journal_state) {
-            self.actions.halt(reason);
+        if let Err(halt) = self.epochs.expect(milestone, journal_state) {
+            self.actions.halt(halt);
         }
     }
 
@@ -154,8 +154,8 @@ impl Node {
 
     /// Switches the components to the validators of a new epoch.
     pub(super) fn enter_epoch(&mut self, closing: &Closing) {
-        if let Err(reason) = self.epochs.enter(closing) {
-            return self.actions.halt(reason);
+        if let Err(halt) = self.epochs.enter(closing) {
+            return self.actions.halt(halt);
         }
         self.privacy.enter_epoch(closing, self.consensus.validators().faults());
         self.update_mesh_validators();

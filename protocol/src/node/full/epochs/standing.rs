@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::block::Height;
 use crate::chain::{Offence, State, StateEntry, StateKey};
 use crate::consensus::Decided;
+use crate::consensus::abstention::Abstention;
 use crate::identity::{Epoch, PeerId};
 use crate::node::full::Node;
 use crate::node::full::status::describe_stranded;
@@ -49,6 +50,8 @@ pub struct ValidatorReport {
     pub inactive: Vec<u16>,
     /// A description of the rolls that wait for a retired dice key, with the remedy.
     pub stranded_rolls: Option<String>,
+    /// Why this validator does not vote, if it does not.
+    pub abstention: Option<Abstention>,
 }
 
 /// A validator that provably broke the rules. The next validator change removes it.
@@ -96,6 +99,7 @@ impl Node {
             subscribers: self.sync.subscribers() as u32,
             validators: self.validator_peers().collect(),
             inactive: self.consensus.inactive().map(|index| index.0).collect(),
+            abstention: self.consensus.abstention(),
             stranded_rolls: describe_stranded(state),
             ..ValidatorReport::default()
         };

@@ -6,6 +6,7 @@ use alloc::string::String;
 
 use crate::block::{Closing, Milestone, ValidatorIndex, View};
 use crate::chain::{Accusation, rules};
+use crate::consensus::halt::{Halt, HaltCause};
 use crate::event::LinkId;
 use crate::identity::{Epoch, PeerId};
 
@@ -89,16 +90,17 @@ impl Epochs {
     }
 
     /// Enters the epoch that `closing` starts, or returns the reason why the node must halt.
-    pub(super) fn enter(&mut self, closing: &Closing) -> Result<(), String> {
+    pub(super) fn enter(&mut self, closing: &Closing) -> Result<(), Halt> {
         let (Epoch(epoch), required, supported) = (closing.epoch, closing.rules, rules::NEWEST);
         if required > supported {
-            return Err(format!(
+            let reason = format!(
                 "epoch {epoch} uses rules {required}, but this release supports only rules up to \
                  {supported}: install a newer release, which will resume from here"
-            ));
+            );
+            return Err(Halt::new(HaltCause::UnknownRules, reason));
         }
         if let Some(milestone) = self.milestone.filter(|it| it.contradicts(closing)) {
-            return Err(milestone.contradiction());
+            return Err(Halt::contradicted(&milestone));
         }
         self.current = closing.epoch;
         self.reported.clear();
@@ -112,9 +114,9 @@ impl Epochs {
         &mut self,
         milestone: Milestone,
         mut journal_state: impl Iterator<Item = Closing>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Halt> {
         if journal_state.any(|closing| milestone.contradicts(&closing)) {
-            return Err(milestone.contradiction());
+            return Err(Halt::contradicted(&milestone));
         }
         self.milestone = Some(milestone);
         Ok(())
