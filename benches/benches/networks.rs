@@ -20,8 +20,9 @@ use bitcraps_benches::networks::{
     with_newest_rules,
 };
 use bitcraps_sim::adversary;
+use bitcraps_sim::config::RunConfig;
+use bitcraps_sim::extension::Extensions;
 use bitcraps_sim::recorder::Kind;
-use bitcraps_sim::run::{self, Watch};
 use bitcraps_sim::world::World;
 
 fn main() {
@@ -89,11 +90,11 @@ fn scenarios(stand_in: bool) -> f64 {
     let scenarios = adversary::scenarios(3, 5, 200);
     let (count, start) = (scenarios.len(), cpu_time());
     for rounds in scenarios {
-        let mut config = with_newest_rules(adversary::twins(4, 1, rounds));
+        let mut config = with_newest_rules(RunConfig::with_twins(4, 1, rounds));
         (config.stand_in, config.link.clear) = (stand_in, true);
         // Enough for five views, even if all of them time out.
         (config.faulty_ms, config.stabilises_ms) = (500, 500);
-        let outcome = run::run(&config, None, Watch::default());
+        let outcome = config.run();
         assert_eq!(outcome.report.violation, None);
     }
     count as f64 / (cpu_time() - start).as_secs_f64()
@@ -101,7 +102,7 @@ fn scenarios(stand_in: bool) -> f64 {
 
 /// Returns the times from when nodes knew that a throw was final until they knew the dice, in δ.
 fn dice(nodes: u16) -> Vec<f64> {
-    let mut world = World::new(network(nodes, true, false), None);
+    let mut world = World::create(network(nodes, true, false), None, Extensions::default());
     world.recorder.keep_timeline((0, 0));
     let start_ms = warm_up(&mut world);
     run_until(&mut world, start_ms + 5_000);

@@ -3,7 +3,7 @@
 //! `bitcraps-sim` in the same way as its `World`, but no nodes.
 
 use bitcraps_protocol::time::Time;
-use bitcraps_sim::config::{Config, root};
+use bitcraps_sim::config::{RunConfig, root};
 use bitcraps_sim::decision::Decisions;
 use bitcraps_sim::digest::Digest;
 use bitcraps_sim::latency::Latency;
@@ -43,11 +43,12 @@ pub struct AllToAll {
 impl AllToAll {
     /// Creates a full mesh of hosts. They start one after the other within one interval.
     pub fn new(hosts: u16) -> Self {
-        let mut config = Config { nodes: hosts, ..Config::default() };
+        let mut config = RunConfig::default();
+        config.nodes = hosts;
         config.link.latency = Latency::Constant { micros: LATENCY_MS * 1_000 };
         let hosts = usize::from(hosts);
         let links = (0..hosts).flat_map(|one| (one + 1..hosts).map(move |other| (one, other)));
-        let mut network = Network::new(&config, &links.collect(), &root(1));
+        let mut network = Network::from_config(&config, &links.collect(), &root(1));
         (0..network.pairs()).for_each(|pair| {
             network.bring_up(pair);
         });

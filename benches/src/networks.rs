@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::time::Time;
-use bitcraps_sim::config::{Config, DiceKeySource};
+use bitcraps_sim::config::{DiceKeySource, RunConfig};
+use bitcraps_sim::extension::Extensions;
 use bitcraps_sim::latency::Latency;
 use bitcraps_sim::recorder::Kind;
 use bitcraps_sim::world::World;
@@ -20,10 +21,11 @@ pub const DELTA: u64 = 10_000;
 
 /// Returns a network with links of latency δ, disks that take no time, and busy players. `stand_in`
 /// replaces signatures by keyed hashes, and `gathers` lets the next leader gather the votes.
-pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> Config {
-    let gathers_from = Some(if gathers { 1 } else { u16::MAX });
-    let config = Config { nodes, stand_in, gathers_from, ..Config::default() };
-    let mut config = with_newest_rules(config);
+pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> RunConfig {
+    let mut config = with_newest_rules(RunConfig::default());
+    config.nodes = nodes;
+    config.stand_in = stand_in;
+    config.gathers_from = Some(if gathers { 1 } else { u16::MAX });
     config.link.latency = Latency::Constant { micros: DELTA };
     config.link.clear = true;
     config.disk = Latency::Constant { micros: 0 };
@@ -32,8 +34,10 @@ pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> Config {
 }
 
 /// Selects the newest rules and a generated dice key, as a real new network has them.
-pub fn with_newest_rules(config: Config) -> Config {
-    Config { rules: Some(rules::NEWEST), dice_key: DiceKeySource::Chain, ..config }
+pub fn with_newest_rules(mut config: RunConfig) -> RunConfig {
+    config.rules = Some(rules::NEWEST);
+    config.dice_key = DiceKeySource::Chain;
+    config
 }
 
 /// Measurements of a network over a period of simulated time.
@@ -55,13 +59,13 @@ impl Done {
 }
 
 /// Runs a network for `ms` simulated milliseconds after a warm-up.
-pub fn final_blocks(network: Config, ms: u64) -> Done {
-    measure(World::new(network, None), ms)
+pub fn final_blocks(network: RunConfig, ms: u64) -> Done {
+    measure(World::create(network, None, Extensions::default()), ms)
 }
 
 /// Like [`final_blocks`], with every node checking every signature itself.
-pub fn final_blocks_checked_by_all(network: Config, ms: u64) -> Done {
-    measure(World::without_shared_verification(network), ms)
+pub fn final_blocks_checked_by_all(network: RunConfig, ms: u64) -> Done {
+    measure(World::with_separate_verification(network), ms)
 }
 
 fn measure(mut world: World, ms: u64) -> Done {
@@ -105,9 +109,9 @@ pub struct Delays {
 }
 
 /// Measures a network for `ms` simulated milliseconds after a warm-up.
-pub fn delays(network: Config, ms: u64) -> Delays {
+pub fn delays(network: RunConfig, ms: u64) -> Delays {
     let nodes = usize::from(network.nodes);
-    let mut world = World::new(network, None);
+    let mut world = World::create(network, None, Extensions::default());
     let start_ms = warm_up(&mut world);
     world.recorder.keep_timeline((0, 0));
     run_until(&mut world, start_ms + ms);

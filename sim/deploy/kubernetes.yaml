@@ -5,6 +5,8 @@
 #   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
 #   kubectl apply -f sim/deploy/kubernetes.yaml
 #   bitcraps-sim merge results/*.jsonl --junit swarm.xml
+#
+# To judge the runs so far, or a Job that you have ended early, add --partial.
 apiVersion: batch/v1
 kind: Job
 metadata:

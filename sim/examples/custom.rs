@@ -8,10 +8,10 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::simulation::Packet;
-use bitcraps_sim::RunOptions;
-use bitcraps_sim::config::{Config, DiceKeySource};
+use bitcraps_sim::Runner;
+use bitcraps_sim::config::{DiceKeySource, RunConfig};
 use bitcraps_sim::extension::{Attacker, CustomCheck, CustomStrategy, Extensions, Original};
-use bitcraps_sim::failure::Failure;
+use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::swarm::Swarm;
 use bitcraps_sim::world::World;
 
@@ -45,13 +45,16 @@ impl CustomCheck for FewFailedViews {
     }
 }
 
-fn options() -> RunOptions<'static> {
-    RunOptions::new()
-        .extensions(|| Extensions::default().strategy(SkipOwnView).check(FewFailedViews))
+fn runner() -> Runner<'static> {
+    Runner::new().extensions(|| Extensions::default().strategy(SkipOwnView).check(FewFailedViews))
 }
 
-fn config(seed: u64) -> Config {
-    let mut config = Config { seed, nodes: 5, byzantine: 1, faulty_ms: 1_000, ..Config::default() };
+fn config(seed: u64) -> RunConfig {
+    let mut config = RunConfig::default();
+    config.seed = seed;
+    config.nodes = 5;
+    config.byzantine = 1;
+    config.faulty_ms = 1_000;
     config.rules = Some(rules::NEWEST);
     config.dice_key = DiceKeySource::Chain;
     config.faults.loss_ppm = 10_000;
@@ -59,21 +62,21 @@ fn config(seed: u64) -> Config {
 }
 
 /// Returns the failure with the lowest seed, before and after shrinking.
-fn find_and_shrink() -> Option<(Failure, Failure)> {
+fn find_and_shrink() -> Option<(FailedRun, FailedRun)> {
     let swarm = Swarm { first: 1, last: 6, shard: (0, 1), jobs: 2, budget: None };
     let mut failures = Vec::new();
-    options().swarm(&swarm, config, |_, failure| failures.extend(failure.cloned()));
+    runner().swarm(&swarm, config, |_, failure| failures.extend(failure.cloned()));
     let found = failures.into_iter().min_by_key(|failure| failure.config.seed)?;
-    Some((found.clone(), options().shrink(found, 60, |_| {})))
+    Some((found.clone(), runner().shrink(found, 60, |_| {})))
 }
 
 #[expect(clippy::print_stdout, reason = "an example")]
 fn main() {
     let Some((found, shrunk)) = find_and_shrink() else { return println!("no run failed") };
-    for (label, Failure { config, check, message, decisions, .. }) in
+    for (label, FailedRun { config, check, message, decisions, .. }) in
         [("found", found), ("shrunk", shrunk)]
     {
-        let Config { seed, nodes, .. } = config;
+        let RunConfig { seed, nodes, .. } = config;
         let count = decisions.len();
         println!("{label}: seed {seed}, {nodes} validators, {count} decisions: {check}: {message}");
     }
@@ -86,5 +89,5 @@ fn a_swarm_finds_a_violation_that_shrinks_and_replays() {
     let (found, shrunk) = find_and_shrink().unwrap();
     assert_eq!(shrunk.check, Check::Custom);
     assert!(shrunk.decisions.len() < found.decisions.len());
-    assert_eq!(options().replay(&shrunk).0, Replayed::Same);
+    assert_eq!(runner().replay(&shrunk).0, Replayed::Same);
 }

@@ -1,7 +1,7 @@
 //! Strategies and checks that are defined in another crate. `docs/extending.md` is the guide, and
 //! `examples/custom.rs` has one of each.
 //!
-//! Pass them to [`RunOptions::extensions`](crate::RunOptions::extensions).
+//! Pass them to [`Runner::extensions`](crate::Runner::extensions).
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,7 @@ use bitcraps_protocol::simulation::Packet;
 
 pub use crate::adversary::Attacker;
 use crate::checks::{Check, Violation};
-use crate::run::Report;
+use crate::run::RunReport;
 use crate::world::World;
 
 /// The counter in the report of a run that cannot be reproduced without its extensions.
@@ -147,7 +147,7 @@ impl Extensions {
     }
 
     /// Adds the counters for [`are_required`] and [`failed_check`] to the report of their run.
-    pub(crate) fn annotate(&self, report: &mut Report) {
+    pub(crate) fn annotate(&self, report: &mut RunReport) {
         let check = report.violation.as_ref().map(|violation| violation.check);
         // A panic may come from a custom check.
         let is_built_in = check.is_some_and(|it| !matches!(it, Check::Custom | Check::Panic));
@@ -178,12 +178,12 @@ impl<C: CustomCheck> PacketCheck for WithoutPackets<C> {
 }
 
 /// Whether the result of a run depends on extensions.
-pub(crate) fn are_required(report: &Report) -> bool {
+pub(crate) fn are_required(report: &RunReport) -> bool {
     report.counters.contains_key(REQUIRED)
 }
 
 /// Identifies the custom check that failed in a run.
-pub(crate) fn failed_check(report: &Report) -> Option<String> {
+pub(crate) fn failed_check(report: &RunReport) -> Option<String> {
     report.counters.keys().find(|name| name.starts_with(FAILED_CHECK)).cloned()
 }
 

@@ -1,7 +1,7 @@
 //! Simulates whole BitCraps networks in one thread: real nodes on simulated links, disks and
 //! clocks, with simulated players and hostile validators. Everything follows from one seed.
 //!
-//! Start with [`RunOptions`], which runs, replays and shrinks a [`Config`](config::Config), with
+//! Start with [`Runner`], which runs, replays and shrinks a [`RunConfig`](config::RunConfig), with
 //! any [`extension`]s of your own.
 //!
 //! In a run, faults are first injected into the [`world`] according to [`decision`]s, which are
@@ -23,14 +23,16 @@ pub mod isolated;
 pub mod oracle;
 mod report;
 pub mod run;
-mod run_options;
+mod runner;
 pub mod workload;
 pub mod world;
 
+#[doc(hidden)]
+pub use self::compat::runner::*;
 pub use self::config::{latency, plan, scenario, topology};
 pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
 pub use self::report::{compare, failure, recorder, show, timing, verdict};
-pub use self::run_options::RunOptions;
+pub use self::runner::Runner;
 pub use self::workload::owners;
 pub use self::world::{air, clock, decision, digest, disk, network, process, queue};
 #[doc(hidden)]

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::{Check, Tally, Violation};
 #[doc(hidden)]
 pub use crate::compat::run::*;
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::decision::Decision;
 use crate::extension::{self, Extensions};
 use crate::isolated;
@@ -43,9 +43,10 @@ pub struct Watch<'a> {
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Report {
+#[non_exhaustive]
+pub struct RunReport {
     /// The configuration.
-    pub config: Config,
+    pub config: RunConfig,
     /// Digest of everything that happened, in hexadecimal.
     pub digest: String,
     /// The first violation, if there was one.
@@ -109,9 +110,10 @@ impl Liveness {
 
 /// The report of a run, with the data needed to replay and render it.
 #[derive(Debug)]
-pub struct Outcome {
+#[non_exhaustive]
+pub struct RunOutcome {
     /// The report.
-    pub report: Report,
+    pub report: RunReport,
     /// Every decision made against the network.
     pub decisions: Vec<Decision>,
     /// The timeline, if one was requested.
@@ -136,7 +138,7 @@ const MOST_MEDIAN_US: u64 = 2_000_000;
 
 /// Returns an error message if many drawn runs, taken together, recover too slowly. The deadline
 /// of a single run has to allow for bad luck, but the median is stable.
-pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<String> {
+pub fn recovery_regression<'a>(drawn: impl Iterator<Item = &'a RunReport>) -> Option<String> {
     let mut times: Vec<u64> = drawn.filter_map(|it| Some(it.liveness?.needed_us)).collect();
     times.sort_unstable();
     let median =
@@ -147,35 +149,40 @@ pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<Stri
     })
 }
 
-/// Runs a configuration, with decisions drawn from its seed or exactly those in `listed`.
-/// [`RunOptions`](crate::RunOptions) has further options.
-pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
-    execute(config, listed, watch, &Extensions::default(), true)
+impl RunConfig {
+    /// Runs the configuration, with decisions drawn from its seed. [`Runner`](crate::Runner) has
+    /// further options.
+    pub fn run(&self) -> RunOutcome {
+        execute(self, None, Watch::default(), &Extensions::default(), true)
+    }
 }
 
 /// Repeats a run. Its [`isolated`] tests are repeated only if they may be what `failed`.
 pub(crate) fn replay(
-    config: &Config,
+    config: &RunConfig,
     listed: &[Decision],
     watch: Watch<'_>,
     failed: Option<Check>,
     extensions: &Extensions,
-) -> Outcome {
+) -> RunOutcome {
     let with_isolated = matches!(failed, Some(Check::Differential | Check::Panic));
     execute(config, Some(listed), watch, extensions, with_isolated)
 }
 
 pub(crate) fn execute(
-    config: &Config,
+    config: &RunConfig,
     listed: Option<&[Decision]>,
     watch: Watch<'_>,
     extensions: &Extensions,
     with_isolated: bool,
-) -> Outcome {
+) -> RunOutcome {
     let started = Instant::now();
+    let mut config = config.clone();
+    config.separate_flaws();
+    let config = &config;
     let mut slot = None;
     let result = catch_unwind(AssertUnwindSafe(|| {
-        let world = slot.insert(World::with(config.clone(), listed, extensions.clone()));
+        let world = slot.insert(World::create(config.clone(), listed, extensions.clone()));
         world.told = watch.told;
         if let Some(path) = watch.trace {
             let file = File::create(path).expect("the trace file can be created");
@@ -208,7 +215,7 @@ pub(crate) fn execute(
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
     let followed = world.followed.iter().map(|(name, count)| (name.to_string(), *count));
-    let mut report = Report {
+    let mut report = RunReport {
         digest: format!("{:016x}", world.digest.value()),
         violation,
         events: world.events,
@@ -228,16 +235,16 @@ pub(crate) fn execute(
     world.extensions.annotate(&mut report);
     world.recorder.ended(&world.stopwatch, listed.is_some());
     let timeline = world.recorder.take_timeline();
-    Outcome { report, decisions: world.decisions.made().to_vec(), timeline }
+    RunOutcome { report, decisions: world.decisions.made().to_vec(), timeline }
 }
 
 fn not_started(
-    config: &Config,
+    config: &RunConfig,
     started: Instant,
     panic: Option<Box<dyn std::any::Any + Send>>,
-) -> Outcome {
+) -> RunOutcome {
     let violation = panic.map(|panic| panicked(Time::ZERO, panic.as_ref()));
-    let report = Report {
+    let report = RunReport {
         config: config.clone(),
         digest: String::new(),
         violation,
@@ -254,7 +261,7 @@ fn not_started(
         changed: Vec::new(),
         timing: Timing::default(),
     };
-    Outcome { report, decisions: Vec::new(), timeline: None }
+    RunOutcome { report, decisions: Vec::new(), timeline: None }
 }
 
 thread_local! {
@@ -280,7 +287,7 @@ fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
 }
 
 fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
-    let faulty = Time::from_micros(world.config.faulty_ms * 1_000);
+    let faulty = Time::from_micros(world.run_config.faulty_ms * 1_000);
     if let Err(violation) = world.run_until(faulty).and_then(|()| crate::workload::complete(world))
     {
         return (None, Err(violation));
@@ -291,7 +298,7 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
 
 /// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.
 fn test_isolated(world: &World) -> Result<(), Violation> {
-    let (seed, at) = (world.config.seed, world.now.as_micros());
+    let (seed, at) = (world.run_config.seed, world.now.as_micros());
     let failure = |message| Violation { at, check: Check::Differential, place: None, message };
     if world.events >= COMPONENT_TEST_EVENTS {
         isolated::test_components(seed).map_err(failure)?;
@@ -330,17 +337,17 @@ mod tests {
 
     #[test]
     fn a_swarm_whose_median_recovery_triples_is_caught() {
-        let report = not_started(&Config::default(), Instant::now(), None).report;
-        let swarm = |runs: u64, median_us: u64| -> Vec<Report> {
+        let report = not_started(&RunConfig::default(), Instant::now(), None).report;
+        let swarm = |runs: u64, median_us: u64| -> Vec<RunReport> {
             let liveness = |run| {
                 let needed_us = 2 * median_us * run / runs;
                 Some(Liveness { core: 3, diameter: 1, bound_us: 0, needed_us, waited_us: 0 })
             };
-            (0..runs).map(|run| Report { liveness: liveness(run), ..report.clone() }).collect()
+            (0..runs).map(|run| RunReport { liveness: liveness(run), ..report.clone() }).collect()
         };
-        assert_eq!(slow_recovery(swarm(200, 800_000).iter()), None);
-        assert!(slow_recovery(swarm(200, 2_400_000).iter()).is_some());
-        assert_eq!(slow_recovery(swarm(20, 2_400_000).iter()), None, "too few to tell");
+        assert_eq!(recovery_regression(swarm(200, 800_000).iter()), None);
+        assert!(recovery_regression(swarm(200, 2_400_000).iter()).is_some());
+        assert_eq!(recovery_regression(swarm(20, 2_400_000).iter()), None, "too few to tell");
     }
 
     #[test]

@@ -2,38 +2,33 @@
 //! consensus does not wait for it. The two large networks run in `.ci/long keys`.
 
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::config::{Config, DiceKeySource, Faults, LinkConfig};
+use bitcraps_sim::config::{DiceKeySource, Faults, RunConfig};
 use bitcraps_sim::latency::Latency;
-use bitcraps_sim::run::{Report, Watch, run};
+use bitcraps_sim::run::RunReport;
 
 /// A network with these hostile strategies, in which crashes and partitions keep other validators
 /// from taking part in time.
-fn config(nodes: u16, strategies: &[&str]) -> Config {
-    let base = Config::default();
-    Config {
-        nodes,
-        dice_key: DiceKeySource::Chain,
-        byzantine: if strategies.is_empty() { 0 } else { (nodes - 1) / 3 },
-        strategies: strategies.iter().map(|name| (*name).to_owned()).collect(),
-        link: LinkConfig {
-            latency: Latency::Uniform { least: 2_000, most: 10_000 },
-            clear: true,
-            ..base.link.clone()
-        },
-        faults: Faults { crashes: 3, cuts: 2, ..Faults::default() },
-        faulty_ms: 3_000,
-        stabilises_ms: 3_000,
-        ..base
-    }
+fn config(nodes: u16, strategies: &[&str]) -> RunConfig {
+    let mut config = RunConfig::default();
+    config.nodes = nodes;
+    config.dice_key = DiceKeySource::Chain;
+    config.byzantine = if strategies.is_empty() { 0 } else { (nodes - 1) / 3 };
+    config.strategies = strategies.iter().map(|name| (*name).to_owned()).collect();
+    config.link.latency = Latency::Uniform { least: 2_000, most: 10_000 };
+    config.link.clear = true;
+    config.faults = Faults { crashes: 3, cuts: 2, ..Faults::default() };
+    config.faulty_ms = 3_000;
+    config.stabilises_ms = 3_000;
+    config
 }
 
-fn counter(report: &Report, name: &str) -> u64 {
+fn counter(report: &RunReport, name: &str) -> u64 {
     report.counters.get(name).copied().unwrap_or(0)
 }
 
 /// Runs a network, and checks that a key was made and that blocks became final before.
-fn makes_a_key(config: &Config) -> Report {
-    let report = run(config, None, Watch::default()).report;
+fn makes_a_key(config: &RunConfig) -> RunReport {
+    let report = config.run().report;
     let name = format!("{} nodes, {:?}, seed {}", config.nodes, config.strategies, config.seed);
     assert_eq!(report.violation, None, "{name}");
     assert!(counter(&report, "dice key made") > 0, "{name}: {:?}", report.counters);
@@ -44,8 +39,10 @@ fn makes_a_key(config: &Config) -> Report {
 #[test]
 fn small_networks_make_a_key_while_processes_crash_and_links_are_cut() {
     for nodes in [1, 2, 3, 4, 7] {
+        let mut config = config(nodes, &[]);
         for seed in 1..=2 {
-            makes_a_key(&Config { seed, ..config(nodes, &[]) });
+            config.seed = seed;
+            makes_a_key(&config);
         }
     }
 }
@@ -77,10 +74,11 @@ fn key_generation_survives_every_bad_dealer_strategy() {
 
 #[test]
 fn without_the_check_of_the_one_time_key_a_copied_one_opens_an_honest_deal() {
-    let sound = Config { faults: Faults::default(), ..config(4, &["copied-key"]) };
-    makes_a_key(&sound);
-    let flaws = vec!["honest-shares-published".to_owned()];
-    let broken = run(&Config { flaws, ..sound }, None, Watch::default()).report;
+    let mut config = config(4, &["copied-key"]);
+    config.faults = Faults::default();
+    makes_a_key(&config);
+    config.flaws = vec!["honest-shares-published".to_owned()];
+    let broken = config.run().report;
     assert_eq!(broken.violation.map(|violation| violation.check), Some(Check::Dice));
 }
 

@@ -6,7 +6,7 @@ use bitcraps_protocol::rng::Rng;
 use super::pick;
 use super::strategies::{Strategy, named, playable};
 use crate::config::draw::Aim;
-use crate::config::{Config, DiceKeySource, Faults, root};
+use crate::config::{DiceKeySource, Faults, RunConfig, root};
 use crate::decision::TimedFault;
 use crate::plan::{self, Roles};
 
@@ -21,7 +21,7 @@ const KEY_GENERATION: Aim = Aim::new("attack on key generation", &[]);
 const CONSENSUS: Aim = Aim::new("attack on consensus", &[]);
 
 /// Adds attacks to a drawn configuration. Returns their aim, if the configuration was made for them.
-pub(crate) fn draw(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
+pub(crate) fn draw(config: &mut RunConfig, rng: &mut Rng) -> Option<Aim> {
     if rng.fork("players").below(4) == 0 {
         config.players += 1;
         config.hostile_players += 1;
@@ -78,7 +78,7 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
 
 /// Turns a few runs into short ones in which an attack is not hidden by other faults. Returns their
 /// aim, if it did.
-fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
+fn draw_focused(config: &mut RunConfig, rng: &mut Rng) -> Option<Aim> {
     let any = |rng: &mut Rng, is_wanted: fn(&Strategy) -> bool| {
         let names: Vec<_> = playable().filter(|it| is_wanted(it)).map(|it| it.name).collect();
         *pick(&names, rng).expect("there are strategies of each kind")
@@ -92,7 +92,7 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
                 config.byzantine = 2;
             }
             // A hostile dealer cheats the first member that has not dealt, so that one is away.
-            let node = plan::first_honest(&Roles::drawn(config, &root(config.seed))) as u16;
+            let node = plan::first_honest(&Roles::draw(config, &root(config.seed))) as u16;
             // It returns about when both stages of key generation have timed out.
             let back_us = 4_000_000 + rng.below(1_500_000);
             config.workload.every_ms = 20;
@@ -122,13 +122,13 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> Option<Aim> {
 
 /// Returns the allow list of all nodes. With generic adversaries nobody is banned, only
 /// disconnected: otherwise each could try two forgeries on a neighbour in a whole run.
-pub(crate) fn access(config: &Config) -> Access {
+pub(crate) fn access(config: &RunConfig) -> Access {
     let everybody = ["peer:*", "address:*"].into_iter().filter(|_| never_bans(config));
     let allow = everybody.map(|pattern| pattern.parse().expect("a valid pattern")).collect();
     Access { allow, deny: Vec::new() }
 }
 
-pub(super) fn never_bans(config: &Config) -> bool {
+pub(super) fn never_bans(config: &RunConfig) -> bool {
     let is_generic = |name: &String| named(name).is_some_and(|it| it.is_generic());
     let is_player_only = config.hostile_players > 0 && config.byzantine == 0;
     is_small(config) && (is_player_only || config.strategies.iter().any(is_generic))
@@ -136,14 +136,14 @@ pub(super) fn never_bans(config: &Config) -> bool {
 
 /// Whether the network can afford that every forgery costs a reconnect: each one makes both nodes
 /// announce all their neighbours to all their neighbours.
-pub(super) fn is_small(config: &Config) -> bool {
+pub(super) fn is_small(config: &RunConfig) -> bool {
     config.full_node_count() <= 64
 }
 
 /// For attacks that need many blocks and many turns as the leader: a small, fast network without
 /// faults. Restarts would also empty mempools, and snapshots refill allowances.
-fn follow_in_calm_network(config: &mut Config, names: &[&str], faulty_ms: u64) {
-    let calm = Config::default();
+fn follow_in_calm_network(config: &mut RunConfig, names: &[&str], faulty_ms: u64) {
+    let calm = RunConfig::default();
     (config.nodes, config.topology, config.disk) = (calm.nodes, calm.topology, calm.disk);
     (config.link.latency, config.link.kilobits_per_second) = (calm.link.latency, 0);
     config.faults = Faults { drift_ppm: config.faults.drift_ppm, ..calm.faults };
@@ -153,7 +153,7 @@ fn follow_in_calm_network(config: &mut Config, names: &[&str], faulty_ms: u64) {
 }
 
 /// Adds nodes that depend on their neighbours' answers: light nodes, and one that has to catch up.
-fn add_dependants(config: &mut Config, rng: &mut Rng) {
+fn add_dependants(config: &mut RunConfig, rng: &mut Rng) {
     config.players += 5 - config.light.min(4);
     config.light = config.light.max(4);
     (config.absent_ms, config.snapshot_blocks) = (2_500, [0, 0, 8][rng.below(3) as usize]);
@@ -163,7 +163,7 @@ fn add_dependants(config: &mut Config, rng: &mut Rng) {
 }
 
 /// Makes validators hostile. If no more may be faulty, one takes the place of a failing disk.
-fn follow(config: &mut Config, names: &[&str]) {
+fn follow(config: &mut RunConfig, names: &[&str]) {
     let tolerated = config.tolerated();
     let Faults { liars, wipes, rotten, .. } = &mut config.faults;
     let mut room = tolerated - 1;

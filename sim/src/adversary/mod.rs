@@ -55,7 +55,7 @@ use bitcraps_protocol::simulation::{
 };
 use bitcraps_protocol::time::Time;
 
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::decision::Decisions;
 use crate::extension::{Extensions, Original};
 use attacks::Damage;
@@ -77,7 +77,10 @@ pub use rules::{Act, Attack, Audience, Mutation, On, Rule};
 pub use scheme::Scheme;
 use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, named, playable};
-pub use twins::{Round, Scenario, bare_twins, scenarios, twins};
+pub use twins::{Round, Scenario, bare_twins, scenarios};
+
+#[doc(hidden)]
+pub use crate::compat::adversary::*;
 
 /// Number of recent messages that are kept, to replay and to forge others from.
 const HISTORY: usize = 128;
@@ -99,7 +102,7 @@ pub struct Part {
     scenario: Option<Scenario>,
     /// Whether the validators change.
     changes: bool,
-    /// Whether it is one of [`Config::hostile_players`].
+    /// Whether it is one of [`RunConfig::hostile_players`].
     is_player: bool,
     is_private: bool,
     is_never_banned: bool,
@@ -110,7 +113,7 @@ impl Part {
     /// node gets several, otherwise one each in turn. In a small network all get the generic ones, and hostile players
     /// follow all of those unless they would be banned for it. A validator without any strategy sends
     /// nothing.
-    pub fn of(config: &Config, node: usize, nth: usize) -> Self {
+    pub fn new(config: &RunConfig, node: usize, nth: usize) -> Self {
         let all = config.strategies.iter().filter_map(|name| named(name));
         let (mut generic, specific): (Vec<_>, Vec<_>) =
             all.partition(|it| it.is_generic() && draw::is_small(config));

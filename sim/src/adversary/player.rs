@@ -50,7 +50,7 @@ pub(crate) fn play(world: &mut World, node: usize, rng: &mut Rng) {
     }
     let Some(Process::Hostile(hostile)) = &mut world.places[node].process else { return };
     // A keyed hash has only one valid value.
-    let re_signs = world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in;
+    let re_signs = world.run_config.is_scaled(Scaled::Budgets) && !world.run_config.stand_in;
     if re_signs
         && world.network.faulty
         && rng.fork("re-sign").below(4) == 0

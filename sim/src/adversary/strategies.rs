@@ -514,15 +514,15 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::config::{Config, DiceKeySource, Workload};
-    use crate::run::{Watch, run};
+    use crate::config::{DiceKeySource, RunConfig, Workload};
 
     #[test]
     fn each_strategy_runs_without_violations_among_four_nodes() {
         for strategy in bitcraps_protocol::testing::sampling::sample(playable(), 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
-            let mut config = Config { byzantine: 1, strategies, workload, ..Config::default() };
+            let mut config =
+                RunConfig { byzantine: 1, strategies, workload, ..RunConfig::default() };
             if strategy.makes_keys() {
                 config.dice_key = DiceKeySource::Chain;
             }
@@ -530,7 +530,7 @@ mod tests {
                 config.gathers_from = Some(4);
             }
             let follows = |seed| {
-                let report = run(&Config { seed, ..config.clone() }, None, Watch::default()).report;
+                let report = RunConfig { seed, ..config.clone() }.run().report;
                 assert_eq!(report.violation, None, "{}, seed {seed}", strategy.name);
                 // Funding puppets only prepares a flood.
                 let prepared = report.counters.get("funded puppets").copied().unwrap_or(0);

@@ -8,28 +8,29 @@ use bitcraps_protocol::wire::List;
 
 use super::*;
 use crate::checks::Check;
-use crate::run::{Report, Watch, run};
+use crate::extension::Extensions;
+use crate::run::RunReport;
 use crate::world::World;
 
-fn hostile(strategies: &[&str]) -> Config {
+fn hostile(strategies: &[&str]) -> RunConfig {
     let strategies = strategies.iter().map(|name| (*name).to_owned()).collect();
-    let mut config = Config { byzantine: 1, strategies, ..Config::default() };
+    let mut config = RunConfig { byzantine: 1, strategies, ..RunConfig::default() };
     config.link.clear = true;
     config
 }
 
-fn report(config: &Config, seed: u64) -> Report {
-    run(&Config { seed, ..config.clone() }, None, Watch::default()).report
+fn report(config: &RunConfig, seed: u64) -> RunReport {
+    RunConfig { seed, ..config.clone() }.run().report
 }
 
 #[test]
 fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
     let generic: Vec<_> = playable().filter(|it| it.is_generic()).map(|it| it.name).collect();
-    let config = Config { players: 2, hostile_players: 1, changes: 1, ..hostile(&generic) };
+    let config = RunConfig { players: 2, hostile_players: 1, changes: 1, ..hostile(&generic) };
     let mut missing = generic;
     missing.extend(["Invalid::Rejected", "Fault::BadBlock", "Fault::BadCertificate"]);
     for seed in 1..=8 {
-        let Report { violation, followed, counters, .. } = report(&config, seed);
+        let RunReport { violation, followed, counters, .. } = report(&config, seed);
         assert_eq!(violation, None, "seed {seed}");
         missing.retain(|name| !followed.contains_key(*name) && !counters.contains_key(*name));
         if missing.is_empty() {
@@ -41,7 +42,7 @@ fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
 
 #[test]
 fn a_hostile_player_plays_without_hostile_validators() {
-    let config = Config { byzantine: 0, players: 1, hostile_players: 1, ..hostile(&[]) };
+    let config = RunConfig { byzantine: 0, players: 1, hostile_players: 1, ..hostile(&[]) };
     let report = report(&config, 1);
     assert_eq!(report.violation, None);
     for name in ["hostile player sat down", "hostile player cheated", "Refusal::Rejected"] {
@@ -57,7 +58,7 @@ fn a_missing_guard_lets_a_forgery_through() {
         ("gathered-unchecked", "weak-certificates", Check::Certificate),
     ];
     for (flaw, strategy, check) in cases {
-        let config = Config { flaws: vec![flaw.to_owned()], ..hostile(&[strategy]) };
+        let config = RunConfig { flaws: vec![flaw.to_owned()], ..hostile(&[strategy]) };
         let is_caught = |seed| report(&config, seed).violation.is_some_and(|it| it.check == check);
         assert!((1..=12).any(is_caught), "{strategy} did not expose {flaw}");
     }
@@ -65,7 +66,7 @@ fn a_missing_guard_lets_a_forgery_through() {
 
 #[test]
 fn light_node_accepts_real_and_rejects_forged_responses() {
-    let mut world = World::new(Config::default(), None);
+    let mut world = World::create(RunConfig::default(), None, Extensions::default());
     world.run_until(Time::from_micros(500_000)).unwrap();
     let node = world.node(0).unwrap();
     let (header, state, (validators, context)) = (*node.header(), node.state(), node.validators());
@@ -100,9 +101,9 @@ fn light_node_accepts_real_and_rejects_forged_responses() {
 
 #[test]
 fn drawn_runs_include_adversaries_at_expected_rates() {
-    let drawn: Vec<Config> = (1..=200).map(Config::drawn).collect();
+    let drawn: Vec<RunConfig> = (1..=200).map(RunConfig::drawn).collect();
     let runs = |wanted: &dyn Fn(&Strategy) -> bool| {
-        let follows = |it: &&Config| it.strategies.iter().filter_map(|it| named(it)).any(wanted);
+        let follows = |it: &&RunConfig| it.strategies.iter().filter_map(|it| named(it)).any(wanted);
         drawn.iter().filter(follows).count()
     };
     assert!((80..=120).contains(&runs(&Strategy::is_generic)));

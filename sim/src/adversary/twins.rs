@@ -8,7 +8,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{self, Signatures};
 use serde::{Deserialize, Serialize};
 
-use crate::config::{Config, root};
+use crate::config::{RunConfig, root};
 
 /// The peers that each twin reaches, in all views.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,17 +71,19 @@ pub fn scenarios(neighbours: u32, rounds: u32, most: usize) -> Vec<Vec<Round>> {
     found.iter().take(most).map(|hears| scenario(hears, rounds)).collect()
 }
 
-/// Returns the configuration of a run in which one validator is a pair of twins with these rounds.
-pub fn twins(nodes: u16, seed: u64, rounds: Vec<Round>) -> Config {
-    Config {
-        seed,
-        nodes,
-        byzantine: 1,
-        twins: Some(rounds),
-        faulty_ms: 2_000,
-        stabilises_ms: 2_000,
-        blocks: 3,
-        ..Config::default()
+impl RunConfig {
+    /// Returns a run in which one validator is a pair of twins with these rounds.
+    pub fn with_twins(nodes: u16, seed: u64, rounds: Vec<Round>) -> Self {
+        Self {
+            seed,
+            nodes,
+            byzantine: 1,
+            twins: Some(rounds),
+            faulty_ms: 2_000,
+            stabilises_ms: 2_000,
+            blocks: 3,
+            ..Self::default()
+        }
     }
 }
 
@@ -143,15 +145,14 @@ fn scenario(columns: &[u64], rounds: u32) -> Vec<Round> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Watch, run};
 
     #[test]
     fn no_scenario_of_two_views_harms_four_nodes() {
         for rounds in
             bitcraps_protocol::testing::sampling::sample(scenarios(3, 2, 24).into_iter(), 4)
         {
-            let config = twins(4, 1, rounds);
-            let report = run(&config, None, Watch::default()).report;
+            let config = RunConfig::with_twins(4, 1, rounds);
+            let report = config.run().report;
             assert_eq!(report.violation, None, "{:?}", config.twins);
         }
     }

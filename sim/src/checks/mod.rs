@@ -458,13 +458,16 @@ type Known<K, V> = BTreeMap<K, V>;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use crate::config::RunConfig;
+    use crate::extension::Extensions;
     use crate::world::World;
 
     /// Four validators of whom the first is hostile, and nothing has happened yet.
     pub(super) fn world() -> World {
-        let config = Config { byzantine: 1, ..Config::default() };
-        let world = (1..).map(|seed| World::new(Config { seed, ..config.clone() }, None));
+        let config = RunConfig { byzantine: 1, ..RunConfig::default() };
+        let world = (1..).map(|seed| {
+            World::create(RunConfig { seed, ..config.clone() }, None, Extensions::default())
+        });
         let mut worlds = world.filter(|world| world.roles.byzantine.contains(&0));
         worlds.next().expect("somebody is hostile")
     }

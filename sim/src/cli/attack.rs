@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use bitcraps_sim::adversary::{self, How, Round, STRATEGIES};
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::config::Config;
-use bitcraps_sim::failure::Failure;
-use bitcraps_sim::run::{self, Watch};
-use bitcraps_sim::scenario::Options;
+use bitcraps_sim::config::RunConfig;
+use bitcraps_sim::failure::FailedRun;
+use bitcraps_sim::scenario::NetworkOptions;
 use bitcraps_sim::tested::Tested;
 
 use super::junit::{Case, Junit};
@@ -28,12 +27,15 @@ pub(super) fn twins(
     junit.begin("twins")?;
     let mut cases = Vec::new();
     let (total, mut failed, mut code) = (scenarios.len(), 0, 0);
-    let Config { rules, dice_key, .. } =
-        Options { rules, ..Options::default() }.with_newest_rules().config(seed)?;
+    let mut options = NetworkOptions::default();
+    options.rules = rules;
+    let RunConfig { rules, dice_key, .. } = options.with_newest_rules().config(seed)?;
     let mut tested = Tested::default();
     for (nth, rounds) in scenarios.into_iter().enumerate() {
-        let config = Config { rules, dice_key, ..adversary::twins(nodes, seed, rounds) };
-        let outcome = run::run(&config, None, Watch::default());
+        let mut config = RunConfig::with_twins(nodes, seed, rounds);
+        config.rules = rules;
+        config.dice_key = dice_key;
+        let outcome = config.run();
         tested.add(&outcome.report);
         let name = format!("scenario {nth}");
         let Some(violation) = &outcome.report.violation else {
@@ -45,7 +47,7 @@ pub(super) fn twins(
         print_line(&format!("scenario {nth}: {violation}"))?;
         if code == 0 {
             code = violation.check.exit_code();
-            if let (Some(path), Some(failure)) = (&keep, Failure::of(&outcome)) {
+            if let (Some(path), Some(failure)) = (&keep, FailedRun::of(&outcome)) {
                 failure.write(path).with_context(|| format!("writing {}", path.display()))?;
             }
         }

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::ensure;
-use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Fate};
+use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
 
 use super::junit::{Case, Junit};
@@ -35,13 +35,13 @@ pub(super) fn hunt(
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {
                 while let Some(canary) = chosen.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let fate = canary.hunt(shrink);
-                    failed.fetch_add(usize::from(!fate.is_well(shrink)), Ordering::Relaxed);
+                    let trial = canary.trial(shrink);
+                    failed.fetch_add(usize::from(!trial.has_passed(shrink)), Ordering::Relaxed);
                     cases
                         .lock()
                         .expect("nobody panics with it")
-                        .insert(fate.name, case(&fate, shrink));
-                    if let Err(error) = print_fate(&fate, shrink, keep, json) {
+                        .insert(trial.name, case(&trial, shrink));
+                    if let Err(error) = print_trial(&trial, shrink, keep, json) {
                         *problem.lock().expect("nobody panics with it") = Err(error);
                         return;
                     }
@@ -66,18 +66,18 @@ pub(super) fn hunt(
     Ok(if failed == 0 { 0 } else { Check::Vacuous.exit_code() })
 }
 
-fn case(fate: &Fate, shrink: bool) -> Case {
-    match fate.is_well(shrink) {
-        true => Case::passed(fate.name),
-        false => Case::failed(fate.name, Check::Vacuous, line(fate, shrink)),
+fn case(trial: &Trial, shrink: bool) -> Case {
+    match trial.has_passed(shrink) {
+        true => Case::passed(trial.name),
+        false => Case::failed(trial.name, Check::Vacuous, line(trial, shrink)),
     }
 }
 
-fn print_fate(fate: &Fate, shrink: bool, keep: Option<&Path>, json: bool) -> anyhow::Result<()> {
-    if let (Some(keep), Some(caught)) = (keep, &fate.caught) {
-        caught.failure.write(&keep.join(format!("canary-{}.sim", fate.name)))?;
+fn print_trial(trial: &Trial, shrink: bool, keep: Option<&Path>, json: bool) -> anyhow::Result<()> {
+    if let (Some(keep), Some(caught)) = (keep, &trial.caught) {
+        caught.failure.write(&keep.join(format!("canary-{}.sim", trial.name)))?;
     }
-    print_line(&if json { serde_json::to_string(fate)? } else { line(fate, shrink) })
+    print_line(&if json { serde_json::to_string(trial)? } else { line(trial, shrink) })
 }
 
 fn header(shrink: bool) -> String {
@@ -85,8 +85,8 @@ fn header(shrink: bool) -> String {
     if shrink { format!("{line} {:>6} {:>5}  replay", "before", "after") } else { line }
 }
 
-fn line(fate: &Fate, shrink: bool) -> String {
-    let Fate { name, within, caught } = fate;
+fn line(trial: &Trial, shrink: bool) -> String {
+    let Trial { name, within, caught, .. } = trial;
     let Some(caught) = caught else {
         return format!("{name:<26} {:>5} {within:>6}  NOT CAUGHT", "-");
     };

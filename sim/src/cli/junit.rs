@@ -4,9 +4,9 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use bitcraps_sim::run::Report;
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::Summary;
-use bitcraps_sim::verdict::{self, Requested, Verdict};
+use bitcraps_sim::verdict::{Requested, Verdict};
 use clap::Args;
 use xml::EmitterConfig;
 use xml::writer::{EventWriter, XmlEvent};
@@ -70,7 +70,7 @@ impl Suite {
     /// returns the file of a failed seed.
     pub(super) fn of_runs(
         name: &str,
-        reports: &[Report],
+        reports: &[RunReport],
         requested: &Requested,
         summary: &Summary,
         kept: impl Fn(u64) -> PathBuf,
@@ -106,15 +106,19 @@ impl Case {
         Self { status, ..Self::passed(name) }
     }
 
+    pub(super) fn skipped(name: impl ToString, reason: String) -> Self {
+        Self { status: Status::Skipped(reason), ..Self::passed(name) }
+    }
+
     /// An incomplete run counts as skipped.
-    fn of_run(report: &Report, requested: &Requested, kept: impl Fn(u64) -> PathBuf) -> Self {
+    fn of_run(report: &RunReport, requested: &Requested, kept: impl Fn(u64) -> PathBuf) -> Self {
         let seed = report.config.seed;
         let status = if let Some(violation) = &report.violation {
             let text = format!("{violation}\n{}", files::replay_command(&kept(seed)));
             Status::Failed { kind: violation.check.to_string(), text }
         } else {
-            let mut missing = requested.missing(std::slice::from_ref(report));
-            if !verdict::workload_happened(report) {
+            let mut missing = requested.unmet(std::slice::from_ref(report));
+            if !report.workload_happened() {
                 missing.push("a bet and a settled roll".to_owned());
             }
             match missing.is_empty() {

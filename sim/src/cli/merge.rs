@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_sim::run::Report;
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::{self, Summary};
 use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
@@ -24,6 +24,10 @@ pub(super) struct Merge {
     /// Files written by `swarm --json`
     #[arg(required = true)]
     files: Vec<PathBuf>,
+    /// Accept that shards or seeds are missing, such as for one shard alone or an interrupted swarm.
+    /// They are still listed
+    #[arg(long)]
+    partial: bool,
     /// Print the summary as JSON
     #[arg(long)]
     json: bool,
@@ -36,6 +40,8 @@ struct Json<'a> {
     #[serde(flatten)]
     summary: &'a Summary,
     verdict: Verdict,
+    /// Descriptions of the runs that have no report.
+    missing: Vec<&'a String>,
 }
 
 /// The records of one swarm.
@@ -45,7 +51,7 @@ struct Group<'a> {
     requested: Option<Requested>,
     files: BTreeSet<&'a Path>,
     plans: Plans,
-    reports: BTreeMap<u64, Vec<Report>>,
+    reports: BTreeMap<u64, Vec<RunReport>>,
     /// The file of each failed seed.
     failed_in: BTreeMap<u64, &'a Path>,
     /// The events that `run` has already found missing.
@@ -70,9 +76,12 @@ impl Merge {
         for path in &self.files {
             add_file(&mut groups, path)?;
         }
-        let swarms: Vec<Assessment<'_>> = groups.into_iter().map(Group::judge).collect();
+        let mut swarms: Vec<Assessment<'_>> = groups.into_iter().map(Group::judge).collect();
+        let has_runs = swarms.iter().any(Assessment::has_runs);
+        swarms.iter_mut().for_each(|swarm| swarm.results.is_partial = self.partial && has_runs);
         let summary = total(&swarms);
-        let verdicts = swarms.iter().map(|swarm| swarm.results.verified().verdict());
+        let judged = swarms.iter().filter(|swarm| swarm.is_judged());
+        let verdicts = judged.map(|swarm| swarm.results.verified().verdict());
         let verdict = verdicts.max().unwrap_or(Verdict::Incomplete);
         let suite =
             |swarm: &Assessment<'_>| swarm.results.suite(&swarm.name, |seed| swarm.kept(seed));
@@ -80,10 +89,16 @@ impl Merge {
         print_line(&match self.json {
             true => {
                 let tested = Tested::of(swarms.iter().flat_map(|swarm| &swarm.results.reports));
-                print::json(&Json { summary: &summary, verdict }, &tested)?
+                let missing = swarms.iter().flat_map(|swarm| &swarm.results.missing).collect();
+                print::json(&Json { summary: &summary, verdict, missing }, &tested)?
             }
             false => text(&swarms, verdict),
         })?;
+        if has_runs && swarms.iter().any(|swarm| swarm.results.lacks_runs()) {
+            print_warning(
+                "runs are missing: add their files, or pass --partial if they are missing on purpose",
+            );
+        }
         Ok(summary.exit_code())
     }
 }
@@ -169,7 +184,7 @@ impl<'a> Group<'a> {
             true => vec![format!("{name} has no report")],
             false => shards::missing(&plans, &reports.keys().copied().collect()),
         };
-        let reports: Vec<Report> = reports.into_values().flatten().collect();
+        let reports: Vec<RunReport> = reports.into_values().flatten().collect();
         let requested = requested.unwrap_or_else(|| guess_requested(&reports));
         let mut results = Results::new(reports, requested, missing);
         extend_distinct(&mut results.summary.vacuous, vacuous);
@@ -179,8 +194,8 @@ impl<'a> Group<'a> {
 
 /// Returns what was requested of a swarm that does not record it. Its seeds may draw other networks
 /// by now, so a drawn swarm is recognised by having another network for each seed.
-fn guess_requested(reports: &[Report]) -> Requested {
-    let implied = Requested::implied_by(reports);
+fn guess_requested(reports: &[RunReport]) -> Requested {
+    let implied = Requested::inferred(reports);
     let by_seed: BTreeMap<_, _> = reports.iter().map(|it| (it.config.seed, &it.config)).collect();
     let configs: Vec<_> = by_seed.into_values().collect();
     let [first, _, ..] = configs[..] else { return implied };
@@ -195,6 +210,15 @@ fn guess_requested(reports: &[Report]) -> Requested {
 }
 
 impl Assessment<'_> {
+    fn has_runs(&self) -> bool {
+        !self.results.reports.is_empty()
+    }
+
+    /// Whether it gets a verdict. An empty file that `--partial` accepts gets none.
+    fn is_judged(&self) -> bool {
+        self.has_runs() || self.results.lacks_runs()
+    }
+
     /// Returns the file of a failed seed. Shards usually keep it beside their reports.
     fn kept(&self, seed: u64) -> PathBuf {
         let name = failure_name(seed);
@@ -215,7 +239,7 @@ fn total(swarms: &[Assessment<'_>]) -> Summary {
         failures: BTreeMap::new(),
         failed: BTreeMap::new(),
         vacuous: Vec::new(),
-        ..Summary::with(&swarm::merge(reports.collect()), &Requested::nothing())
+        ..Summary::new(&swarm::merge_reports(reports.collect()), &Requested::nothing())
     };
     for summary in swarms.iter().map(|swarm| swarm.results.verified()) {
         for (message, seeds) in summary.failures {
@@ -244,7 +268,11 @@ fn text(swarms: &[Assessment<'_>], verdict: Verdict) -> String {
     if let [swarm] = swarms {
         return text(swarm);
     }
-    let sections = swarms.iter().map(|swarm| format!("== {} ==\n{}\n", swarm.name, text(swarm)));
-    let count = counted(swarms.len() as u64, "swarm");
-    format!("{}{verdict}: the worst verdict of {count}", sections.collect::<String>())
+    let section = |swarm: &Assessment<'_>| match swarm.is_judged() {
+        true => format!("== {} ==\n{}\n", swarm.name, text(swarm)),
+        false => format!("MISSING: {}\n\n", swarm.results.missing.join("; ")),
+    };
+    let count = counted(swarms.iter().filter(|swarm| swarm.is_judged()).count() as u64, "swarm");
+    let sections: String = swarms.iter().map(section).collect();
+    format!("{sections}{verdict}: the worst verdict of {count}")
 }

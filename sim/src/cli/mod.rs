@@ -41,7 +41,8 @@ use junit::Junit;
 /// Exit codes: 0 all checks passed, 2 usage error, 10 a safety check failed, 11 no progress by the
 /// deadline, 12 a panic, 13 runs of one seed differ, 14 the test proved nothing: a fault,
 /// strategy, change or roll that was requested never happened, a rare state was not reached, a
-/// canary survived, or runs are missing. After SIGINT or SIGTERM, shells report 130 or 143.
+/// canary survived, or runs are missing (see `merge --partial`). After SIGINT or SIGTERM, shells
+/// report 130 or 143.
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps-sim", version)]
 pub(crate) struct Cli {

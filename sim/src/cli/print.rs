@@ -6,17 +6,17 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::coverage::{self, is_variant};
-use bitcraps_sim::failure::Failure;
+use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::network::Traffic;
 use bitcraps_sim::owners::Changed;
-use bitcraps_sim::run::{Report, Views};
+use bitcraps_sim::run::{RunReport, Views};
+use bitcraps_sim::sometimes;
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::tested::Tested;
 use bitcraps_sim::timing::Percentiles;
 use bitcraps_sim::topology::Topology;
-use bitcraps_sim::{sometimes, verdict};
 use serde::Serialize;
 
 use super::files::replay_command;
@@ -26,7 +26,7 @@ use super::summary;
 
 /// The report of one run.
 pub(super) struct Printed<'a> {
-    pub(super) report: &'a Report,
+    pub(super) report: &'a RunReport,
     pub(super) summary: &'a Summary,
     pub(super) observed: &'a Observed,
     pub(super) resources: Resources,
@@ -39,9 +39,9 @@ pub(super) struct Printed<'a> {
 /// Formats the report of one run, beginning with the verdict.
 pub(super) fn report(printed: &Printed<'_>) -> String {
     let Printed { report, summary, observed, resources, kept, has_details } = *printed;
-    let Report { config, tally, .. } = report;
+    let RunReport { config, tally, .. } = report;
     let mut text = summary::verdict(report, summary, kept) + &vacuous(summary);
-    for warning in verdict::warnings(report) {
+    for warning in report.warnings() {
         let _ = writeln!(text, "WARNING: {warning}");
     }
     text += &Tested::of([report]).to_string();
@@ -56,6 +56,7 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
         topology(config.topology),
         if config.link.clear { "links not encrypted" } else { "links encrypted" }
     );
+    text += &flaws_limits_and_scripts(config);
     let _ = writeln!(
         text,
         "{} simulated in {}, {} events{}",
@@ -72,8 +73,8 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
     let _ = writeln!(
         text,
         "{} settled rolls, {} bets; time to final {}; time to dice {}",
-        verdict::settled_rolls(report),
-        verdict::bets(report),
+        report.settled_rolls(),
+        report.bets(),
         latency(report.timing.to_final),
         latency(report.timing.to_dice)
     );
@@ -110,7 +111,7 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
 
 const HINT: &str = "--details adds the traffic, the faults and all attacks\n";
 
-fn details(report: &Report) -> String {
+fn details(report: &RunReport) -> String {
     let faults = counters(report.counters.iter().filter(|it| !is_variant(it.0)));
     let mut lines = vec![frames(&report.traffic), gossip(&report.gossip), bytes(report), faults];
     if !report.followed.is_empty() {
@@ -122,11 +123,8 @@ fn details(report: &Report) -> String {
 /// Formats the expected events that never happened.
 pub(super) fn vacuous(summary: &Summary) -> String {
     let mut text = String::new();
-    for missing in &summary.vacuous {
-        let _ = match missing.strip_prefix("strategy ") {
-            Some(name) => writeln!(text, "VACUOUS: strategy {name} was never followed"),
-            None => writeln!(text, "VACUOUS: {missing} never happened"),
-        };
+    for sentence in summary.vacuous_sentences() {
+        let _ = writeln!(text, "VACUOUS: {sentence}");
     }
     if !text.is_empty() {
         text.push_str(
@@ -213,17 +211,31 @@ pub(super) fn summary(summary: &Summary, tested: &Tested, kept: impl Fn(u64) -> 
     text
 }
 
-/// Lists what failed and the first 50 decisions of the run.
-pub(super) fn decisions(failure: &Failure) -> String {
+/// Lists what failed, the flaws, scaled limits and scripts, and the first 50 decisions of the run.
+pub(super) fn decisions(failure: &FailedRun) -> String {
     let mut text = format!("{}: {}\n", failure.check, failure.message);
+    text += &flaws_limits_and_scripts(&failure.config);
     for decision in failure.decisions.iter().take(50) {
         let _ = writeln!(text, "  {decision:?}");
     }
     text
 }
 
+/// Formats a line with those that the configuration has, if it has any.
+fn flaws_limits_and_scripts(config: &RunConfig) -> String {
+    let lists = [
+        ("flaws", config.flaws.clone()),
+        ("scaled limits", config.scaled.iter().map(ToString::to_string).collect()),
+        ("scripts", config.scripts.iter().map(ToString::to_string).collect()),
+    ];
+    let lists = lists.iter().filter(|(_, names)| !names.is_empty());
+    let parts: Vec<_> =
+        lists.map(|(kind, names)| format!("{kind}: {}", names.join(", "))).collect();
+    if parts.is_empty() { String::new() } else { parts.join("; ") + "\n" }
+}
+
 /// Formats the nodes that are not validators.
-fn others(config: &Config) -> String {
+fn others(config: &RunConfig) -> String {
     let total = config.node_count() - usize::from(config.nodes);
     let kinds =
         [(config.light, "light"), (config.hostile_players, "hostile"), (config.relays, "relaying")];
@@ -285,7 +297,7 @@ fn gossip(tally: &Tally) -> String {
 
 /// Formats the bytes sent per node and final block, and what flooding would take: each message sent
 /// once over every link, without the overhead of frames.
-fn bytes(report: &Report) -> String {
+fn bytes(report: &RunReport) -> String {
     let share = report.config.node_count() as u64 * report.tally.height.max(1);
     format!(
         "bytes: {} per node and final block; flooding the messages would take {}",

@@ -5,8 +5,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
 use bitcraps_sim::checks::Caught;
-use bitcraps_sim::failure::Failure;
-use bitcraps_sim::run::Report;
+use bitcraps_sim::failure::FailedRun;
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::world::{FirstRoll, World};
 
 use super::print::seconds;
@@ -79,7 +79,7 @@ impl Progress {
         Self { budget, ..self }
     }
 
-    pub(super) fn ran(&mut self, report: &Report) {
+    pub(super) fn ran(&mut self, report: &RunReport) {
         self.done += 1;
         self.failed += u64::from(report.violation.is_some());
         self.events += report.events;
@@ -105,7 +105,7 @@ impl Progress {
         if !self.is_due() {
             return;
         }
-        let (tally, config) = (&world.checks.tally, &world.config);
+        let (tally, config) = (&world.checks.tally, world.config());
         let (now, rolls) = (world.now.as_micros(), tally.rolls.iter().sum::<u64>());
         let goal = match (config.workload.rolls, config.faulty_ms * 1_000) {
             (0, end) if now <= end => format!("of {}  rolls {rolls}", seconds(end)),
@@ -125,7 +125,7 @@ impl Progress {
         ));
     }
 
-    pub(super) fn shrinks(&mut self, best: &Failure) {
+    pub(super) fn shrinks(&mut self, best: &FailedRun) {
         self.print(&format!(
             "{} decisions, {} ms of faults, {} operations",
             best.decisions.len(),

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
-use bitcraps_sim::run::Report;
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::REPORTS_BYTES;
 use bitcraps_sim::verdict::Requested;
 use serde::de::value::{MapAccessDeserializer, StringDeserializer};
@@ -14,7 +14,7 @@ use super::shards::Origin;
 
 /// A report, with the keys that the command line adds to it.
 pub(super) struct Record {
-    pub(super) report: Report,
+    pub(super) report: RunReport,
     pub(super) context: Context,
 }
 
@@ -53,7 +53,7 @@ impl<'de> Visitor<'de> for RecordVisitor {
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Record, A::Error> {
         let mut context = Context::default();
         let keys = ReportKeys { map, context: &mut context };
-        let report = Report::deserialize(MapAccessDeserializer::new(keys))?;
+        let report = RunReport::deserialize(MapAccessDeserializer::new(keys))?;
         Ok(Record { report, context })
     }
 }

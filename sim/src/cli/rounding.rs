@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::ensure;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::RunConfig;
 
 /// Fails if a number in `file` looks rounded and the run does not have the recorded digest.
 pub(super) fn check(
     file: &Path,
-    config: &Config,
+    config: &RunConfig,
     has_recorded_digest: impl FnOnce() -> bool,
 ) -> anyhow::Result<()> {
     let Some(cause) = config.rounded_number() else { return Ok(()) };
@@ -22,7 +22,7 @@ pub(super) fn check(
 }
 
 /// Warns if a number in `file` looks rounded, where no digest can confirm it.
-pub(super) fn warn(file: &Path, config: &Config) {
+pub(super) fn warn(file: &Path, config: &RunConfig) {
     if let Some(cause) = config.rounded_number() {
         super::print_warning(&format!(
             "{}: {cause}; if it was, this run differs from the original",

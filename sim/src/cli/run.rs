@@ -2,16 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use bitcraps_sim::RunOptions;
+use bitcraps_sim::Runner;
 use bitcraps_sim::checks::Caught;
 use bitcraps_sim::determinism::NETWORK_ONLY;
-use bitcraps_sim::failure::SavedRun;
-use bitcraps_sim::run::{Report, Watch};
+use bitcraps_sim::failure::RecordedRun;
+use bitcraps_sim::run::{RunReport, Watch};
+use bitcraps_sim::show;
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
 use bitcraps_sim::world::FirstRoll;
-use bitcraps_sim::{show, verdict};
 use clap::Args;
 use serde::Serialize;
 
@@ -58,7 +58,7 @@ pub(super) struct Run {
 #[derive(Serialize)]
 pub(super) struct Json<'a> {
     #[serde(flatten)]
-    report: &'a Report,
+    report: &'a RunReport,
     tested: Tested,
     settled_rolls: u64,
     workload_happened: bool,
@@ -78,14 +78,14 @@ pub(super) struct Json<'a> {
 }
 
 impl<'a> Json<'a> {
-    pub(super) fn of(report: &'a Report, requested: &'a Requested) -> Self {
+    pub(super) fn of(report: &'a RunReport, requested: &'a Requested) -> Self {
         Self {
             report,
             tested: Tested::of([report]),
-            settled_rolls: verdict::settled_rolls(report),
-            workload_happened: verdict::workload_happened(report),
-            warnings: verdict::warnings(report),
-            verdict: Summary::with(std::slice::from_ref(report), requested).verdict(),
+            settled_rolls: report.settled_rolls(),
+            workload_happened: report.workload_happened(),
+            warnings: report.warnings(),
+            verdict: Summary::new(std::slice::from_ref(report), requested).verdict(),
             requested,
             swarm: None,
             vacuous: None,
@@ -115,10 +115,8 @@ impl Run {
         self.junit.begin("run")?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
-        let outcome = RunOptions::new()
-            .watch(watch(trace, html))
-            .isolated_tests(!is_network_only)
-            .run(&config);
+        let outcome =
+            Runner::new().watch(watch(trace, html)).isolated_tests(!is_network_only).run(&config);
         let observed = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.
@@ -133,7 +131,7 @@ impl Run {
         let (report, resources) = (&outcome.report, Resources::used());
         let reports = std::slice::from_ref(report);
         let requested = options.requested();
-        let summary = Summary::with(reports, &requested);
+        let summary = Summary::new(reports, &requested);
         let out = out.or(save).unwrap_or(Path::new("fail.sim"));
         let text = if self.json {
             let (vacuous, resources) = (Some(&summary.vacuous[..]), Some(resources));
@@ -152,9 +150,11 @@ impl Run {
 
         let failed = report.violation.as_ref().map(|_| out).filter(|out| Some(*out) != save);
         for path in failed.into_iter().chain(save) {
-            SavedRun::of(&outcome).write_with_requested(path, &requested)?;
+            let mut saved = RecordedRun::of(&outcome);
+            saved.requested = saved.check.is_none().then(|| requested.clone());
+            saved.write(path)?;
         }
-        html.map(|path| files::write(path, show::html_with(&outcome, &requested))).transpose()?;
+        html.map(|path| files::write(path, show::render(&outcome, &requested))).transpose()?;
         let kept = |_| out.to_owned();
         self.junit.write(|| vec![Suite::of_runs("run", reports, &requested, &summary, kept)])?;
         Ok(summary.exit_code())

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::failure::SavedRun;
-use bitcraps_sim::run::{Report, Watch};
+use bitcraps_sim::failure::RecordedRun;
+use bitcraps_sim::run::{RunReport, Watch};
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::verdict::{Requested, Verdict};
-use bitcraps_sim::{show, shrink};
+use bitcraps_sim::{Runner, show};
 use clap::Args;
 
 use super::flags::seeds;
@@ -65,15 +65,16 @@ pub(super) struct Show {
 
 impl Replay {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let (saved, recorded) = read(&self.file)?;
+        let saved = read(&self.file)?;
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
         files::check(Some(&self.file), &[trace, html, self.junit.path()])?;
         self.junit.begin("replay")?;
         let outcome = saved.replay(watch(trace, html));
         let reports = std::slice::from_ref(&outcome.report);
-        let requested = requested_of(&saved, recorded.as_ref(), &outcome.report);
-        let verified = Summary::with(reports, &recorded.unwrap_or_else(Requested::nothing));
-        let summary = Summary::with(reports, &requested);
+        let requested = requested_of(&saved, &outcome.report);
+        let verified =
+            Summary::new(reports, &saved.requested.clone().unwrap_or_else(Requested::nothing));
+        let summary = Summary::new(reports, &requested);
         print_line(&print::report(&Printed {
             report: &outcome.report,
             summary: &summary,
@@ -92,7 +93,7 @@ impl Replay {
                  change the exit code.",
             )?;
         }
-        html.map(|path| files::write(path, show::html_with(&outcome, &requested))).transpose()?;
+        html.map(|path| files::write(path, show::render(&outcome, &requested))).transpose()?;
         let kept = |_| self.file.clone();
         self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &summary, kept)])?;
         let differs = check.is_some() && check == saved.check && !is_same;
@@ -100,29 +101,29 @@ impl Replay {
     }
 }
 
-/// Reads a saved run that this program can reproduce, and the events that were requested of it.
-fn read(path: &Path) -> anyhow::Result<(SavedRun, Option<Requested>)> {
-    let (saved, requested) = SavedRun::read_with_requested(path)?;
+/// Reads a saved run that this program can reproduce.
+fn read(path: &Path) -> anyhow::Result<RecordedRun> {
+    let saved = RecordedRun::read(path)?;
     ensure!(
         !saved.needs_extensions(),
         "{} was recorded with a custom strategy or check, which this program does not have: use \
-         `RunOptions` to replay or shrink it in the program that defines it",
+         `Runner` to replay or shrink it in the program that defines it",
         path.display()
     );
-    Ok((saved, requested))
+    Ok(saved)
 }
 
-/// Returns the events that a replay is judged by: the `recorded` ones, or else everything that may
+/// Returns the events that a replay is judged by: the recorded ones, or else everything that may
 /// have been requested.
-fn requested_of(saved: &SavedRun, recorded: Option<&Requested>, report: &Report) -> Requested {
-    if let Some(recorded) = recorded {
+fn requested_of(saved: &RecordedRun, report: &RunReport) -> Requested {
+    if let Some(recorded) = &saved.requested {
         return recorded.clone();
     }
     // A failed run only has to stop failing: shrinking removes what was requested of it.
     if saved.check.is_some() {
         return Requested::nothing();
     }
-    let mut requested = Requested::implied_by(std::slice::from_ref(report));
+    let mut requested = Requested::inferred(std::slice::from_ref(report));
     if requested.among_drawn.is_none() {
         requested.strategies.clone_from(&report.config.strategies);
     }
@@ -156,7 +157,7 @@ fn comparison(
 
 impl Shrink {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let failure = read(&self.file)?.0.into_failure().with_context(|| {
+        let failure = read(&self.file)?.into_failure().with_context(|| {
             format!("the run in {} passed: it has no failure", self.file.display())
         })?;
         let out = self.out.as_deref().unwrap_or(&self.file);
@@ -166,7 +167,7 @@ impl Shrink {
         })?;
         let before = failure.decisions.len();
         let (mut progress, mut kept) = (Progress::new(0), Ok(()));
-        let smaller = shrink::shrink(failure, self.attempts, |best| {
+        let smaller = Runner::new().shrink(failure, self.attempts, |best| {
             progress.shrinks(best);
             // Saved each time, so that an interrupted command leaves its best result.
             kept = best.write(out);
@@ -181,15 +182,15 @@ impl Shrink {
 
 impl Show {
     pub(super) fn run(self) -> anyhow::Result<u8> {
-        let (saved, recorded) = read(&self.file)?;
+        let saved = read(&self.file)?;
         files::check(Some(&self.file), &[Some(&self.html)])?;
         rounding::warn(&self.file, &saved.config);
         let page = match (self.view, self.messages) {
             (None, None) => {
                 let outcome = saved.replay(watch(None, Some(&self.html)));
-                show::html_with(&outcome, &requested_of(&saved, recorded.as_ref(), &outcome.report))
+                show::render(&outcome, &requested_of(&saved, &outcome.report))
             }
-            _ => self.enlarged(&saved, recorded.as_ref())?,
+            _ => self.enlarged(&saved)?,
         };
         progress::finish();
         files::write(&self.html, page)?;
@@ -197,7 +198,7 @@ impl Show {
     }
 
     /// Returns a page with the messages of one view or span of time.
-    fn enlarged(&self, saved: &SavedRun, recorded: Option<&Requested>) -> anyhow::Result<String> {
+    fn enlarged(&self, saved: &RecordedRun) -> anyhow::Result<String> {
         let replay = |span| {
             let outcome = saved.replay(Watch { timeline: Some(span), ..watch(None, None) });
             let timeline = outcome.timeline.context("the network could not be started")?;
@@ -209,7 +210,7 @@ impl Show {
         let micros = |ms: u64| ms.saturating_mul(1_000);
         let span = self.messages.map(|(from, to)| (micros(from), micros(to))).or(of_view);
         let (report, timeline) = replay(span.unwrap_or_default())?;
-        let requested = requested_of(saved, recorded, &report);
-        Ok(show::page_with(&report, &timeline, view.filter(|_| span.is_some()), &requested))
+        let requested = requested_of(saved, &report);
+        Ok(show::render_view(&report, &timeline, view.filter(|_| span.is_some()), &requested))
     }
 }

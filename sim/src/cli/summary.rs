@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use bitcraps_sim::checks::Caught;
-use bitcraps_sim::run::Report;
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::Summary;
-use bitcraps_sim::verdict;
 
 use super::files::replay_command;
 
@@ -16,7 +15,7 @@ const NAMED: usize = 5;
 
 /// Formats the verdict on a run, which is saved at `kept` if it failed. `summary` has the findings
 /// that are no violation of the run itself.
-pub(super) fn verdict(report: &Report, summary: &Summary, kept: &Path) -> String {
+pub(super) fn verdict(report: &RunReport, summary: &Summary, kept: &Path) -> String {
     if let Some(violation) = &report.violation {
         return format!("VIOLATED: {violation}\n  {}\n", replay_command(kept));
     }
@@ -24,7 +23,7 @@ pub(super) fn verdict(report: &Report, summary: &Summary, kept: &Path) -> String
         return summary.failures.keys().map(|message| format!("VIOLATED: {message}\n")).collect();
     }
     let blocks = counted(report.tally.height, "block");
-    let (rolls, game) = match verdict::settled_rolls(report) {
+    let (rolls, game) = match report.settled_rolls() {
         0 => ("no roll was settled".to_owned(), ""),
         rolls => (format!("{} settled", counted(rolls, "roll")), " dice, payouts,"),
     };
@@ -36,7 +35,7 @@ pub(super) fn verdict(report: &Report, summary: &Summary, kept: &Path) -> String
 }
 
 /// Formats what the hostile nodes did, if there are any.
-pub(super) fn attacks(report: &Report, caught: &Caught) -> String {
+pub(super) fn attacks(report: &RunReport, caught: &Caught) -> String {
     let hostile = u64::from(report.config.byzantine) + u64::from(report.config.hostile_players);
     if hostile == 0 {
         return String::new();

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bitcraps_sim::digest::Digest;
-use bitcraps_sim::failure::Failure;
-use bitcraps_sim::run::{self, Outcome, Report, Watch};
-use bitcraps_sim::scenario::{Options, units};
+use bitcraps_sim::failure::FailedRun;
+use bitcraps_sim::run::{RunOutcome, RunReport};
+use bitcraps_sim::scenario::{NetworkOptions, units};
 use bitcraps_sim::swarm;
 use bitcraps_sim::verdict::Requested;
 use clap::Args;
@@ -69,7 +69,7 @@ struct Session {
     is_budget_spent: bool,
     last_started: Option<u64>,
     running: BTreeSet<u64>,
-    reports: Vec<Report>,
+    reports: Vec<RunReport>,
     is_concluded: bool,
 }
 
@@ -112,7 +112,7 @@ impl Swarm {
 
         let seeds = swarm.seeds().take_while(|seed| lock(&session).start(*seed));
         let run = |seed| {
-            let outcome = run::run(&config(seed)?, None, Watch::default());
+            let outcome = config(seed)?.run();
             lock(&session).finish(outcome)
         };
         let result = swarm::in_parallel(self.jobs, seeds, run, Ok);
@@ -126,7 +126,7 @@ fn lock(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
 }
 
 /// Returns a digest of the networks that `options` describe, whichever seeds are run.
-fn identify(options: &Options) -> anyhow::Result<String> {
+fn identify(options: &NetworkOptions) -> anyhow::Result<String> {
     let mut digest = Digest::default();
     for seed in 0..CHECKED_SEEDS as u64 {
         digest.bytes(&serde_json::to_vec(&options.config(seed).ok())?);
@@ -145,11 +145,11 @@ impl Session {
     }
 
     /// Saves and reports a run.
-    fn finish(&mut self, outcome: Outcome) -> anyhow::Result<()> {
+    fn finish(&mut self, outcome: RunOutcome) -> anyhow::Result<()> {
         // Decided only here, so that a line records it and `merge` can tell it from an
         // interruption.
         self.is_budget_spent = self.budget.is_some_and(|budget| self.started.elapsed() >= budget);
-        let failure = Failure::of(&outcome);
+        let failure = FailedRun::of(&outcome);
         let report = outcome.report;
         let seed = report.config.seed;
         let origin = self.origin();
@@ -256,7 +256,7 @@ impl Log {
 
     fn append(
         &mut self,
-        report: &Report,
+        report: &RunReport,
         requested: &Requested,
         origin: &Origin,
     ) -> anyhow::Result<()> {

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use bitcraps_protocol::chain::rules;
-use bitcraps_sim::failure::Failure;
-use bitcraps_sim::run::{self, Report, Watch};
-use bitcraps_sim::scenario::Options;
+use bitcraps_sim::failure::FailedRun;
+use bitcraps_sim::run::RunReport;
+use bitcraps_sim::scenario::NetworkOptions;
+use bitcraps_sim::swarm;
 use bitcraps_sim::swarm::Summary;
 use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
 use bitcraps_sim::tested::Tested;
-use bitcraps_sim::{swarm, verdict};
 use clap::Args;
 
 use super::flags::{RunFlags, seeds};
@@ -55,20 +55,20 @@ impl Sweep {
         let (parameter, name) = (self.parameter, self.parameter.name());
         ensure!(!self.flags.options.draw, "--draw varies everything: use --profile or --scenario");
         ensure!(
-            !parameter.is_set(&self.flags.options),
+            !parameter.is_set_in(&self.flags.options),
             "the sweep varies {name}: remove the option that sets it"
         );
-        let varied = parameter.vary(&self.flags.resolve()?, self.values.as_deref())?;
+        let varied = parameter.variants(&self.flags.resolve()?, self.values.as_deref())?;
         let varied = with_common_rules(varied);
         files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg), self.junit.path()])?;
         files::check_directory(self.keep.as_deref())?;
         self.junit.begin("sweep")?;
 
         let reports = self.run_all(&varied)?;
-        let points = varied.iter().zip(&reports).map(|((value, _), it)| Point::of(*value, it));
+        let points = varied.iter().zip(&reports).map(|((value, _), it)| Point::new(*value, it));
         let sweep = sweep::Sweep { parameter, points: points.collect() };
-        let summary = |((_, options), reports): (&(f64, Options), &Vec<Report>)| {
-            Summary::with(reports, &options.requested())
+        let summary = |((_, options), reports): (&(f64, NetworkOptions), &Vec<RunReport>)| {
+            Summary::new(reports, &options.requested())
         };
         let summaries: Vec<Summary> = varied.iter().zip(&reports).map(summary).collect();
         let tested = Tested::of(reports.iter().flatten());
@@ -80,7 +80,7 @@ impl Sweep {
         })?;
         files::write(&self.csv, sweep.csv()?)?;
         files::write(&self.svg, sweep.svg())?;
-        let suite = |(index, (value, options)): (usize, &(f64, Options))| {
+        let suite = |(index, (value, options)): (usize, &(f64, NetworkOptions))| {
             let name = format!("{} {value}", parameter.column());
             let kept = |seed| self.kept(*value, seed);
             Suite::of_runs(&name, &reports[index], &options.requested(), &summaries[index], kept)
@@ -91,7 +91,7 @@ impl Sweep {
     }
 
     /// Returns the reports of each value, in the order of their seeds.
-    fn run_all(&self, varied: &[(f64, Options)]) -> anyhow::Result<Vec<Vec<Report>>> {
+    fn run_all(&self, varied: &[(f64, NetworkOptions)]) -> anyhow::Result<Vec<Vec<RunReport>>> {
         let (first, last) = self.seeds;
         let total = (last - first).saturating_add(1).saturating_mul(varied.len() as u64);
         let (mut progress, mut reports) = (Progress::new(total), vec![Vec::new(); varied.len()]);
@@ -99,8 +99,8 @@ impl Sweep {
         let runs =
             (first..=last).flat_map(|seed| (0..varied.len()).map(move |index| (index, seed)));
         let run = |(index, seed): (usize, u64)| {
-            let outcome = run::run(&varied[index].1.config(seed)?, None, Watch::default());
-            if let Some(failure) = Failure::of(&outcome) {
+            let outcome = varied[index].1.config(seed)?.run();
+            if let Some(failure) = FailedRun::of(&outcome) {
                 failure.write(&self.kept(varied[index].0, seed))?;
             }
             Ok((index, outcome.report))
@@ -111,7 +111,7 @@ impl Sweep {
             Ok(())
         });
         progress.end();
-        result.map(|()| reports.into_iter().map(swarm::merge).collect())
+        result.map(|()| reports.into_iter().map(swarm::merge_reports).collect())
     }
 
     fn kept(&self, value: f64, seed: u64) -> PathBuf {
@@ -123,15 +123,13 @@ impl Sweep {
     fn notes(
         &self,
         sweep: &sweep::Sweep,
-        reports: &[Vec<Report>],
+        reports: &[Vec<RunReport>],
         summaries: &[Summary],
     ) -> String {
         let mut text = String::new();
         for ((point, reports), summary) in sweep.points.iter().zip(reports).zip(summaries) {
             let at = format!("{} {}", self.parameter.column(), point.value);
-            if let Some(warning) =
-                reports.iter().find_map(|it| verdict::beyond_tolerance(&it.config))
-            {
+            if let Some(warning) = reports.iter().find_map(|it| it.config.beyond_tolerance()) {
                 let _ = writeln!(text, "WARNING: {at}: {warning}");
             }
             if point.without_workload > 0 {
@@ -155,9 +153,9 @@ impl Sweep {
 
 /// Selects the newest rules, unless one value needs rules 1. Then all values get those, so that the
 /// measurements are comparable.
-fn with_common_rules(mut varied: Vec<(f64, Options)>) -> Vec<(f64, Options)> {
-    let newest = |options: &Options| options.clone().with_newest_rules();
-    let has_choice = |options: &Options| newest(options).rules != options.rules;
+fn with_common_rules(mut varied: Vec<(f64, NetworkOptions)>) -> Vec<(f64, NetworkOptions)> {
+    let newest = |options: &NetworkOptions| options.clone().with_newest_rules();
+    let has_choice = |options: &NetworkOptions| newest(options).rules != options.rules;
     let all_have_choice = varied.iter().all(|(_, options)| has_choice(options));
     for (_, options) in &mut varied {
         if all_have_choice {
@@ -200,7 +198,8 @@ mod tests {
     #[test]
     fn all_values_of_a_sweep_have_the_same_rules() {
         let rules_of = |values| {
-            let varied = Parameter::Nodes.vary(&Options::default(), Some(values)).unwrap();
+            let varied =
+                Parameter::Nodes.variants(&NetworkOptions::default(), Some(values)).unwrap();
             let varied = with_common_rules(varied).into_iter();
             varied.map(|(_, options)| options.config(1).unwrap().final_rules()).collect::<Vec<_>>()
         };

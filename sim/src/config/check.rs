@@ -4,7 +4,7 @@ use anyhow::{bail, ensure};
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::chain::rules::{FIRST, NEWEST};
 
-use super::{Config, DiceKeySource, LONGEST_MS, MILLION};
+use super::{DiceKeySource, LONGEST_MS, MILLION, RunConfig};
 use crate::decision::{Decision, TimedFault};
 use crate::latency::Latency;
 use crate::{adversary, canary};
@@ -15,7 +15,7 @@ const LONGEST_LATENCY_US: u64 = 3_600_000_000;
 /// Maximum number of random partitions. Their ids must stay below those of scripted ones.
 const MOST_CUTS: u16 = 10_000;
 
-impl Config {
+impl RunConfig {
     /// Returns an error if the configuration cannot be run.
     pub fn check(&self) -> anyhow::Result<()> {
         self.check_basics()?;
@@ -36,9 +36,8 @@ impl Config {
                 "there is no strategy {name:?}; list them with: bitcraps-sim strategies"
             );
         }
-        for name in &self.flaws {
-            let is_known = canary::flaw(name).is_some() || super::is_setting(name);
-            ensure!(is_known, "there is no flaw {name:?}");
+        for name in self.injected_flaws() {
+            ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
         }
         ensure!(
             self.byzantine < self.nodes,
@@ -169,9 +168,9 @@ mod tests {
             (r#"{"faulty_ms": 18446744073709551615}"#, "must be at most a year"),
             (r#"{"timeline": [[1, {"wipe": {"place": 4}}]]}"#, "the nodes are 0 to 3"),
         ] {
-            let error = Config::from_json(json).unwrap_err().to_string();
+            let error = RunConfig::from_json(json).unwrap_err().to_string();
             assert!(error.ends_with(advice), "{json}: {error}");
         }
-        Config::from_json(r#"{"faults": {"loss_ppm": 1000000}}"#).unwrap();
+        RunConfig::from_json(r#"{"faults": {"loss_ppm": 1000000}}"#).unwrap();
     }
 }

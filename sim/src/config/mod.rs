@@ -3,6 +3,7 @@
 
 mod check;
 pub(crate) mod draw;
+mod json;
 pub mod latency;
 mod partial;
 pub mod plan;
@@ -24,9 +25,12 @@ use self::topology::Topology;
 use crate::adversary;
 use crate::decision::TimedFault;
 
-pub use partial::Partial;
+pub use partial::PartialConfig;
 pub use scaled::Scaled;
-pub(crate) use scripts::{Script, is_setting};
+pub use scripts::Script;
+
+#[doc(hidden)]
+pub use crate::compat::config::*;
 
 /// The highest rate, in parts per million.
 pub const MILLION: u32 = 1_000_000;
@@ -38,9 +42,13 @@ pub const LONGEST_MS: u64 = 365 * 24 * 3_600_000;
 const AFTER_TIMELINE_MS: u64 = 1_000;
 
 /// Everything that determines a run. Rates are in parts per million; times have a unit suffix.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Config {
+///
+/// Start from [`default`](Self::default), [`of`](Self::of) or [`drawn`](Self::drawn), and set
+/// fields.
+// New options go here, because the types of the fields are frozen. See `json.rs` for their rules.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RunConfig {
     /// Seed from which all random numbers are derived.
     pub seed: u64,
     /// Number of validators, n.
@@ -48,77 +56,62 @@ pub struct Config {
     /// Number of nodes that are not validators.
     pub players: u16,
     /// Number of players that run light nodes. They are the last players.
-    #[serde(default)]
     pub light: u16,
     /// Number of relays, which only forward messages. They are numbered after the players.
-    #[serde(default)]
     pub relays: u16,
     /// Number of hostile players. They run full nodes.
-    #[serde(default)]
     pub hostile_players: u16,
     /// Number of members to exclude from a private network.
-    #[serde(default)]
     pub exclusions: u16,
     /// If not 0, one node is stopped for this long and has to catch up.
-    #[serde(default)]
     pub absent_ms: u64,
     /// Scripted faults and their times in microseconds, in addition to those that are drawn.
-    #[serde(default)]
     pub timeline: Vec<(u64, TimedFault)>,
     /// Number of hostile validators. With more than f of them, checks may legitimately fail.
     pub byzantine: u16,
     /// Names of the strategies that the hostile validators share. If empty, they send nothing.
     pub strategies: Vec<String>,
     /// The scheme by which an omniscient adversary delays frames until `stabilises_ms`.
-    #[serde(default)]
     pub scheme: Option<adversary::Scheme>,
     /// If the hostile validators are twins: the peers that each twin reaches, from view 1 on.
-    #[serde(default)]
     pub twins: Option<Vec<adversary::Round>>,
     /// Whether votes and transactions carry keyed hashes instead of signatures. This saves CPU
     /// time; no strategy forges them.
-    #[serde(default)]
     pub stand_in: bool,
-    /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary). It also
-    /// names the limits to scale down and the scripts to run; see `docs/world.md`.
-    #[serde(default)]
+    /// Names of deliberate flaws to inject into every node; see [`canary`](crate::canary). The name
+    /// of a scaled limit or a script has the same effect here as in its own field.
     pub flaws: Vec<String>,
+    /// The groups of limits that are scaled down.
+    pub scaled: BTreeSet<Scaled>,
+    /// The scripts that lead to rare states.
+    pub scripts: BTreeSet<Script>,
+    pub(crate) given_order: crate::compat::names::GivenOrder,
     /// The source of the dice key.
-    #[serde(default)]
     pub dice_key: DiceKeySource,
     /// Blocks between two snapshots. A node that is twice as many blocks behind fetches a
     /// snapshot. 0 selects the defaults of real nodes.
-    #[serde(default)]
     pub snapshot_blocks: u64,
     /// Whether the network is private: its messages are encrypted with a network key, which
     /// validators rotate occasionally.
-    #[serde(default)]
     pub private: bool,
     /// Number of validator changes. Players join and leave the validator set; before the first
     /// change the network upgrades to the rules that allow it.
-    #[serde(default)]
     pub changes: u16,
     /// The rules with which the network starts. If omitted, it starts with rules 1 or, in half of the
     /// runs with `changes`, with rules 2.
-    #[serde(default)]
     pub rules: Option<u32>,
     /// The time at which the owners request the upgrade to the newest rules. Otherwise they upgrade
     /// only for `changes`, from rules 1 to rules 2.
-    #[serde(default)]
     pub upgrade_ms: Option<u64>,
     /// Whether the thresholds for empty accounts are so low that a hostile player exceeds them.
-    #[serde(default)]
     pub low_account_limits: bool,
     /// Whether most full nodes hand out signature checks and snapshots as jobs.
-    #[serde(default)]
     pub offloading: bool,
     /// Minimum number of validators at which the next leader gathers the votes; `None` for never.
-    #[serde(default)]
     pub gathers_from: Option<u16>,
     /// Which nodes can have links.
     pub topology: Topology,
     /// If set, nodes choose their own links from the topology, at most this many each.
-    #[serde(default)]
     pub views: Option<u16>,
     /// Properties of all links.
     pub link: LinkConfig,
@@ -289,7 +282,7 @@ impl Default for Workload {
     }
 }
 
-impl Default for Config {
+impl Default for RunConfig {
     fn default() -> Self {
         Self {
             seed: 1,
@@ -307,6 +300,9 @@ impl Default for Config {
             twins: None,
             stand_in: false,
             flaws: Vec::new(),
+            scaled: BTreeSet::new(),
+            scripts: BTreeSet::new(),
+            given_order: Default::default(),
             dice_key: DiceKeySource::Dealer,
             snapshot_blocks: 0,
             private: false,
@@ -353,7 +349,7 @@ pub enum Profile {
     Worst,
 }
 
-impl Config {
+impl RunConfig {
     /// Returns the configuration of a profile.
     pub fn of(profile: Profile) -> Self {
         let base = Self::default();
@@ -449,6 +445,11 @@ impl Config {
         }
     }
 
+    /// Whether the nodes have a deliberate flaw.
+    pub fn is_flawed(&self) -> bool {
+        self.injected_flaws().next().is_some()
+    }
+
     /// Returns the rules that the network must have at the end of the run.
     pub fn final_rules(&self) -> u32 {
         let least = if self.changes > 0 { rules::RECONFIGURATION } else { rules::FIRST };
@@ -457,7 +458,7 @@ impl Config {
 
     /// Returns f, the number of faulty validators that the network tolerates.
     pub const fn tolerated(&self) -> u16 {
-        self.nodes.saturating_sub(1) / 3
+        tolerated(self.nodes)
     }
 
     /// Returns the number of nodes, validators and others.
@@ -501,10 +502,15 @@ impl Config {
 
     /// Parses and validates a JSON configuration. Omitted fields have their defaults.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
-        let config = Partial::from_json(text)?.config;
+        let config = PartialConfig::from_json(text)?.config;
         config.check()?;
         Ok(config)
     }
+}
+
+/// Returns f for this number of validators.
+pub(crate) const fn tolerated(nodes: u16) -> u16 {
+    nodes.saturating_sub(1) / 3
 }
 
 /// Returns the random stream of a seed, from which all others are forked.
@@ -539,14 +545,14 @@ mod tests {
 
     #[test]
     fn drawn_configurations_are_valid_differ_and_survive_json() {
-        let drawn: Vec<Config> = (0..200).map(Config::drawn).collect();
+        let drawn: Vec<RunConfig> = (0..200).map(RunConfig::drawn).collect();
         for config in &drawn {
             config.check().unwrap();
             let faults = config.faults;
             let faulty = config.byzantine + faults.liars + faults.wipes + faults.rotten;
             assert!(faulty <= config.tolerated(), "{config:?}");
             let json = serde_json::to_string(config).unwrap();
-            assert_eq!(&Config::from_json(&json).unwrap(), config);
+            assert_eq!(&RunConfig::from_json(&json).unwrap(), config);
         }
         assert!(drawn.windows(2).all(|pair| pair[0] != pair[1]));
     }

@@ -7,11 +7,11 @@ use bitcraps_api::parse_error::describe;
 use bitcraps_api::saved_text::{repeated_key_warning, scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
-use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
+use serde::de::{self, IgnoredAny, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use super::Config;
+use super::RunConfig;
 use crate::verdict::Requested;
 
 /// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
@@ -25,16 +25,16 @@ const NOT_AN_OBJECT: &str = r#"a configuration is a JSON object, such as {"nodes
 
 /// A configuration from a file, and which fields the file sets.
 #[derive(Clone, Debug)]
-pub struct Partial {
+pub struct PartialConfig {
     /// The configuration, with defaults for the fields that the file omits.
-    pub config: Config,
+    pub config: RunConfig,
     given: Value,
     digest: Option<String>,
     is_drawn: bool,
     repeated_key: Option<String>,
 }
 
-impl Partial {
+impl PartialConfig {
     /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
@@ -48,10 +48,10 @@ impl Partial {
         super::rounding::check_integers(&given)?;
         convert_scalars(&mut given);
         // A complete file from an earlier version must not get today's defaults for newer fields.
-        if let Ok(config) = Config::deserialize(&given) {
+        if let Ok(config) = RunConfig::deserialize(&given) {
             return Ok(Self { config, given, digest, is_drawn, repeated_key });
         }
-        let mut whole = serde_json::to_value(Config::default())?;
+        let mut whole = serde_json::to_value(RunConfig::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
             match value.as_object().filter(|_| SECTIONS.contains(&name.as_str())) {
                 Some(fields) => fields.iter().for_each(|(key, it)| whole[name][key] = it.clone()),
@@ -70,7 +70,12 @@ impl Partial {
 
     /// Returns warnings about the parts of the file that have no effect.
     pub fn warnings(&self) -> Vec<String> {
-        let known = serde_json::to_value(&self.config).expect("a configuration is plain data");
+        let mut known = serde_json::to_value(&self.config).expect("a configuration is plain data");
+        if let Value::Object(fields) = &mut known {
+            for name in field_names() {
+                fields.entry(*name).or_insert(Value::Null);
+            }
+        }
         let unknown = unknown_field(&self.given, &known);
         let unknown = unknown.map(|path| format!("{path}: unknown field, ignored: remove it"));
         self.repeated_key.iter().cloned().chain(unknown.map(|it| user_text::line(&it))).collect()
@@ -83,7 +88,7 @@ impl Partial {
 
     /// Whether the configuration was drawn from its seed, by this release or possibly by another.
     pub(super) fn is_drawn(&self) -> bool {
-        self.is_drawn || self.config == Config::drawn(self.config.seed)
+        self.is_drawn || self.config == RunConfig::drawn(self.config.seed)
     }
 
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
@@ -165,8 +170,7 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
     if is_nested {
         fields = serde_json::from_str::<Envelope<Fields>>(text).context(wrong)?.config;
     }
-    let known = serde_json::to_value(Config::default())?;
-    if let Some(name) = fields.keys().find(|name| known.get(name).is_none()) {
+    if let Some(name) = fields.keys().find(|name| !field_names().contains(&name.as_str())) {
         return Err(anyhow!("unknown field `{name}`").context(wrong));
     }
     if is_nested {
@@ -174,6 +178,39 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
         return Ok(serde_json::to_value(envelope)?);
     }
     serde_json::from_str(text).context("this is not JSON")
+}
+
+/// Returns the names of all fields of a configuration. Its JSON omits some while they are empty.
+fn field_names() -> &'static [&'static str] {
+    /// Records the fields that a struct asks for, and provides none.
+    struct Probe<'a>(&'a mut &'static [&'static str]);
+
+    impl<'de> Deserializer<'de> for Probe<'_> {
+        type Error = de::value::Error;
+
+        fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Self::Error> {
+            Err(de::Error::custom("a probe has no value"))
+        }
+
+        fn deserialize_struct<V: Visitor<'de>>(
+            self,
+            _: &'static str,
+            fields: &'static [&'static str],
+            visitor: V,
+        ) -> Result<V::Value, Self::Error> {
+            *self.0 = fields;
+            self.deserialize_any(visitor)
+        }
+
+        serde::forward_to_deserialize_any! {
+            bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+            unit_struct newtype_struct seq tuple tuple_struct map enum identifier ignored_any
+        }
+    }
+
+    let mut names = &[][..];
+    RunConfig::deserialize(Probe(&mut names)).expect_err("a probe has no value");
+    names
 }
 
 #[cfg(test)]
@@ -187,9 +224,9 @@ mod tests {
     fn nested_fields_keep_their_defaults() {
         let text = r#"{"faulty_ms": 900, "link": {"latency": {"constant": {"micros": 7}}},
                        "workload": {"tables": 9}}"#;
-        let mut expected = Config { faulty_ms: 900, stabilises_ms: 900, ..Config::default() };
+        let mut expected = RunConfig { faulty_ms: 900, stabilises_ms: 900, ..RunConfig::default() };
         (expected.link.latency, expected.workload.tables) = (Latency::Constant { micros: 7 }, 9);
-        assert_eq!(Config::from_json(text).unwrap(), expected);
+        assert_eq!(RunConfig::from_json(text).unwrap(), expected);
     }
 
     #[test]
@@ -212,17 +249,17 @@ mod tests {
         let typed = "```json\n// ours\n{\"nodes\": \"7\", \"private\": \"true\",\n\
                      \"note\": \"slow\", \"faulty_ms\": 2e3, /* BLE */ \
                      \"link\": {\"mtu\": 510.0,},}\n```\n";
-        let ring = Config::from_json(r#"{"topology": "RING "}"#).unwrap();
+        let ring = RunConfig::from_json(r#"{"topology": "RING "}"#).unwrap();
         assert_eq!(ring.topology, crate::topology::Topology::Ring);
-        let typed = Partial::from_json(typed).unwrap();
-        assert_eq!(typed.config, Config::from_json(plain).unwrap());
+        let typed = PartialConfig::from_json(typed).unwrap();
+        assert_eq!(typed.config, RunConfig::from_json(plain).unwrap());
         assert_eq!(typed.warnings(), [""; 0]);
     }
 
     #[test]
     fn parts_without_effect_cause_a_warning() {
         let text = r#"{"nodes": 5, "nodes": 7, "disk": {"constant": {"micros": 7, "most": 9}}}"#;
-        let partial = Partial::from_json(text).unwrap();
+        let partial = PartialConfig::from_json(text).unwrap();
         assert_eq!(partial.config.nodes, 7);
         let [repeated, unknown] = &partial.warnings()[..] else { panic!("there are two") };
         assert!(repeated.starts_with("nodes: this key is repeated"), "{repeated}");
@@ -230,8 +267,18 @@ mod tests {
     }
 
     #[test]
+    fn fields_that_the_default_omits_are_known() {
+        let text = r#"{"scaled": [], "scripts": ["Rollback"]}"#;
+        for text in [text.to_owned(), text.to_owned() + &" ".repeat(TEXT_BYTES)] {
+            let partial = PartialConfig::from_json(&text).unwrap();
+            assert_eq!(partial.config.scripts, [crate::config::Script::Rollback].into());
+            assert_eq!(partial.warnings(), [""; 0]);
+        }
+    }
+
+    #[test]
     fn errors_name_the_field() {
-        let error = |text| format!("{:#}", Config::from_json(text).unwrap_err());
+        let error = |text| format!("{:#}", RunConfig::from_json(text).unwrap_err());
         assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: expected a whole number"));
         assert!(error(r#"{"faults": {"los": 1}}"#).contains("unknown field `los`"));
         assert!(error(r#"{"notes": "7"}"#).contains("unknown field `notes`"));

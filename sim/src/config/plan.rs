@@ -5,8 +5,11 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::rng::Rng;
 
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::decision::TimedFault;
+
+#[doc(hidden)]
+pub use crate::compat::plan::*;
 
 /// The faulty validators: hostile ones, and honest ones that lose journal records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,7 +26,7 @@ pub struct Roles {
 
 impl Roles {
     /// Assigns the roles at random.
-    pub fn drawn(config: &Config, rng: &Rng) -> Self {
+    pub fn draw(config: &RunConfig, rng: &Rng) -> Self {
         let mut order: Vec<usize> = (0..usize::from(config.nodes)).collect();
         shuffle(&mut order, &mut rng.fork("roles"));
         let mut strangers = rng.fork("hostile players");
@@ -58,23 +61,24 @@ impl Roles {
         let faulty = [&self.byzantine, &self.liars, &self.wiped, &self.rotten];
         faulty.into_iter().flatten().copied().collect()
     }
-}
 
-/// Returns the players that will be excluded from a private network: the last honest ones with full
-/// nodes. There may be fewer than the configuration asks for.
-pub fn outcasts(config: &Config, roles: &Roles) -> BTreeSet<usize> {
-    let players = (usize::from(config.nodes)..config.full_node_count()).rev();
-    let honest = players.filter(|node| config.private && !roles.byzantine.contains(node));
-    honest.take(usize::from(config.exclusions)).collect()
-}
-
-/// Returns the node that is away for [`Config::absent_ms`]: the last full node that is not faulty.
-pub fn absentee(config: &Config, roles: &Roles) -> Option<usize> {
-    if config.absent_ms == 0 {
-        return None;
+    /// Returns the players that will be excluded from a private network: the last honest ones with
+    /// full nodes. There may be fewer than the configuration asks for.
+    pub fn outcasts(&self, config: &RunConfig) -> BTreeSet<usize> {
+        let players = (usize::from(config.nodes)..config.full_node_count()).rev();
+        let honest = players.filter(|node| config.private && !self.byzantine.contains(node));
+        honest.take(usize::from(config.exclusions)).collect()
     }
-    let faulty = roles.faulty();
-    (0..config.full_node_count()).rev().find(|node| !faulty.contains(node))
+
+    /// Returns the node that is away for [`RunConfig::absent_ms`]: the last full node that is not
+    /// faulty.
+    pub fn absentee(&self, config: &RunConfig) -> Option<usize> {
+        if config.absent_ms == 0 {
+            return None;
+        }
+        let faulty = self.faulty();
+        (0..config.full_node_count()).rev().find(|node| !faulty.contains(node))
+    }
 }
 
 /// Returns the first node that is not hostile.
@@ -83,12 +87,12 @@ pub(crate) fn first_honest(roles: &Roles) -> usize {
 }
 
 /// Draws the timed faults of a run, in the order of their times in microseconds.
-pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)> {
+pub fn timed_faults(config: &RunConfig, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)> {
     let mut plan = Vec::new();
     let end = config.faulty_ms * 1_000;
     let stable = config.stabilises_ms.min(config.faulty_ms) * 1_000;
     let nodes = config.node_count() as u64;
-    let (faulty, absentee) = (roles.faulty(), absentee(config, roles));
+    let (faulty, absentee) = (roles.faulty(), roles.absentee(config));
     let is_sound = |node: &usize| !faulty.contains(node) && Some(*node) != absentee;
     let sound: Vec<usize> = (0..config.node_count()).filter(is_sound).collect();
     if let Some(node) = absentee {
@@ -224,13 +228,13 @@ mod tests {
 
     #[test]
     fn every_requested_fault_is_planned() {
-        let mut config = Config::of(Profile::Worst);
+        let mut config = RunConfig::of(Profile::Worst);
         (config.nodes, config.faults.liars, config.faults.wipes) = (10, 1, 1);
         config.faults.rotten = 1;
         let rng = root(3);
-        let roles = Roles::drawn(&config, &rng);
+        let roles = Roles::draw(&config, &rng);
         assert_eq!(roles.faulty().len(), 3);
-        let plan = draw(&config, &roles, &rng);
+        let plan = timed_faults(&config, &roles, &rng);
         let count = |is: fn(&TimedFault) -> bool| plan.iter().filter(|(_, it)| is(it)).count();
         assert!(count(|it| matches!(it, TimedFault::Crash { lied: 0, .. })) >= 6);
         assert_eq!(count(|it| matches!(it, TimedFault::Crash { lied: 1.., .. })), 1);
@@ -243,6 +247,6 @@ mod tests {
         });
         assert_eq!(count(|it| matches!(it, TimedFault::Restart { .. })), down);
         assert!(plan.windows(2).all(|pair| pair[0].0 <= pair[1].0));
-        assert_eq!(plan, draw(&config, &roles, &rng));
+        assert_eq!(plan, timed_faults(&config, &roles, &rng));
     }
 }

@@ -3,9 +3,9 @@
 use bitcraps_api::rounding::may_be_rounded;
 use serde_json::{Number, Value};
 
-use super::Config;
+use super::RunConfig;
 
-impl Config {
+impl RunConfig {
     /// Describes the first number that may have been rounded on its way through JavaScript. It may
     /// also be exact: only the digest of the run can tell.
     pub fn rounded_number(&self) -> Option<String> {
@@ -40,7 +40,7 @@ mod tests {
 
     #[test]
     fn rounded_numbers_are_named() {
-        let rounded = |json| Config::from_json(json).unwrap().rounded_number();
+        let rounded = |json| RunConfig::from_json(json).unwrap().rounded_number();
         assert_eq!(rounded(r#"{"seed": 7310582946120483917}"#), None);
         assert_eq!(
             rounded(r#"{"seed": 7310582946120484000}"#).unwrap(),
@@ -48,7 +48,7 @@ mod tests {
         );
         let twins = r#"{"byzantine": 1, "twins": [[1, 9223372036854776000]]}"#;
         assert!(rounded(twins).unwrap().starts_with("`twins` is"));
-        let error = Config::from_json(r#"{"seed": 18446744073709552000}"#).unwrap_err();
+        let error = RunConfig::from_json(r#"{"seed": 18446744073709552000}"#).unwrap_err();
         assert!(error.to_string().contains("looks rounded"), "{error}");
     }
 }

@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::config::Config;
-use crate::run::Report;
-use crate::verdict::settled_rolls;
+use crate::config::RunConfig;
+use crate::run::RunReport;
 
 /// The number of runs of one aim from which half of them must reach each goal.
 const RUNS: u64 = 6;
@@ -38,10 +37,10 @@ impl fmt::Display for Goal {
 }
 
 /// Returns the goals of the drawn runs among `reports`.
-pub fn goals<'a>(reports: impl IntoIterator<Item = &'a Report>) -> Vec<Goal> {
+pub fn goals<'a>(reports: impl IntoIterator<Item = &'a RunReport>) -> Vec<Goal> {
     let mut goals = BTreeMap::new();
     for report in reports.into_iter().filter(|it| it.violation.is_none()) {
-        let (drawn, aim) = Config::drawn_with_aim(report.config.seed);
+        let (drawn, aim) = RunConfig::drawn_with_aim(report.config.seed);
         let Some(aim) = aim.filter(|_| drawn == report.config) else { continue };
         for name in aim.goals.iter().copied() {
             let new = Goal { aim: aim.name, name, reached: 0, runs: 0 };
@@ -56,12 +55,12 @@ pub fn goals<'a>(reports: impl IntoIterator<Item = &'a Report>) -> Vec<Goal> {
 }
 
 /// Describes the goals that the `drawn` runs reach too seldom, including that of a settled roll.
-pub(crate) fn missed(drawn: &[&Report]) -> Vec<String> {
+pub(crate) fn missed(drawn: &[&RunReport]) -> Vec<String> {
     let is_missed = |goal: &Goal| goal.runs >= RUNS && 2 * goal.reached < goal.runs;
     let goals = goals(drawn.iter().copied()).into_iter().filter(is_missed);
     let mut missed: Vec<_> = goals.map(|goal| format!("the goal of {goal}")).collect();
     let runs = drawn.len();
-    let idle = drawn.iter().filter(|it| it.violation.is_none() && settled_rolls(it) == 0).count();
+    let idle = drawn.iter().filter(|it| it.violation.is_none() && it.settled_rolls() == 0).count();
     if runs >= RUNS_FOR_ROLLS && 100 * idle >= IDLE_PERCENT * runs {
         missed.push(format!("a settled roll in {idle} of {runs} runs"));
     }
@@ -71,22 +70,22 @@ pub(crate) fn missed(drawn: &[&Report]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Watch, run};
 
     /// Reports of these seeds that have settled a roll and reached nothing else.
-    fn reports(seeds: impl Iterator<Item = u64>) -> Vec<Report> {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        let mut report = run(&config, None, Watch::default()).report;
+    fn reports(seeds: impl Iterator<Item = u64>) -> Vec<RunReport> {
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let mut report = config.run().report;
         report.tally.rolls[5] = 1;
-        seeds.map(|seed| Report { config: Config::drawn(seed), ..report.clone() }).collect()
+        seeds.map(|seed| RunReport { config: RunConfig::drawn(seed), ..report.clone() }).collect()
     }
 
-    fn missed_by(reports: &[Report]) -> Vec<String> {
+    fn missed_by(reports: &[RunReport]) -> Vec<String> {
         missed(&reports.iter().collect::<Vec<_>>())
     }
 
     fn aim_of(seed: u64) -> Option<&'static str> {
-        Config::drawn_with_aim(seed).1.map(|aim| aim.name)
+        RunConfig::drawn_with_aim(seed).1.map(|aim| aim.name)
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::coverage;
-use crate::run::Report;
+use crate::run::RunReport;
 use crate::timing::Percentiles;
 
 /// Minimum number of drawn runs for the comparison.
@@ -13,7 +13,7 @@ pub(crate) const RUNS: usize = 200;
 /// A quantity of a run, and the limit for its median.
 struct Measure {
     name: &'static str,
-    of: fn(&Report) -> Option<u64>,
+    of: fn(&RunReport) -> Option<u64>,
     limit: u64,
 }
 
@@ -38,7 +38,7 @@ fn millis(times: Percentiles) -> Option<u64> {
 }
 
 /// Describes each median of `drawn` that exceeds its limit.
-pub(crate) fn regressions(drawn: &[&Report]) -> Vec<String> {
+pub(crate) fn regressions(drawn: &[&RunReport]) -> Vec<String> {
     let check = |Measure { name, of, limit }: &Measure| {
         let mut values: Vec<u64> = drawn.iter().filter_map(|report| of(report)).collect();
         values.sort_unstable();
@@ -50,7 +50,7 @@ pub(crate) fn regressions(drawn: &[&Report]) -> Vec<String> {
 }
 
 /// Returns the common rejections and faults that no run of `drawn` has triggered.
-pub(crate) fn missing_guards(drawn: &[&Report]) -> Vec<String> {
+pub(crate) fn missing_guards(drawn: &[&RunReport]) -> Vec<String> {
     if drawn.len() < RUNS {
         return Vec::new();
     }
@@ -61,13 +61,12 @@ pub(crate) fn missing_guards(drawn: &[&Report]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
-    use crate::run::{Watch, run};
+    use crate::config::RunConfig;
 
     #[test]
     fn only_a_large_swarm_is_compared() {
-        let config = Config { faulty_ms: 3_000, stabilises_ms: 3_000, ..Config::default() };
-        let mut report = run(&config, None, Watch::default()).report;
+        let config = RunConfig { faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::default() };
+        let mut report = config.run().report;
         assert_eq!(regressions(&[&report; RUNS]), [""; 0]);
         report.timing.to_final.p50_us = 401_000;
         let expected = "the median run has 401 ms to final; the limit is 400";

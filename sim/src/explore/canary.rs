@@ -4,18 +4,21 @@
 use bitcraps_protocol::simulation::Flaw;
 use serde::Serialize;
 
+use crate::Runner;
 use crate::checks::Check;
-use crate::config::{Config, DiceKeySource, Faults, LinkConfig, Workload};
-use crate::failure::{Failure, Replayed};
-use crate::run::{self, Watch};
-use crate::shrink;
+use crate::config::{DiceKeySource, Faults, LinkConfig, RunConfig, Workload};
+use crate::failure::{FailedRun, Replayed};
+use crate::run::Watch;
+
+#[doc(hidden)]
+pub use crate::compat::canary::*;
 
 /// One deliberately broken core.
 #[derive(Debug)]
 pub struct Canary {
     /// The injected flaw.
     pub flaw: Flaw,
-    /// Name of the flaw, as in [`Config::flaws`].
+    /// Name of the flaw, as in [`RunConfig::flaws`].
     pub name: &'static str,
     /// Number of seeds within which it must be caught.
     pub within: u64,
@@ -178,32 +181,34 @@ const ATTEMPTS: u32 = 3_000;
 
 /// The result of trying one canary.
 #[derive(Debug, Serialize)]
-pub struct Fate {
+#[non_exhaustive]
+pub struct Trial {
     /// Name of the flaw.
     pub name: &'static str,
     /// Number of seeds within which it must be caught.
     pub within: u64,
     /// The run that caught it, or `None` if it survived.
-    pub caught: Option<Caught>,
+    pub caught: Option<Detection>,
 }
 
 /// The run that caught a canary.
 #[derive(Debug, Serialize)]
-pub struct Caught {
+#[non_exhaustive]
+pub struct Detection {
     /// Seed that caught it: the first, or a later one whose run shrinks to fewer decisions.
     pub seed: u64,
     /// Number of decisions in the run that caught it, before it was shrunk.
     pub before: usize,
     /// That run, shrunk if requested.
-    pub failure: Failure,
+    pub failure: FailedRun,
     /// Whether a replay fails in the same way.
     pub replays: bool,
 }
 
-impl Fate {
+impl Trial {
     /// Whether it was caught and replays and, if `shrunk`, is small enough.
-    pub fn is_well(&self, shrunk: bool) -> bool {
-        let small = |caught: &Caught| caught.failure.decisions.len() <= DECISIONS;
+    pub fn has_passed(&self, shrunk: bool) -> bool {
+        let small = |caught: &Detection| caught.failure.decisions.len() <= DECISIONS;
         self.caught.as_ref().is_some_and(|it| it.replays && (!shrunk || small(it)))
     }
 }
@@ -215,11 +220,11 @@ pub fn flaw(name: &str) -> Option<Flaw> {
 
 impl Canary {
     /// Returns the configuration that tests it with a seed.
-    pub fn config(&self, seed: u64) -> Config {
+    pub fn run_config(&self, seed: u64) -> RunConfig {
         let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
         let Setting { changes, gathers, dice_key, .. } = self.setting;
-        let base = Config::default();
-        Config {
+        let base = RunConfig::default();
+        RunConfig {
             seed,
             nodes,
             players: if changes > 0 { nodes } else { 0 },
@@ -288,14 +293,15 @@ impl Canary {
 
     /// Tries seeds until one catches it. With `shrink`, tries further ones until the shrunk run is
     /// small enough.
-    pub fn hunt(&self, shrink: bool) -> Fate {
-        let mut caught: Option<Caught> = None;
+    pub fn trial(&self, shrink: bool) -> Trial {
+        let mut caught: Option<Detection> = None;
         for seed in 1..=self.within {
             let Some(failure) = self.catch(seed) else { continue };
             let before = failure.decisions.len();
-            let failure = if shrink { shrink::shrink(failure, ATTEMPTS, |_| {}) } else { failure };
+            let failure =
+                if shrink { Runner::new().shrink(failure, ATTEMPTS, |_| {}) } else { failure };
             let replays = failure.replay(Watch::default()).0 == Replayed::Same;
-            let found = Caught { seed, before, failure, replays };
+            let found = Detection { seed, before, failure, replays };
             if caught.as_ref().is_none_or(|best| found.size() < best.size()) {
                 caught = Some(found);
             }
@@ -303,24 +309,24 @@ impl Canary {
                 break;
             }
         }
-        Fate { name: self.name, within: self.within, caught }
+        Trial { name: self.name, within: self.within, caught }
     }
 
     /// Runs a seed with the flaw. A failure counts only if the run passes without the flaw.
-    fn catch(&self, seed: u64) -> Option<Failure> {
-        let config = self.config(seed);
-        let outcome = run::run(&config, None, Watch::default());
-        let failure = Failure::of(&outcome)?;
+    fn catch(&self, seed: u64) -> Option<FailedRun> {
+        let config = self.run_config(seed);
+        let outcome = config.run();
+        let failure = FailedRun::of(&outcome)?;
         if self.is_about_dice() && failure.check != Check::Dice {
             return None;
         }
-        let sound = Config { flaws: Vec::new(), ..config };
-        let survives = run::run(&sound, None, Watch::default()).report.violation.is_none();
+        let sound = RunConfig { flaws: Vec::new(), ..config };
+        let survives = sound.run().report.violation.is_none();
         survives.then_some(failure)
     }
 }
 
-impl Caught {
+impl Detection {
     /// Number of decisions in the run.
     const fn size(&self) -> usize {
         self.failure.decisions.len()
@@ -336,6 +342,6 @@ mod tests {
         for flaw in Flaw::ALL.into_iter().filter(|flaw| *flaw != TOO_RARE) {
             assert_eq!(CANARIES.iter().filter(|canary| canary.flaw == flaw).count(), 1, "{flaw:?}");
         }
-        assert!(CANARIES.iter().all(|canary| canary.config(1).check().is_ok()));
+        assert!(CANARIES.iter().all(|canary| canary.run_config(1).check().is_ok()));
     }
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context as _, bail};
 
 use crate::compare;
-use crate::run::Report;
+use crate::run::RunReport;
 
 /// The environment variable that makes the `run` command skip the [isolated](crate::isolated)
 /// tests, which do not affect the digest. An older build would reject a flag.
@@ -59,7 +59,7 @@ fn run(
         command.arg("--trace").arg(trace);
     }
     let output = command.output().with_context(|| format!("running {}", program.display()))?;
-    let Ok(report) = serde_json::from_slice::<Report>(&output.stdout) else {
+    let Ok(report) = serde_json::from_slice::<RunReport>(&output.stdout) else {
         bail!(
             "{} gave no report for seed {seed}: {}",
             program.display(),

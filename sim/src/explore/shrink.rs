@@ -3,22 +3,20 @@
 
 use crate::decision::{Decision, FrameFault};
 use crate::extension::{self, Extensions};
-use crate::failure::Failure;
+use crate::failure::FailedRun;
 use crate::latency::Latency;
 use crate::run::{self, Watch};
 
-/// Shrinks `failure` with at most `attempts` runs. Calls `seen` with the best result after each
-/// pass.
-pub fn shrink(failure: Failure, attempts: u32, seen: impl FnMut(&Failure)) -> Failure {
-    execute(failure, attempts, &Extensions::default, seen)
-}
+#[doc(hidden)]
+pub use crate::compat::shrink::*;
 
+/// See [`Runner::shrink`](crate::Runner::shrink).
 pub(crate) fn execute(
-    failure: Failure,
+    failure: FailedRun,
     attempts: u32,
     extensions: &dyn Fn() -> Extensions,
-    mut seen: impl FnMut(&Failure),
-) -> Failure {
+    mut seen: impl FnMut(&FailedRun),
+) -> FailedRun {
     let mut shrinker = Shrinker { best: failure, attempts, extensions, custom_check: None };
     // A replay of all recorded decisions must fail as well.
     if !shrinker.attempt(|_| {}) {
@@ -38,7 +36,7 @@ pub(crate) fn execute(
 }
 
 struct Shrinker<'a> {
-    best: Failure,
+    best: FailedRun,
     attempts: u32,
     extensions: &'a dyn Fn() -> Extensions,
     /// The custom check that failed in the first replay.
@@ -47,7 +45,7 @@ struct Shrinker<'a> {
 
 impl Shrinker<'_> {
     /// Tries a change. If the same check still fails, keeps it and returns true.
-    fn attempt(&mut self, change: impl FnOnce(&mut Failure)) -> bool {
+    fn attempt(&mut self, change: impl FnOnce(&mut FailedRun)) -> bool {
         if self.attempts == 0 {
             return false;
         }
@@ -78,7 +76,7 @@ impl Shrinker<'_> {
 
 /// Shortens the fault phase.
 fn cut_time(shrinker: &mut Shrinker<'_>) {
-    let halve = |failure: &mut Failure| {
+    let halve = |failure: &mut FailedRun| {
         failure.config.faulty_ms /= 2;
         failure.config.stabilises_ms = failure.config.stabilises_ms.min(failure.config.faulty_ms);
         let end = failure.config.faulty_ms * 1_000;
@@ -99,7 +97,7 @@ fn fewer_decisions(shrinker: &mut Shrinker<'_>) {
         let mut progress = false;
         while start < shrinker.best.decisions.len() {
             let end = (start + piece).min(shrinker.best.decisions.len());
-            let without = |failure: &mut Failure| drop(failure.decisions.drain(start..end));
+            let without = |failure: &mut FailedRun| drop(failure.decisions.drain(start..end));
             if shrinker.attempt(without) {
                 progress = true;
             } else {
@@ -139,13 +137,13 @@ fn plainer(shrinker: &mut Shrinker<'_>) {
 /// Removes exclusions, relays, players, and then validators down to four.
 fn fewer_nodes(shrinker: &mut Shrinker<'_>) {
     while shrinker.best.config.exclusions > 0 && shrinker.attempt(|it| it.config.exclusions -= 1) {}
-    let without_relay = |it: &mut Failure| {
+    let without_relay = |it: &mut FailedRun| {
         it.config.relays -= 1;
         let nodes = it.config.node_count() as u16;
         it.decisions.retain_mut(|decision| decision.is_among(nodes));
     };
     while shrinker.best.config.relays > 0 && shrinker.attempt(without_relay) {}
-    let without_players = |it: &mut Failure| {
+    let without_players = |it: &mut FailedRun| {
         it.config.players -= 1;
         it.config.light = it.config.light.saturating_sub(1);
         it.config.hostile_players = it.config.hostile_players.min(it.config.players);
@@ -153,7 +151,7 @@ fn fewer_nodes(shrinker: &mut Shrinker<'_>) {
         it.decisions.retain_mut(|decision| decision.is_among(nodes));
     };
     while shrinker.best.config.players > 0 && shrinker.attempt(without_players) {}
-    let fewer = |it: &mut Failure| {
+    let fewer = |it: &mut FailedRun| {
         it.config.nodes -= 1;
         it.config.byzantine = it.config.byzantine.min(it.config.tolerated());
         it.decisions.retain_mut(|decision| decision.is_among(it.config.nodes));
@@ -164,7 +162,7 @@ fn fewer_nodes(shrinker: &mut Shrinker<'_>) {
 /// Caps the delays of frames.
 fn shorter_delays(shrinker: &mut Shrinker<'_>) {
     for longest in [100_000, 300_000, 1_000_000] {
-        let shorten = |it: &mut Failure| {
+        let shorten = |it: &mut FailedRun| {
             for decision in &mut it.decisions {
                 if let Decision::Frame { fault: FrameFault::Delayed(by), .. } = decision {
                     *by = longest.min(*by);
@@ -187,11 +185,11 @@ mod tests {
     #[test]
     fn a_smaller_failure_is_the_same_failure_and_replays() {
         let canary = CANARIES.iter().find(|canary| canary.name == "share-on-notarize").unwrap();
-        let mut config = canary.config(1);
+        let mut config = canary.run_config(1);
         (config.nodes, config.players, config.faults.loss_ppm) = (6, 1, 20_000);
-        let failure = Failure::of(&run::run(&config, None, Watch::default())).unwrap();
+        let failure = FailedRun::of(&config.run()).unwrap();
         assert!(!failure.decisions.is_empty());
-        let smaller = shrink(failure.clone(), 200, |_| {});
+        let smaller = crate::Runner::new().shrink(failure.clone(), 200, |_| {});
         assert_eq!(smaller.check, failure.check);
         assert_eq!((smaller.config.nodes, smaller.config.players), (4, 0));
         assert_eq!(smaller.decisions, Vec::new(), "nothing has to go wrong for this flaw");

@@ -6,7 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bitcraps_protocol::craps::Bet;
 
 use crate::adversary;
-use crate::run::Report;
+use crate::run::RunReport;
+
+#[doc(hidden)]
+pub use crate::compat::sometimes::*;
 
 /// Minimum number of drawn runs at which a swarm must reach every state. Each state is frequent
 /// enough that none is missed by chance.
@@ -15,7 +18,7 @@ pub const RUNS: u64 = 400;
 /// Minimum number of drawn runs at which a swarm must follow every strategy.
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
-/// The states, by their names in [`Report::counters`].
+/// The states, by their names in [`RunReport::counters`].
 pub const STATES: [&str; 58] = [
     // Views.
     "view skipped",
@@ -162,17 +165,16 @@ pub fn kind(bet: Bet) -> String {
     name.split_once(':').map_or(name.clone(), |(kind, _)| kind.to_owned())
 }
 
-/// Returns the states that a swarm should have reached and did not. It is empty for small swarms.
-/// Only runs for which `is_drawn` holds count.
-pub fn missed(reports: &[Report], is_drawn: impl Fn(&Report) -> bool) -> Vec<String> {
-    let drawn: Vec<&Report> = reports.iter().filter(|report| is_drawn(report)).collect();
+/// Returns the states that the `drawn` runs of a swarm should have reached and did not. It is empty
+/// for small swarms.
+pub fn unreached(drawn: &[&RunReport]) -> Vec<String> {
     if (drawn.len() as u64) < RUNS {
         return Vec::new();
     }
     let mut counters = BTreeMap::<&str, u64>::new();
     let mut bet_on = BTreeSet::new();
     let mut followed = BTreeSet::new();
-    for report in &drawn {
+    for report in drawn {
         for (name, count) in &report.counters {
             *counters.entry(name).or_default() += count;
         }
@@ -192,27 +194,26 @@ pub fn missed(reports: &[Report], is_drawn: impl Fn(&Report) -> bool) -> Vec<Str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
-    use crate::run::{Watch, run};
+    use crate::config::RunConfig;
 
     #[test]
     fn large_swarm_missing_a_coverage_goal_is_vacuous() {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        let mut report = run(&config, None, Watch::default()).report;
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let mut report = config.run().report;
         report.counters = states().map(|name| (name.to_owned(), 1)).collect();
         report.followed = adversary::playable().map(|it| (it.name.to_owned(), 1)).collect();
         report.tally.bets = Bet::all().map(|bet| (bet.to_string(), 1)).collect();
-        let swarm = |report: &Report, size| vec![report.clone(); size];
         let size = RUNS as usize;
-        assert_eq!(missed(&swarm(&report, size), |_| true), Vec::<String>::new());
+        assert_eq!(unreached(&vec![&report; size]), Vec::<String>::new());
         report.counters.remove("torn tail");
         report.tally.bets.remove("field");
         report.followed.remove("torsion");
-        assert_eq!(missed(&swarm(&report, size), |_| true), ["torn tail", "a bet on field"]);
+        assert_eq!(unreached(&vec![&report; size]), ["torn tail", "a bet on field"]);
         let lacking = ["torn tail", "a bet on field", "strategy torsion"];
         let larger = RUNS_FOR_STRATEGIES as usize;
-        assert_eq!(missed(&swarm(&report, larger), |_| true), lacking);
-        assert_eq!(missed(&swarm(&report, size - 1), |_| true), Vec::<String>::new());
-        assert_eq!(missed(&swarm(&report, size), |_| false), Vec::<String>::new());
+        assert_eq!(unreached(&vec![&report; larger]), lacking);
+        assert_eq!(unreached(&vec![&report; size - 1]), Vec::<String>::new());
+        assert_eq!(unreached(&[]), Vec::<String>::new());
     }
 }

@@ -10,14 +10,16 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, add_faces, is_fair};
-use crate::config::Config;
 use crate::digest::Digest;
 use crate::explore::baseline;
-use crate::failure::Failure;
+use crate::failure::FailedRun;
 use crate::network::Traffic;
-use crate::run::{self, Outcome, Report};
-use crate::verdict::{self, Requested, Verdict, is_drawn};
-use crate::{RunOptions, sometimes};
+use crate::run::{self, RunOutcome, RunReport};
+use crate::sometimes;
+use crate::verdict::{Requested, Verdict};
+
+#[doc(hidden)]
+pub use crate::compat::swarm::*;
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
@@ -91,27 +93,17 @@ impl Swarm {
         self.seeds().next().map_or(0, |lowest: u64| u64::saturating_add(after(lowest), 1))
     }
 
-    /// Runs all seeds of the shard with the configurations that `config` returns. Calls `seen`
-    /// after each run. Returns the reports in the order of their seeds.
-    pub fn run(
-        &self,
-        config: impl Fn(u64) -> Config + Sync,
-        seen: impl FnMut(&Report, Option<&Failure>),
-    ) -> Vec<Report> {
-        RunOptions::new().swarm(self, config, seen)
-    }
-
     /// Calls `run` with each seed in parallel, until the budget is spent or there is an error.
     pub(crate) fn execute(
         &self,
-        run: impl Fn(u64) -> anyhow::Result<Outcome> + Sync,
-        mut seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
-    ) -> (Vec<Report>, anyhow::Result<()>) {
+        run: impl Fn(u64) -> anyhow::Result<RunOutcome> + Sync,
+        mut seen: impl FnMut(&RunReport, Option<&FailedRun>) -> anyhow::Result<()>,
+    ) -> (Vec<RunReport>, anyhow::Result<()>) {
         let (started, mut reports) = (Instant::now(), Vec::new());
         let has_time = |_: &u64| self.budget.is_none_or(|budget| started.elapsed() < budget);
         let run = |seed| {
             let outcome = run(seed)?;
-            Ok((Failure::of(&outcome), outcome.report))
+            Ok((FailedRun::of(&outcome), outcome.report))
         };
         let seeds = self.seeds().take_while(has_time);
         let result = in_parallel(self.jobs, seeds, run, |(failure, report)| {
@@ -119,7 +111,7 @@ impl Swarm {
             reports.push(report);
             result
         });
-        (merge(reports), result)
+        (merge_reports(reports), result)
     }
 }
 
@@ -148,13 +140,9 @@ pub fn in_parallel<T, R: Send>(
 }
 
 impl Summary {
-    /// Summarises reports, which must be in the order of their seeds.
-    pub fn of(reports: &[Report]) -> Self {
-        Self::with(reports, &Requested::implied_by(reports))
-    }
-
-    /// Like [`Self::of`], but also checks that the `requested` events happened.
-    pub fn with(reports: &[Report], requested: &Requested) -> Self {
+    /// Summarises reports, which must be in the order of their seeds, and checks that the
+    /// `requested` events happened. [`Requested::inferred`] takes those from the reports.
+    pub fn new(reports: &[RunReport], requested: &Requested) -> Self {
         let mut summary = Self::default();
         let mut digest = Digest::default();
         for report in reports {
@@ -162,32 +150,32 @@ impl Summary {
             digest.bytes(report.digest.as_bytes());
         }
         summary.digest = format!("{:016x}", digest.value());
-        for (whose, faces) in faces(reports) {
+        for (whose, faces) in count_faces(reports) {
             if !is_fair(&faces) {
                 let said = format!("{}, {whose}: {faces:?}", Check::FairDice);
                 summary.failures.entry(said).or_default();
                 summary.failed.insert(u64::MAX, Check::FairDice);
             }
         }
-        summary.vacuous = requested.missing(reports);
-        let drawn: Vec<&Report> = reports.iter().filter(|it| is_drawn(it)).collect();
-        let slow_recovery = run::slow_recovery(drawn.iter().copied());
+        summary.vacuous = requested.unmet(reports);
+        let drawn: Vec<&RunReport> = reports.iter().filter(|it| it.is_drawn()).collect();
+        let slow_recovery = run::recovery_regression(drawn.iter().copied());
         for slow in slow_recovery.into_iter().chain(baseline::regressions(&drawn)) {
             summary.failures.entry(format!("{}: {slow}", Check::Liveness)).or_default();
             summary.failed.entry(u64::MAX).or_insert(Check::Liveness);
         }
         summary.vacuous.extend(baseline::missing_guards(&drawn));
         summary.vacuous.extend(crate::aims::missed(&drawn));
-        summary.vacuous.extend(sometimes::missed(reports, is_drawn));
+        summary.vacuous.extend(sometimes::unreached(&drawn));
         summary
     }
 
-    fn add(&mut self, report: &Report) {
+    fn add(&mut self, report: &RunReport) {
         let seed = report.config.seed;
         self.runs += 1;
         self.without_workload +=
-            u64::from(report.violation.is_none() && !verdict::workload_happened(report));
-        self.beyond_tolerance += u64::from(verdict::beyond_tolerance(&report.config).is_some());
+            u64::from(report.violation.is_none() && !report.workload_happened());
+        self.beyond_tolerance += u64::from(report.config.beyond_tolerance().is_some());
         self.events += report.events;
         self.simulated_us += report.simulated_us;
         self.tally.add(&report.tally);
@@ -233,7 +221,7 @@ impl Summary {
 
 /// Counts how often each of the 36 outcomes was thrown: in total, under honest and hostile leaders,
 /// and with each strategy. The dice must be fair in each group, since nobody may influence them.
-pub fn faces(reports: &[Report]) -> BTreeMap<String, Vec<u64>> {
+pub fn count_faces(reports: &[RunReport]) -> BTreeMap<String, Vec<u64>> {
     let mut faces = BTreeMap::<String, Vec<u64>>::new();
     for report in reports {
         let Tally { faces: all, faces_of_hostile: hostile, .. } = &report.tally;
@@ -276,21 +264,16 @@ fn normal(message: &str) -> String {
     normal.chars().take(160).collect()
 }
 
-/// Returns the faults that were enabled and should have happened, but did not.
-pub fn vacuous(reports: &[Report]) -> Vec<String> {
-    Requested::default().missing(reports)
-}
-
 /// Reads a file of reports, one per line.
-pub fn read(path: &Path) -> anyhow::Result<Vec<Report>> {
+pub fn read_reports(path: &Path) -> anyhow::Result<Vec<RunReport>> {
     Ok(bitcraps_api::user_file::read_values(path, REPORTS_BYTES)?)
 }
 
 /// Merges the reports of several shards, in the order of their seeds and without duplicates. Runs
 /// of one seed are all kept if their configurations, digests or violations differ.
-pub fn merge(mut reports: Vec<Report>) -> Vec<Report> {
+pub fn merge_reports(mut reports: Vec<RunReport>) -> Vec<RunReport> {
     reports.sort_by_cached_key(|report| (report.config.seed, report.digest.clone()));
-    let mut merged: Vec<Report> = Vec::with_capacity(reports.len());
+    let mut merged: Vec<RunReport> = Vec::with_capacity(reports.len());
     for report in reports {
         let mut same_seed =
             merged.iter().rev().take_while(|it| it.config.seed == report.config.seed);
@@ -309,8 +292,13 @@ pub fn merge(mut reports: Vec<Report>) -> Vec<Report> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Runner;
     use crate::checks::Violation;
-    use crate::run::Watch;
+    use crate::config::RunConfig;
+
+    fn summary(reports: &[RunReport]) -> Summary {
+        Summary::new(reports, &Requested::inferred(reports))
+    }
 
     #[test]
     fn every_seed_is_in_exactly_one_shard() {
@@ -328,11 +316,12 @@ mod tests {
 
     #[test]
     fn dice_that_only_a_hostile_leader_loads_are_noticed() {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        let mut report = run::run(&config, None, Watch::default()).report;
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let mut report = config.run().report;
         report.tally.faces = vec![1_000; 36];
         report.tally.faces_of_hostile = vec![30; 36];
-        let fair = |report: &Report| Summary::of(std::slice::from_ref(report)).failed.is_empty();
+        let fair = |report: &RunReport| summary(std::slice::from_ref(report)).failed.is_empty();
         assert!(fair(&report));
         (report.tally.faces_of_hostile[3], report.tally.faces_of_hostile[9]) = (90, 0);
         assert!(is_fair(&report.tally.faces));
@@ -341,19 +330,20 @@ mod tests {
 
     #[test]
     fn merging_drops_only_identical_runs() {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        let passed = run::run(&config, None, Watch::default()).report;
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let passed = config.run().report;
         let violation =
             Violation { at: 0, check: Check::Dice, place: None, message: String::new() };
-        let failed = Report { violation: Some(violation), ..passed.clone() };
-        let larger = Report { config: Config { nodes: 5, ..config }, ..passed.clone() };
-        let summary = Summary::of(&merge(vec![passed.clone(), failed, larger, passed]));
+        let failed = RunReport { violation: Some(violation), ..passed.clone() };
+        let larger = RunReport { config: RunConfig { nodes: 5, ..config }, ..passed.clone() };
+        let summary = summary(&merge_reports(vec![passed.clone(), failed, larger, passed]));
         assert_eq!((summary.runs, summary.verdict()), (3, Verdict::Violated));
     }
 
     #[test]
     fn no_run_is_not_a_pass() {
-        let summary = Summary::of(&[]);
+        let summary = summary(&[]);
         assert_eq!((summary.verdict(), summary.exit_code()), (Verdict::Incomplete, 14));
     }
 
@@ -372,14 +362,16 @@ mod tests {
     #[test]
     fn shards_merge_to_the_same_summary_as_one_run() {
         let config = |seed| {
-            let config = Config { seed, ..Config::default() };
-            Config { faulty_ms: 300, stabilises_ms: 300, blocks: 1, ..config }
+            let config = RunConfig { seed, ..RunConfig::default() };
+            RunConfig { faulty_ms: 300, stabilises_ms: 300, blocks: 1, ..config }
         };
         let swarm = |shard, jobs| Swarm { first: 1, last: 6, shard, jobs, budget: None };
-        let whole = swarm((0, 1), 2).run(config, |_, _| {});
-        let parts = (0..3).rev().flat_map(|index| swarm((index, 3), 1).run(config, |_, _| {}));
-        let merged = merge(parts.collect());
-        assert_eq!(Summary::of(&merged), Summary::of(&whole));
-        assert_eq!(Summary::of(&whole).runs, 6);
+        let whole = Runner::new().swarm(&swarm((0, 1), 2), config, |_, _| {});
+        let parts = (0..3)
+            .rev()
+            .flat_map(|index| Runner::new().swarm(&swarm((index, 3), 1), config, |_, _| {}));
+        let merged = merge_reports(parts.collect());
+        assert_eq!(summary(&merged), summary(&whole));
+        assert_eq!(summary(&whole).runs, 6);
     }
 }

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
-use bitcraps_protocol::chain::{BlockError, rules};
+use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, Event, Label, Record};
@@ -19,6 +19,7 @@ use super::driver::{Driver, Founded, SIGNATURES, START_MS, Shape};
 use super::hostile::open_table;
 use super::node::Net;
 use super::{rules_of, with_rules};
+use crate::compat::messages::is_bad_end;
 
 /// Maximum number of changes to a journal.
 const CHANGES: usize = 24;
@@ -96,8 +97,7 @@ pub fn recovery(bytes: &[u8]) {
     driver.persist(now, usize::MAX);
     if let Err(error) = driver.restart(now) {
         let is_forged = records.iter().any(|record| !genuine(which, version).contains(record));
-        let is_bad_end = error.0.ends_with(&BlockError::BadEnd.to_string());
-        assert!(is_forged && is_bad_end, "its own journal is refused: {error}");
+        assert!(is_forged && is_bad_end(&error), "its own journal is refused: {error}");
     }
 }
 

@@ -4,12 +4,12 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::fuzzing::{Choices, Decisions};
 
 use super::{rules_of, with_rules};
+use crate::Runner;
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, LinkConfig, Workload, root};
+use crate::config::{DiceKeySource, LinkConfig, RunConfig, Workload, root};
 use crate::decision::{Decision, FrameFault, TimedFault};
 use crate::latency::Latency;
 use crate::plan::Roles;
-use crate::run::{Watch, run};
 
 /// Maximum number of decisions. More make inputs slower without finding more.
 const DECISIONS: usize = 160;
@@ -31,7 +31,7 @@ pub fn world(bytes: &[u8]) {
         config.rules = Some(version);
         config.dice_key = DiceKeySource::Chain;
     }
-    let roles = Roles::drawn(&config, &root(config.seed));
+    let roles = Roles::draw(&config, &root(config.seed));
     let mut list = Vec::new();
     while !choices.is_over() && list.len() < DECISIONS {
         list.extend(decision(&mut choices, &config, &roles));
@@ -40,13 +40,13 @@ pub fn world(bytes: &[u8]) {
         Decision::Timed { at, .. } => *at,
         Decision::Frame { .. } | Decision::Choice { .. } => 0,
     });
-    let report = run(&config, Some(&list), Watch::default()).report;
+    let report = Runner::new().decisions(&list).run(&config).report;
     let decisions = serde_json::to_string(&list).expect("plain data");
     assert!(report.violation.is_none(), "{:?}\n{config:?}\n{decisions}", report.violation);
 }
 
-fn network(choices: &mut Choices<'_>) -> Config {
-    let mut config = Config {
+fn network(choices: &mut Choices<'_>) -> RunConfig {
+    let mut config = RunConfig {
         seed: SEED,
         nodes: choices.pick(&[4, 4, 3, 5, 1, 2]),
         players: choices.below(2) as u16,
@@ -57,7 +57,7 @@ fn network(choices: &mut Choices<'_>) -> Config {
             kilobits_per_second: 0,
             queue_bytes: 256 * 1024,
             clear: true,
-            ..Config::default().link
+            ..RunConfig::default().link
         },
         snapshot_blocks: 8,
         disk: Latency::Constant { micros: 1_000 },
@@ -65,7 +65,7 @@ fn network(choices: &mut Choices<'_>) -> Config {
         faulty_ms: FAULTY_MS,
         stabilises_ms: FAULTY_MS,
         blocks: 2,
-        ..Config::default()
+        ..RunConfig::default()
     };
     match choices.below(4) {
         1 if config.tolerated() > 0 => config.faults.wipes = 1,
@@ -81,7 +81,7 @@ fn network(choices: &mut Choices<'_>) -> Config {
 
 const KINDS: u64 = 12;
 
-fn decision(choices: &mut Choices<'_>, config: &Config, roles: &Roles) -> Option<Decision> {
+fn decision(choices: &mut Choices<'_>, config: &RunConfig, roles: &Roles) -> Option<Decision> {
     let kind = choices.below(KINDS);
     let node = choices.index(config.node_count()) as u16;
     let choose_node = |choices: &mut Choices<'_>| choices.index(config.node_count()) as u16;

@@ -9,13 +9,16 @@ use anyhow::{Context as _, ensure};
 use bitcraps_api::user_file::read_values;
 use serde::{Deserialize, Serialize};
 
-use crate::RunOptions;
+use crate::Runner;
 use crate::checks::Check;
-use crate::config::{Config, rounding};
+use crate::config::{RunConfig, rounding};
 use crate::decision::Decision;
 use crate::extension;
-use crate::run::{Outcome, Report, Watch};
+use crate::run::{RunOutcome, RunReport, Watch};
 use crate::verdict::Requested;
+
+#[doc(hidden)]
+pub use crate::compat::failure::*;
 
 /// Version of the file format.
 const FORMAT: u32 = 1;
@@ -27,7 +30,8 @@ const FORMAT_WITH_EXTENSIONS: u32 = 2;
 /// A failed run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Failure {
+#[non_exhaustive]
+pub struct FailedRun {
     /// Version of the file format.
     pub format: u32,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
@@ -35,7 +39,7 @@ pub struct Failure {
     /// Version of the wire protocol.
     pub protocol: u16,
     /// The configuration.
-    pub config: Config,
+    pub config: RunConfig,
     /// The failed check.
     pub check: Check,
     /// The description of the failure.
@@ -46,10 +50,11 @@ pub struct Failure {
     pub decisions: Vec<Decision>,
 }
 
-/// A run that passed or failed. If it failed, its file is also a valid [`Failure`].
+/// A run that passed or failed. If it failed, its file is also a valid [`FailedRun`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "File")]
-pub struct SavedRun {
+#[serde(deny_unknown_fields, expecting = "a saved run")]
+#[non_exhaustive]
+pub struct RecordedRun {
     /// Version of the file format.
     pub format: u32,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
@@ -57,7 +62,7 @@ pub struct SavedRun {
     /// Version of the wire protocol.
     pub protocol: u16,
     /// The configuration.
-    pub config: Config,
+    pub config: RunConfig,
     /// The failed check; `None` if the run passed.
     pub check: Option<Check>,
     /// The description of the failure; empty if the run passed.
@@ -66,28 +71,10 @@ pub struct SavedRun {
     pub digest: String,
     /// All decisions made against the network.
     pub decisions: Vec<Decision>,
-}
-
-/// The content of a file: a [`SavedRun`], and optionally the events that were requested of it.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, expecting = "a saved run")]
-struct File {
-    format: u32,
-    commit: String,
-    protocol: u16,
-    config: Config,
-    check: Option<Check>,
-    message: String,
-    digest: String,
-    decisions: Vec<Decision>,
-    requested: Option<Requested>,
-}
-
-impl From<File> for SavedRun {
-    fn from(file: File) -> Self {
-        let File { format, commit, protocol, config, check, message, digest, decisions, .. } = file;
-        Self { format, commit, protocol, config, check, message, digest, decisions }
-    }
+    /// The events that were requested, so that a replay can tell whether the run is complete. A
+    /// failed run has none: it only has to stop failing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub requested: Option<Requested>,
 }
 
 /// The unparsed configuration of a saved run, for explaining an error.
@@ -107,15 +94,15 @@ pub enum Replayed {
     Gone,
 }
 
-impl Failure {
+impl FailedRun {
     /// Returns the failure of a run, or `None` if it passed.
-    pub fn of(outcome: &Outcome) -> Option<Self> {
-        outcome.report.violation.as_ref().and_then(|_| SavedRun::of(outcome).into_failure())
+    pub fn of(outcome: &RunOutcome) -> Option<Self> {
+        outcome.report.violation.as_ref().and_then(|_| RecordedRun::of(outcome).into_failure())
     }
 
     /// Reads a failed run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let failure = SavedRun::read(path)?.into_failure();
+        let failure = RecordedRun::read(path)?.into_failure();
         failure.with_context(|| format!("the run in {} passed: it has no failure", path.display()))
     }
 
@@ -125,12 +112,12 @@ impl Failure {
     }
 
     /// Replays the run.
-    pub fn replay(&self, watch: Watch<'_>) -> (Replayed, Outcome) {
-        RunOptions::new().watch(watch).replay(self)
+    pub fn replay(&self, watch: Watch<'_>) -> (Replayed, RunOutcome) {
+        Runner::new().watch(watch).replay(self)
     }
 
     /// Compares the report of a replay with this failure.
-    pub(crate) fn compare(&self, report: &Report) -> Replayed {
+    pub(crate) fn compare(&self, report: &RunReport) -> Replayed {
         let check = report.violation.as_ref().map(|violation| violation.check);
         match (check == Some(self.check), report.digest == self.digest) {
             (true, true) => Replayed::Same,
@@ -140,9 +127,9 @@ impl Failure {
     }
 }
 
-impl SavedRun {
+impl RecordedRun {
     /// Returns the data needed to replay a run.
-    pub fn of(outcome: &Outcome) -> Self {
+    pub fn of(outcome: &RunOutcome) -> Self {
         let violation = outcome.report.violation.as_ref();
         let needs_extensions = extension::are_required(&outcome.report);
         Self {
@@ -154,20 +141,15 @@ impl SavedRun {
             message: violation.map(|violation| violation.message.clone()).unwrap_or_default(),
             digest: outcome.report.digest.clone(),
             decisions: outcome.decisions.clone(),
+            requested: None,
         }
     }
 
     /// Reads a run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        Self::read_with_requested(path).map(|(saved, _)| saved)
-    }
-
-    /// Like [`Self::read`], but also returns the requested events, if the file records them.
-    #[doc(hidden)]
-    pub fn read_with_requested(path: &Path) -> anyhow::Result<(Self, Option<Requested>)> {
         const MAX_BYTES: usize = 1 << 30;
         let wrong = || format!("{} is not a saved run", path.display());
-        let values = match read_values::<File>(path, MAX_BYTES) {
+        let values = match read_values::<Self>(path, MAX_BYTES) {
             Err(error) if error.cause.kind() == ErrorKind::InvalidData => {
                 // A pipe cannot be read twice.
                 if path.is_file()
@@ -179,9 +161,7 @@ impl SavedRun {
             }
             values => values?,
         };
-        let [mut file] = <[File; 1]>::try_from(values).ok().with_context(wrong)?;
-        let requested = file.requested.take();
-        let saved = Self::from(file);
+        let [saved] = <[Self; 1]>::try_from(values).ok().with_context(wrong)?;
         ensure!(
             matches!(saved.format, FORMAT | FORMAT_WITH_EXTENSIONS),
             "unknown file format {}: use the release that wrote the file",
@@ -193,7 +173,7 @@ impl SavedRun {
                 saved.config.check_timed(*at, fault)?;
             }
         }
-        Ok((saved, requested))
+        Ok(saved)
     }
 
     /// Writes the run to a file, and creates its directory if needed.
@@ -201,43 +181,26 @@ impl SavedRun {
         write(self, path)
     }
 
-    /// Like [`Self::write`], but also records the requested events, so that a replay can tell
-    /// whether the run is complete. A failed run is written without them: it only has to stop
-    /// failing.
-    #[doc(hidden)]
-    pub fn write_with_requested(&self, path: &Path, requested: &Requested) -> anyhow::Result<()> {
-        #[derive(Serialize)]
-        struct WithRequested<'a> {
-            #[serde(flatten)]
-            run: &'a SavedRun,
-            requested: &'a Requested,
-        }
-        match self.check {
-            Some(_) => self.write(path),
-            None => write(&WithRequested { run: self, requested }, path),
-        }
-    }
-
     /// Whether the result depends on a custom strategy or check. Only a replay with
-    /// [`RunOptions::extensions`] reproduces such a run.
+    /// [`Runner::extensions`] reproduces such a run.
     pub fn needs_extensions(&self) -> bool {
         self.format == FORMAT_WITH_EXTENSIONS || self.check == Some(Check::Custom)
     }
 
     /// Replays the run.
-    pub fn replay(&self, watch: Watch<'_>) -> Outcome {
-        RunOptions::new().watch(watch).replay_saved(self)
+    pub fn replay(&self, watch: Watch<'_>) -> RunOutcome {
+        Runner::new().watch(watch).replay_saved(self)
     }
 
     /// Returns the failure, or `None` if the run passed.
-    pub fn into_failure(self) -> Option<Failure> {
-        let Self { format, commit, protocol, config, check, message, digest, decisions } = self;
+    pub fn into_failure(self) -> Option<FailedRun> {
+        let Self { format, commit, protocol, config, check, message, digest, decisions, .. } = self;
         let check = check?;
-        Some(Failure { format, commit, protocol, config, check, message, digest, decisions })
+        Some(FailedRun { format, commit, protocol, config, check, message, digest, decisions })
     }
 }
 
-fn write(run: &impl Serialize, path: &Path) -> anyhow::Result<()> {
+pub(crate) fn write(run: &impl Serialize, path: &Path) -> anyhow::Result<()> {
     let text = serde_json::to_string_pretty(run)?;
     if let Some(directory) = path.parent() {
         let context = || format!("creating {}", directory.display());

@@ -9,9 +9,9 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::identity::Epoch;
 use serde::Serialize;
 
-use crate::config::{Config, DiceKeySource};
+use crate::config::{DiceKeySource, RunConfig};
 use crate::oracle::Model;
-use crate::run::Report;
+use crate::run::RunReport;
 use crate::scenario::dealer_flaw;
 
 /// The counters of final blocks under each version of the rules, from the first on.
@@ -43,14 +43,14 @@ pub struct Tested {
 
 impl Tested {
     /// Adds up the reports of runs.
-    pub fn of<'a>(reports: impl IntoIterator<Item = &'a Report>) -> Self {
+    pub fn of<'a>(reports: impl IntoIterator<Item = &'a RunReport>) -> Self {
         let mut tested = Self::default();
         reports.into_iter().for_each(|report| tested.add(report));
         tested
     }
 
     /// Adds the report of another run.
-    pub fn add(&mut self, report: &Report) {
+    pub fn add(&mut self, report: &RunReport) {
         let count = |name: &str| report.counters.get(name).copied().unwrap_or(0);
         let counts = (rules::FIRST..).zip(RULES_COUNTERS.map(count));
         let counts: Vec<_> = counts.filter(|(_, blocks)| *blocks > 0).collect();
@@ -104,7 +104,7 @@ pub(crate) fn counters(model: &Model) -> impl Iterator<Item = &'static str> + us
 
 /// Explains why a run started with older rules, unless its configuration names them. `first_rules` are
 /// those of its first block.
-fn reason(config: &Config, first_rules: Option<u32>) -> Option<String> {
+fn reason(config: &RunConfig, first_rules: Option<u32>) -> Option<String> {
     if let Some(configured) = config.rules {
         let reason =
             "a fault or a hostile validator prevented the start under the configured rules";

@@ -5,8 +5,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::config::{Config, Faults};
-use crate::run::Report;
+use crate::config::{Faults, RunConfig};
+use crate::run::RunReport;
+
+#[doc(hidden)]
+pub use crate::compat::verdict::*;
 
 /// Number of drawn runs at which each kind of drawn fault must have happened. A single drawn fault
 /// may have no effect, such as the crash of a node that is down already.
@@ -57,7 +60,7 @@ pub struct Requested {
 }
 
 /// Computes a number from a report.
-type Measure = fn(&Report) -> u64;
+type Measure = fn(&RunReport) -> u64;
 
 impl Requested {
     /// Returns a request for nothing, not even for the faults that a configuration enables.
@@ -66,13 +69,14 @@ impl Requested {
     }
 
     /// Returns what the configurations of `reports` request, as far as it cannot have been drawn.
-    pub fn implied_by(reports: &[Report]) -> Self {
-        let Some((first, rest)) = reports.split_first().filter(|_| !reports.iter().all(is_drawn))
+    pub fn inferred(reports: &[RunReport]) -> Self {
+        let Some((first, rest)) =
+            reports.split_first().filter(|_| !reports.iter().all(RunReport::is_drawn))
         else {
             return Self::nothing();
         };
         // What all runs have in common was not drawn.
-        let common = |of: fn(&Config) -> u32| {
+        let common = |of: fn(&RunConfig) -> u32| {
             let is_common = rest.iter().all(|it| of(&it.config) == of(&first.config));
             if is_common { of(&first.config) } else { 0 }
         };
@@ -86,7 +90,7 @@ impl Requested {
 
     /// Returns the requested events that happened in no run. Each item names a fault, a strategy,
     /// or the first change, exclusion or roll that is missing.
-    pub fn missing(&self, reports: &[Report]) -> Vec<String> {
+    pub fn unmet(&self, reports: &[RunReport]) -> Vec<String> {
         let mut missing = Vec::new();
         // A violation ends a run early.
         if !reports.is_empty() && reports.iter().all(|report| report.violation.is_none()) {
@@ -99,7 +103,7 @@ impl Requested {
         missing
     }
 
-    fn missing_timed_faults(&self, reports: &[Report]) -> Vec<String> {
+    fn missing_timed_faults(&self, reports: &[RunReport]) -> Vec<String> {
         let asked = self.among_drawn.filter(|_| reports.len() < DRAWN_RUNS);
         let is_enabled = |of: fn(Faults) -> u16| {
             reports.iter().any(|report| of(asked.unwrap_or(report.config.faults)) > 0)
@@ -118,7 +122,7 @@ impl Requested {
         missing.map(|(names, _)| names[0].to_owned()).collect()
     }
 
-    fn missing_play(&self, reports: &[Report]) -> Vec<String> {
+    fn missing_play(&self, reports: &[RunReport]) -> Vec<String> {
         let is_idle = |name: &&String| !reports.iter().any(|it| it.followed.contains_key(*name));
         let idle = self.strategies.iter().filter(is_idle);
         let mut missing: Vec<_> = idle.map(|name| format!("strategy {name}")).collect();
@@ -127,10 +131,13 @@ impl Requested {
             ("exclusion", self.exclusions.into(), |report| {
                 report.counters.get("member excluded").copied().unwrap_or(0)
             }),
-            ("settled roll", self.rolls.into(), settled_rolls),
+            ("settled roll", self.rolls.into(), RunReport::settled_rolls),
         ];
         let features = [
-            ("light node followed the chain", (|config| config.light > 0) as fn(&Config) -> bool),
+            (
+                "light node followed the chain",
+                (|config| config.light > 0) as fn(&RunConfig) -> bool,
+            ),
             ("relay forwarded", |config| config.relays > 0 && config.private),
         ];
         for (name, is_enabled) in features.into_iter().filter(|_| self.among_drawn.is_none()) {
@@ -149,7 +156,7 @@ impl Requested {
     }
 }
 
-fn missing_frame_faults(reports: &[Report]) -> Vec<String> {
+fn missing_frame_faults(reports: &[RunReport]) -> Vec<String> {
     let rates: [(&str, Measure, Measure); 4] = [
         (
             "frame lost",
@@ -171,61 +178,66 @@ fn missing_frame_faults(reports: &[Report]) -> Vec<String> {
     missing.map(|(name, ..)| name.to_owned()).collect()
 }
 
-/// Whether the configuration of a run is the one that its seed draws.
-pub(crate) fn is_drawn(report: &Report) -> bool {
-    report.config == Config::drawn(report.config.seed)
+impl RunReport {
+    /// Returns the number of rolls in final blocks.
+    pub fn settled_rolls(&self) -> u64 {
+        self.tally.rolls.iter().sum()
+    }
+
+    /// Returns the number of bets in final blocks.
+    pub fn bets(&self) -> u64 {
+        self.tally.bets.values().sum()
+    }
+
+    /// Whether the game was played: at least one bet was made and one roll settled.
+    pub fn workload_happened(&self) -> bool {
+        self.bets() > 0 && self.settled_rolls() > 0
+    }
+
+    /// Returns the warnings that limit how far the report can be trusted.
+    pub fn warnings(&self) -> Vec<String> {
+        let is_idle = self.violation.is_none() && !self.workload_happened();
+        let idle = is_idle.then(|| {
+            format!(
+                "the workload never happened: {} bets, {} settled rolls. The run says nothing \
+                 about the game. Use --rolls 10 or a longer --until.",
+                self.bets(),
+                self.settled_rolls()
+            )
+        });
+        self.config.beyond_tolerance().into_iter().chain(idle).collect()
+    }
+
+    /// Whether the configuration is the one that its seed draws.
+    pub(crate) fn is_drawn(&self) -> bool {
+        self.config == RunConfig::drawn(self.config.seed)
+    }
 }
 
-/// Returns the number of rolls in final blocks.
-pub fn settled_rolls(report: &Report) -> u64 {
-    report.tally.rolls.iter().sum()
-}
-
-/// Returns the number of bets in final blocks.
-pub fn bets(report: &Report) -> u64 {
-    report.tally.bets.values().sum()
-}
-
-/// Whether the game was played: at least one bet was made and one roll settled.
-pub fn workload_happened(report: &Report) -> bool {
-    bets(report) > 0 && settled_rolls(report) > 0
-}
-
-/// Returns a warning if more validators are faulty than the network tolerates.
-pub fn beyond_tolerance(config: &Config) -> Option<String> {
-    let (faulty, tolerated) = (config.faulty(), config.tolerated());
-    (faulty > tolerated).then(|| {
-        format!(
-            "too many faulty validators: {faulty} of {}, where the protocol tolerates {tolerated}. \
-             A violation is expected and is not a bug. Use --nodes {} to tolerate {faulty}.",
-            config.nodes,
-            3 * u32::from(faulty) + 1
-        )
-    })
-}
-
-/// Returns the warnings that limit how far the report can be trusted.
-pub fn warnings(report: &Report) -> Vec<String> {
-    let is_idle = report.violation.is_none() && !workload_happened(report);
-    let idle = is_idle.then(|| {
-        format!(
-            "the workload never happened: {} bets, {} settled rolls. The run says nothing about \
-             the game. Use --rolls 10 or a longer --until.",
-            bets(report),
-            settled_rolls(report)
-        )
-    });
-    beyond_tolerance(&report.config).into_iter().chain(idle).collect()
+impl RunConfig {
+    /// Returns a warning if more validators are faulty than the network tolerates.
+    pub fn beyond_tolerance(&self) -> Option<String> {
+        let (faulty, tolerated) = (self.faulty(), self.tolerated());
+        (faulty > tolerated).then(|| {
+            format!(
+                "too many faulty validators: {faulty} of {}, where the protocol tolerates \
+                 {tolerated}. A violation is expected and is not a bug. Use --nodes {} to tolerate \
+                 {faulty}.",
+                self.nodes,
+                3 * u32::from(faulty) + 1
+            )
+        })
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Watch, run};
 
-    fn report() -> Report {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        run(&config, None, Watch::default()).report
+    fn report() -> RunReport {
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        config.run().report
     }
 
     #[test]
@@ -233,7 +245,7 @@ mod tests {
         let mut report = report();
         report.config.faults.crashes = 1;
         let missing = |among_drawn, runs| {
-            Requested { among_drawn, ..Requested::default() }.missing(&vec![report.clone(); runs])
+            Requested { among_drawn, ..Requested::default() }.unmet(&vec![report.clone(); runs])
         };
         assert_eq!(missing(None, 1), ["crash"]);
         assert_eq!(missing(Some(Faults::default()), 1), [""; 0]);
@@ -253,6 +265,6 @@ mod tests {
             "validator change 1 of the 3 asked for",
             "settled roll 3 of the 5 asked for",
         ];
-        assert_eq!(requested.missing(&[report]), expected);
+        assert_eq!(requested.unmet(&[report]), expected);
     }
 }

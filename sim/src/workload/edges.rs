@@ -15,7 +15,7 @@ pub(super) fn operations(world: &World, node: usize, rng: &mut Rng) -> Option<Ve
     let state = world.state_seen_by(node)?;
     let me = world.address(node);
     let balance = state.account(&me.peer)?.balance;
-    let other = world.address(rng.below(world.config.member_count() as u64) as usize);
+    let other = world.address(rng.below(world.run_config.member_count() as u64) as usize);
     let tables: Vec<_> = state.tables().collect();
     if tables.is_empty() || rng.below(4) == 0 {
         return Some(vec![match rng.below(8) {

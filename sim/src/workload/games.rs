@@ -69,7 +69,7 @@ impl<'a> Lobby<'a> {
             keypair: &world.places[node].keypair,
             own,
             balance: state.account(&own.peer).unwrap_or_default().balance,
-            people: (0..world.config.member_count()).map(|it| world.address(it)).collect(),
+            people: (0..world.run_config.member_count()).map(|it| world.address(it)).collect(),
             games: state.games().collect(),
             tables: state.tables().map(|(id, entry)| (id, entry.owner)).collect(),
         })

@@ -43,14 +43,16 @@ pub(super) fn play(world: &mut World, node: usize, absences: &mut Absences, rng:
     let (actor, operations) = if vanishes {
         let player = pick(&seated, rng);
         (player, last_operations(id, table, player, rng))
-    } else if world.config.is_scaled(Scaled::Timers) && table.point().is_some() && rng.below(2) == 0
+    } else if world.run_config.is_scaled(Scaled::Timers)
+        && table.point().is_some()
+        && rng.below(2) == 0
     {
         // Uses up the pause, and then asks for more.
         let action = TableAction::Pause { paused: true };
         (table.owner(), vec![Operation::Manage { table: id, action }])
     } else {
         // A run that waits for its rolls must not depend on an owner who may leave the network.
-        let may_pause = world.config.workload.rolls == 0;
+        let may_pause = world.run_config.workload.rolls == 0;
         (table.owner(), owner_operations(id, table, may_pause, rng))
     };
     let is_free =

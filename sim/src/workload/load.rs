@@ -29,12 +29,12 @@ impl Load {
         if Some(world.now) < self.next_at || !is_active(world) {
             return;
         }
-        let nodes = world.config.full_node_count()..world.config.member_count();
+        let nodes = world.run_config.full_node_count()..world.run_config.member_count();
         // Their players know no nonces before the first final block.
         if nodes.clone().all(|node| world.state_seen_by(node).is_none()) {
             return;
         }
-        self.next_at = Some(world.now + INTERVAL * u32::from(world.config.light));
+        self.next_at = Some(world.now + INTERVAL * u32::from(world.run_config.light));
         for node in nodes {
             if !world.is_waiting(node) {
                 burst(world, node);
@@ -45,12 +45,14 @@ impl Load {
 
 /// Whether a node sends bursts. Its player does nothing else, which would compete for nonces.
 pub(super) fn occupies(world: &World, node: usize) -> bool {
-    node >= world.config.full_node_count() && is_active(world)
+    node >= world.run_config.full_node_count() && is_active(world)
 }
 
 fn is_active(world: &World) -> bool {
     // A light node accepts presigned transactions with real signatures only.
-    world.network.faulty && world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in
+    world.network.faulty
+        && world.run_config.is_scaled(Scaled::Budgets)
+        && !world.run_config.stand_in
 }
 
 fn burst(world: &mut World, node: usize) {

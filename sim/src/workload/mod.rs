@@ -26,7 +26,7 @@ use bitcraps_protocol::wire::Text;
 
 use crate::adversary;
 use crate::checks::{Check, Violation};
-use crate::config::{Config, Scaled, Workload};
+use crate::config::{RunConfig, Scaled, Workload};
 use crate::world::World;
 use bets::Bets;
 use crowd::Crowd;
@@ -85,7 +85,7 @@ const KINDS: [Kind; 5] = [Kind::Transfer, Kind::Bet, Kind::Roll, Kind::Seat, Kin
 
 impl Player {
     /// Creates the players of a network.
-    pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
+    pub(crate) fn new(config: &RunConfig, rng: &Rng) -> Self {
         Self {
             workload: Some(config.workload),
             rng: Some(rng.fork("workload")),
@@ -101,17 +101,17 @@ impl Player {
         if workload.operations > 0 && self.asked >= workload.operations {
             return wait;
         }
-        let is_large = world.config.full_node_count() > SMALL_NODES;
+        let is_large = world.run_config.full_node_count() > SMALL_NODES;
         if is_large && workload.rolls > 0 && world.now.as_micros() < WARM_UP_US {
             return WARM_UP_US - world.now.as_micros();
         }
         // Generating a key takes hundreds of blocks if a dealer is silent. Once the faults are over,
         // a large network's players wait for it, as people would.
-        let is_calm = world.now.as_micros() >= world.config.faulty_ms * 1_000;
+        let is_calm = world.now.as_micros() >= world.run_config.faulty_ms * 1_000;
         if is_large && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
             return DICE_POLL_US;
         }
-        let node = rng.below(world.config.member_count() as u64) as usize;
+        let node = rng.below(world.run_config.member_count() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
@@ -125,7 +125,7 @@ impl Player {
             }
         }
         self.load.play(world);
-        if world.config.is_scaled(Scaled::BlockWork)
+        if world.run_config.is_scaled(Scaled::BlockWork)
             && rng.fork("rush").below(RUSH_MS) < workload.every_ms
         {
             rush::play(world);
@@ -149,7 +149,7 @@ impl Player {
         if hosts && hosting::play(world, node, &mut self.absences, &mut rng.fork("hosting")) {
             return wait;
         }
-        if world.config.private && rng.fork("keys").below(12) == 0 {
+        if world.run_config.private && rng.fork("keys").below(12) == 0 {
             change_keys(world, node, &mut rng);
             return wait;
         }
@@ -196,7 +196,7 @@ impl Player {
         if state.account(&me).is_none() {
             return;
         }
-        let newcomer = world.places[..world.config.member_count()].iter().enumerate().find_map(
+        let newcomer = world.places[..world.run_config.member_count()].iter().enumerate().find_map(
             |(other, it)| {
                 let unknown = state.account(&it.keypair.peer()).is_none();
                 unknown.then(|| world.address(other))
@@ -245,7 +245,7 @@ impl Player {
             let bank = Chips(1 + account.balance.0 / 4);
             return Some(Operation::OpenTable { name, rules, bank });
         }
-        let to = world.address(rng.below(world.config.member_count() as u64) as usize);
+        let to = world.address(rng.below(world.run_config.member_count() as u64) as usize);
         let kind = draw_kind(workload, rng);
         let choice = state.tables().nth(rng.below(open as u64) as usize);
         match (kind, choice) {
@@ -266,7 +266,7 @@ impl Player {
 }
 
 /// Adds regulars and varied rules to a drawn configuration.
-pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
+pub(crate) fn draw(config: &mut RunConfig, rng: &mut Rng) {
     let workload = &mut config.workload;
     workload.varied = rng.below(4) > 0;
     // Each roll costs CPU time in proportion to the square of the number of validators.
@@ -275,7 +275,7 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
 
 /// Continues a run until its rolls are made, its crowd is paid and its scripts have ended.
 pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
-    let Workload { rolls: wanted, crowd, .. } = world.config.workload;
+    let Workload { rolls: wanted, crowd, .. } = world.run_config.workload;
     let start = world.now;
     while !world.player.crowd.is_complete(crowd) && world.now - start < CROWD_TIMEOUT {
         world.run_until(world.now + POLL_INTERVAL)?;
@@ -337,7 +337,7 @@ fn ask(world: &mut World, node: usize, operation: Operation) {
 /// Lets the shooter of a random table throw the dice, after a line bet if one is needed, or let the
 /// time run out.
 fn throw(world: &mut World, absences: &Absences, rng: &mut Rng) {
-    let nodes = world.config.member_count();
+    let nodes = world.run_config.member_count();
     let looks = rng.below(nodes as u64) as usize;
     let Some(state) = world.state_seen_by(looks) else { return };
     let waiting = |(id, entry): (TableId, &TableEntry)| {

@@ -18,8 +18,8 @@ use bitcraps_protocol::wire::{Hash, List};
 use serde::{Deserialize, Serialize};
 
 use crate::checks::Checks;
-use crate::config::{Config, Script};
-use crate::plan::{self, shuffle};
+use crate::config::{RunConfig, Script};
+use crate::plan::shuffle;
 use crate::world::World;
 use crate::world::stranded::has_stranded_rolls;
 
@@ -92,7 +92,7 @@ pub struct Changed {
 }
 
 impl Owners {
-    pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
+    pub(crate) fn new(config: &RunConfig, rng: &Rng) -> Self {
         let mut rng = rng.fork("owners");
         let has_reconfiguration = config.changes > 0 && rng.below(2) == 0;
         let first_rules = config.rules.unwrap_or(if has_reconfiguration {
@@ -144,7 +144,7 @@ impl Owners {
     pub fn waits(&self, world: &World) -> bool {
         let must_upgrade = self.rules.max(rules::FIRST) < self.final_rules;
         (must_upgrade || self.changed.len() < self.wanted || self.must_redraw(world))
-            && usize::from(world.config.nodes) <= MEMBERS
+            && usize::from(world.run_config.nodes) <= MEMBERS
     }
 
     /// Records the changes that a new final state of a sound node shows.
@@ -242,7 +242,7 @@ impl Owners {
             (self.wish, self.whims) = (None, self.whims - 1);
         }
         // An earlier change could remove the dealer or its victim.
-        let is_early = !is_finishing && world.config.has_script(Script::StrandedRoll);
+        let is_early = !is_finishing && world.run_config.has_script(Script::StrandedRoll);
         let wants_change = self.changed.len() < self.wanted && !is_early;
         if self.wish.is_none() && (wants_change || must_redraw) {
             let change = if wants_change {
@@ -273,7 +273,7 @@ impl Owners {
 
     /// Returns the rules that the owners want by now.
     fn due_rules(&self, world: &World) -> u32 {
-        let config = &world.config;
+        let config = &world.run_config;
         match (config.upgrade_ms, config.rules) {
             (Some(ms), _) if !self.is_finishing && world.now.as_micros() < ms * 1_000 => {
                 if world.checks.tally.height > 0 { self.first_rules } else { rules::FIRST }
@@ -287,8 +287,9 @@ impl Owners {
     /// Asks every validator to upgrade: once per process, and again after an attempt has failed.
     fn upgrade(&mut self, world: &mut World, version: u32) {
         // Configurations without these fields keep their meaning, for saved runs.
-        let repeats =
-            world.config.rules.is_some() || world.config.upgrade_ms.is_some() || self.redraws;
+        let repeats = world.run_config.rules.is_some()
+            || world.run_config.upgrade_ms.is_some()
+            || self.redraws;
         for index in world.checks.validating().to_vec() {
             let Some(state) = world.node(index).map(|node| node.state()) else { continue };
             let attempt = match state.reconfiguration() {
@@ -378,11 +379,11 @@ fn draw(
 ) -> Change {
     let faulty = world.roles.faulty();
     let present: Vec<PeerId> = reconfiguration.peers().collect();
-    let nodes: Vec<usize> = (0..world.config.full_node_count()).collect();
+    let nodes: Vec<usize> = (0..world.run_config.full_node_count()).collect();
     let (inside, mut outside): (Vec<usize>, Vec<usize>) =
         nodes.into_iter().partition(|node| present.contains(&world.places[*node].keypair.peer()));
-    let outcasts = plan::outcasts(&world.config, &world.roles);
-    let absentee = plan::absentee(&world.config, &world.roles);
+    let outcasts = world.roles.outcasts(&world.run_config);
+    let absentee = world.roles.absentee(&world.run_config);
     outside.retain(|node| {
         let is_available =
             if is_finishing { is_there(world, *node) } else { Some(*node) != absentee };
@@ -421,15 +422,14 @@ pub(crate) fn empty_change() -> Change {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::Config;
-    use crate::run::{Watch, run};
+    use crate::config::RunConfig;
 
     #[test]
     fn validators_change_while_players_play() {
         let (mut runs, mut ended) = (0, 0);
         for seed in bitcraps_protocol::testing::sampling::sample(1..=6, 3) {
-            let config = Config { seed, players: 3, changes: 2, ..Config::default() };
-            let report = run(&config, None, Watch::default()).report;
+            let config = RunConfig { seed, players: 3, changes: 2, ..RunConfig::default() };
+            let report = config.run().report;
             assert_eq!((&report.violation, report.changed.len()), (&None, 2), "seed {seed}");
             runs += 1;
             ended += report.counters.get("epoch ended").copied().unwrap_or_default();

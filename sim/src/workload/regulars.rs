@@ -32,7 +32,7 @@ pub(super) struct Regulars {
 impl Regulars {
     pub(super) fn new(world: &World) -> Self {
         let honest = |node: &usize| !world.roles.byzantine.contains(node);
-        let players = world.config.member_count();
+        let players = world.run_config.member_count();
         Self { nodes: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
     }
 

@@ -62,7 +62,7 @@ impl World {
                 let message = format!("it has dropped command {} without a result", id.short());
                 self.checks.violate(self.now, Check::Client, index, message);
             }
-            if self.config.light > 0 {
+            if self.run_config.light > 0 {
                 self.beliefs.executed(self.places[index].height, node.state());
                 self.check_beliefs();
             }
@@ -181,7 +181,7 @@ impl World {
     pub(super) fn on_notice(&mut self, node: usize, notice: Notice) {
         self.recorder.notified(self.now, node, &notice);
         let sound = self.is_sound(node);
-        let is_light = self.config.node_kind(node) == NodeKind::Light;
+        let is_light = self.run_config.node_kind(node) == NodeKind::Light;
         if self.has_branches() {
             self.note_on_branch(node, &notice);
         } else if is_light {
@@ -206,7 +206,7 @@ impl World {
                 if sound {
                     self.checks.finalized(self.now, node, height, view, hash);
                     self.checks.tally.transactions += u64::from(transactions);
-                    if self.config.light > 0 {
+                    if self.run_config.light > 0 {
                         self.beliefs.finalized(height, hash);
                     }
                 }

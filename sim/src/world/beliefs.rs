@@ -142,12 +142,17 @@ mod tests {
     use bitcraps_protocol::wire::Hash;
 
     use super::*;
-    use crate::config::Config;
+    use crate::config::RunConfig;
+    use crate::extension::Extensions;
 
     const LIGHT: usize = 4;
 
     fn world() -> World {
-        let mut world = World::new(Config { players: 1, light: 1, ..Config::default() }, None);
+        let mut world = World::create(
+            RunConfig { players: 1, light: 1, ..RunConfig::default() },
+            None,
+            Extensions::default(),
+        );
         assert_eq!(world.run_until(Time::from_micros(500_000)), Ok(()));
         world
     }

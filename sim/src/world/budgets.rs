@@ -15,7 +15,7 @@ use bytes::Bytes;
 
 use super::{Step, World, links};
 use crate::checks::Check;
-use crate::config::{Config, Faults, Scaled, Script};
+use crate::config::{Faults, RunConfig, Scaled, Script};
 use crate::process::Process;
 use crate::queue::Queue as _;
 
@@ -45,7 +45,7 @@ pub(super) struct Budgets {
 }
 
 /// Scales the budgets of links down, if the run asks for that.
-pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
+pub(super) fn scale(config: &RunConfig, mesh: &mut mesh::Config) {
     // One request of a light node, or the reserve of a relay's link, exceeds this allowance.
     let has_costly_links = config.light > 0 || config.private && config.relays > 0;
     if config.has_script(Script::Overload) && !has_costly_links {
@@ -73,7 +73,7 @@ impl World {
     /// Holds a frame if its receiver asks for backpressure. Otherwise returns it.
     pub(super) fn hold_frame(&mut self, node: usize, link: LinkId, frame: Bytes) -> Option<Bytes> {
         if !self.budgets.held.contains_key(&link) {
-            if !self.config.is_scaled(Scaled::Budgets) || !self.should_hold(node, link) {
+            if !self.run_config.is_scaled(Scaled::Budgets) || !self.should_hold(node, link) {
                 return Some(frame);
             }
             self.count("light node's frames held");
@@ -112,7 +112,7 @@ impl World {
 
     /// Checks that an honest node has not relayed a transaction again while it was pending there.
     pub(super) fn check_relaying(&mut self, index: usize) {
-        if !self.config.is_scaled(Scaled::Budgets) {
+        if !self.run_config.is_scaled(Scaled::Budgets) {
             return;
         }
         let Some(Process::Honest(node)) = &mut self.places[index].process else { return };
@@ -130,7 +130,9 @@ impl World {
 
     /// Counts the budgets that a link of an honest node has just exceeded.
     pub(super) fn count_exceeded_budgets(&mut self, index: usize) {
-        if !self.config.is_scaled(Scaled::Budgets) && !self.config.has_script(Script::Overload) {
+        if !self.run_config.is_scaled(Scaled::Budgets)
+            && !self.run_config.has_script(Script::Overload)
+        {
             return;
         }
         let Some(Process::Honest(node)) = &self.places[index].process else { return };

@@ -46,7 +46,7 @@ pub(super) const fn what_closes(reason: CloseReason) -> &'static str {
 impl World {
     /// Whether nodes choose their own links.
     pub(super) const fn nodes_choose(&self) -> bool {
-        self.config.views.is_some()
+        self.run_config.views.is_some()
     }
 
     /// Advertises to a newly started node its own address and the nodes that it can reach: all in
@@ -56,8 +56,8 @@ impl World {
         let pairs = self.network.pairs_of(node);
         let ends = pairs.iter().map(|pair| self.network.pair(*pair).ends);
         let mut others: Vec<usize> = ends.map(|[one, other]| one + other - node).collect();
-        others.retain(|other| self.config.node_kind(*other) != NodeKind::Light);
-        if !matches!(self.config.topology, Topology::Radio { .. }) {
+        others.retain(|other| self.run_config.node_kind(*other) != NodeKind::Light);
+        if !matches!(self.run_config.topology, Topology::Radio { .. }) {
             let mut rng = self.seeds.fork(&format!("bootstrap {node}"));
             while others.len() > BOOTSTRAP {
                 others.swap_remove(rng.below(others.len() as u64) as usize);
@@ -70,13 +70,13 @@ impl World {
 
     /// Returns the links of the running honest nodes, if nodes choose their own links.
     pub fn views(&self) -> Option<Views> {
-        self.config.views?;
+        self.run_config.views?;
         let up = (0..self.network.pairs()).map(|pair| self.network.pair(pair)).filter(|it| it.up);
         let links: Links =
             up.map(|it| (it.ends[0].min(it.ends[1]), it.ends[0].max(it.ends[1]))).collect();
         let honest: BTreeSet<usize> = (0..self.places.len())
             .filter(|it| self.places[*it].process.is_some() && !self.roles.byzantine.contains(it))
-            .filter(|it| self.config.node_kind(*it) != NodeKind::Light)
+            .filter(|it| self.run_config.node_kind(*it) != NodeKind::Light)
             .collect();
         let count = |node: &usize| {
             let of_it = links.iter().filter(|(one, other)| one == node || other == node);

@@ -58,7 +58,7 @@ pub(super) struct Deadline {
 impl Deadline {
     /// Starts a deadline with `more_us` on top of the usual fixed part.
     pub(super) fn new(world: &World, core: &BTreeSet<usize>, more_us: u64) -> Self {
-        let (config, traffic) = (&world.config, &world.network.traffic);
+        let (config, traffic) = (&world.run_config, &world.network.traffic);
         let lost = traffic.lost + traffic.overflowed + traffic.cut + traffic.dead;
         let is_calm = lost == 0 && world.roles.byzantine.is_empty();
         let retries = if is_calm { CALM_RETRIES_US } else { LOSSY_RETRIES_US }
@@ -117,18 +117,29 @@ impl Deadline {
         mut self,
         world: &mut World,
         core: &BTreeSet<usize>,
-        mut missing: impl FnMut(&mut World) -> Option<String>,
+        missing: impl FnMut(&mut World) -> Option<String>,
     ) -> Result<(), Violation> {
+        let Some(what) = self.try_wait(world, core, missing)? else { return Ok(()) };
+        let message = format!("after {} ms, {what}", self.elapsed_us(world) / 1_000);
+        Err(world.failure(Check::Liveness, None, message))
+    }
+
+    /// Like [`wait`](Self::wait), but returns the last result of `missing` if the deadline passes.
+    pub(super) fn try_wait(
+        &mut self,
+        world: &mut World,
+        core: &BTreeSet<usize>,
+        mut missing: impl FnMut(&mut World) -> Option<String>,
+    ) -> Result<Option<String>, Violation> {
         let mut is_over = false;
         while let Some(what) = missing(world) {
             if is_over {
-                let message = format!("after {} ms, {what}", self.elapsed_us(world) / 1_000);
-                return Err(world.failure(Check::Liveness, None, message));
+                return Ok(Some(what));
             }
             world.phase.recovery = Some(what);
             is_over = self.advance(world, core)?;
         }
-        Ok(())
+        Ok(None)
     }
 
     fn extend(&mut self, world: &World, core: &BTreeSet<usize>) {
@@ -176,7 +187,7 @@ impl World {
 
     /// Returns the greatest distance between two of `nodes` that forward gossip, in links.
     pub(super) fn diameter(&self, nodes: &BTreeSet<usize>) -> u32 {
-        topology::diameter(&self.links, &layout::backbone(&self.config, nodes))
+        topology::diameter(&self.links, &layout::backbone(&self.run_config, nodes))
     }
 
     /// Returns how long a leader with nothing to order waits, in microseconds.

@@ -79,13 +79,13 @@ impl World {
             return self.stop(index);
         };
         it.promises.extend(vote.map(|vote| (count, vote)));
-        let delay = self.config.disk.draw(&mut it.syncs);
+        let delay = self.run_config.disk.draw(&mut it.syncs);
         let at = Time::from_micros(self.now.as_micros() + delay).max(it.synced_at);
         it.synced_at = at;
         let (life, count) = (it.life, count as u32);
-        if is_milestone && self.config.faults.restarts_at_milestones {
+        if is_milestone && self.run_config.faults.restarts_at_milestones {
             // A few milliseconds later, so that the others have what they need for this step.
-            let at = Time::from_micros(at.as_micros() + self.config.link.latency.typical());
+            let at = Time::from_micros(at.as_micros() + self.run_config.link.latency.typical());
             self.queue.push(at, Step::Restart { place: index as u32, life });
         }
         self.queue.push(at, Step::Synced { node: index as u32, life, count });
@@ -158,7 +158,7 @@ impl World {
         self.stop(node);
         self.places[node].disk.wipe();
         // The member still has its invitation.
-        self.places[node].keys = super::keys(&self.config);
+        self.places[node].keys = super::keys(&self.run_config);
         self.places[node].client.kept = None;
         self.places[node].promises.clear();
         self.places[node].lost = true;

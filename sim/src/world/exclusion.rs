@@ -19,7 +19,6 @@ use super::probes::may_chat;
 use super::rotation::{RETRY_US, Rotation, key_version};
 use super::{World, layout};
 use crate::checks::{Check, Violation};
-use crate::plan;
 
 /// Number of times that the excluded member tries to get through, and the pause after each.
 const ATTEMPTS: u32 = 3;
@@ -31,7 +30,7 @@ const POCKET_MONEY: Chips = Chips(1_000);
 /// Excludes the members that the configuration asks for, one after the other, and removes them from
 /// the core.
 pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), Violation> {
-    for outcast in plan::outcasts(&world.config, &world.roles) {
+    for outcast in world.roles.outcasts(&world.run_config) {
         let table = prepare(world, core, outcast)?;
         core.remove(&outcast);
         world.excluded.insert(outcast);
@@ -50,7 +49,7 @@ pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), V
                 world.stop(node);
             }
         }
-        let slowest_clock = 1_000_000 - u64::from(world.config.faults.drift_ppm);
+        let slowest_clock = 1_000_000 - u64::from(world.run_config.faults.drift_ppm);
         world.run_for(GRACE.as_secs() * 1_000_000 * 1_000_000 / slowest_clock + PAUSE_US)?;
         require_shut_out(world, &present, outcast, table)?;
         if let Some(away) = away {
@@ -102,7 +101,7 @@ fn pay(
             return Some(format!("a new transfer of node {payer} is not final"));
         }
         let goal = *goal.get_or_insert(world.places[payer].height);
-        let mut full = core.range(..world.config.full_node_count());
+        let mut full = core.range(..world.run_config.full_node_count());
         let behind = full.find(|index| world.places[**index].height < goal)?;
         let why = world.node(*behind).map(|node| node.waiting_for()).unwrap_or_default();
         Some(format!("member {behind} does not reach height {goal}: {why}"))
@@ -111,10 +110,10 @@ fn pay(
 
 /// Returns a member that neither validates nor connects others.
 fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
-    core.range(..world.config.member_count()).copied().find(|node| {
+    core.range(..world.run_config.member_count()).copied().find(|node| {
         let rest = core - &BTreeSet::from([*node]);
         !world.checks.validating().contains(node)
-            && layout::is_connected(&world.config, &world.links, &rest)
+            && layout::is_connected(&world.run_config, &world.links, &rest)
     })
 }
 
@@ -196,7 +195,7 @@ fn require_members(
         let is_out = |node: &&usize| {
             key_version(world, **node) < version || world.places[**node].height.0 < goal
         };
-        let node = core.range(..world.config.member_count()).find(is_out)?;
+        let node = core.range(..world.run_config.member_count()).find(is_out)?;
         Some(format!("member {node} does not follow the chain after an exclusion"))
     })
 }

@@ -13,7 +13,7 @@ use bitcraps_protocol::wire::Text;
 
 use crate::canary;
 use crate::clock::START_UNIX_MS;
-use crate::config::{Config, DiceKeySource};
+use crate::config::{DiceKeySource, RunConfig};
 
 /// Leading zero bits of the proofs of work. The lowest number suffices, since they are not tested
 /// here.
@@ -44,9 +44,9 @@ thread_local! {
 }
 
 /// Returns the genesis and the identities of a configuration. `rng` is the stream of its seed.
-pub(super) fn found(config: &Config, rng: &Rng) -> Rc<Founded> {
+pub(super) fn found(config: &RunConfig, rng: &Rng) -> Rc<Founded> {
     let too_low = config.flaws.iter().any(|it| canary::flaw(it) == Some(Flaw::ThresholdTooLow));
-    let Config { seed, nodes, players, relays, dice_key, .. } = *config;
+    let RunConfig { seed, nodes, players, relays, dice_key, .. } = *config;
     let cause =
         Cause { seed, nodes, players, relays, lively: config.workload.lively, dice_key, too_low };
     LAST.with_borrow_mut(|last| match last {
@@ -59,7 +59,7 @@ pub(super) fn found(config: &Config, rng: &Rng) -> Rc<Founded> {
     })
 }
 
-fn found_anew(config: &Config, too_low: bool, rng: &Rng) -> Founded {
+fn found_anew(config: &RunConfig, too_low: bool, rng: &Rng) -> Founded {
     let mut seeds = rng.fork("identities");
     let identity = |_| {
         let keypair = Keypair::from_seed(seeds.bytes32());

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::rng::Rng;
 
-use crate::config::{Config, Script};
+use crate::config::{RunConfig, Script};
 use crate::plan::{self, Roles, shuffle};
 use crate::topology::{self, Links};
 
@@ -25,7 +25,7 @@ pub enum NodeKind {
     Relay,
 }
 
-impl Config {
+impl RunConfig {
     /// Returns the number of full nodes. They have the lowest indexes.
     pub fn full_node_count(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players.saturating_sub(self.light))
@@ -50,8 +50,8 @@ impl Config {
 
 /// Draws all links. The honest nodes are connected without hostile nodes and without the members
 /// that will be excluded.
-pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
-    let outcasts = plan::outcasts(config, roles);
+pub(super) fn links(config: &RunConfig, roles: &Roles, rng: &Rng) -> Links {
+    let outcasts = roles.outcasts(config);
     let is_honest = |node: &usize| !roles.byzantine.contains(node) && !outcasts.contains(node);
     let honest: BTreeSet<usize> = (0..config.full_node_count()).filter(is_honest).collect();
     let mut links =
@@ -77,13 +77,13 @@ pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
 }
 
 /// Splits the full nodes in two groups, at random unless a script needs certain ones. Returns one.
-fn behind_relay(config: &Config, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
+fn behind_relay(config: &RunConfig, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
     let full = config.full_node_count();
     if config.has_script(Script::KeyFork) {
         return (full / 2..full).collect();
     }
     if config.has_script(Script::KeySync)
-        && let Some(absentee) = plan::absentee(config, roles)
+        && let Some(absentee) = roles.absentee(config)
     {
         return vec![absentee];
     }
@@ -96,7 +96,7 @@ fn behind_relay(config: &Config, roles: &Roles, rng: &mut Rng) -> Vec<usize> {
 /// Links a relay to both ends of every link between the full nodes `behind` it and the others. In a
 /// private network the relay replaces those links. In an open one they stay, because a relay
 /// forwards only sealed gossip.
-fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usize]) {
+fn insert_relay(config: &RunConfig, links: &mut Links, relay: usize, behind: &[usize]) {
     let full = config.full_node_count();
     let crosses = |(one, other): &(usize, usize)| {
         *other < full && behind.contains(one) != behind.contains(other)
@@ -110,7 +110,7 @@ fn insert_relay(config: &Config, links: &mut Links, relay: usize, behind: &[usiz
 }
 
 /// Returns those of `nodes` that forward gossip.
-pub(super) fn backbone(config: &Config, nodes: &BTreeSet<usize>) -> BTreeSet<usize> {
+pub(super) fn backbone(config: &RunConfig, nodes: &BTreeSet<usize>) -> BTreeSet<usize> {
     let forwards = |node: &usize| match config.node_kind(*node) {
         NodeKind::Full => true,
         NodeKind::Light => false,
@@ -121,7 +121,7 @@ pub(super) fn backbone(config: &Config, nodes: &BTreeSet<usize>) -> BTreeSet<usi
 
 /// Whether the full nodes among `nodes` are connected, and each light node is linked to one of
 /// them.
-pub(super) fn is_connected(config: &Config, links: &Links, nodes: &BTreeSet<usize>) -> bool {
+pub(super) fn is_connected(config: &RunConfig, links: &Links, nodes: &BTreeSet<usize>) -> bool {
     let mut backbone = backbone(config, nodes);
     let served: BTreeSet<usize> =
         links.iter().filter(|(one, _)| backbone.contains(one)).map(|(_, other)| *other).collect();
@@ -139,9 +139,9 @@ mod tests {
     fn relay_is_the_only_path_and_honest_nodes_are_connected() {
         for seed in 0..50 {
             let (players, light, relays) = (5, 3, 1);
-            let config = Config { seed, players, light, relays, ..Config::default() };
-            let config = Config { private: true, byzantine: 1, ..config };
-            let roles = Roles::drawn(&config, &root(seed));
+            let config = RunConfig { seed, players, light, relays, ..RunConfig::default() };
+            let config = RunConfig { private: true, byzantine: 1, ..config };
+            let roles = Roles::draw(&config, &root(seed));
             let links = links(&config, &roles, &root(seed));
             let sound = |nodes: usize| (0..nodes).filter(|it| !roles.is_faulty(*it)).collect();
             assert!(is_connected(&config, &links, &sound(config.node_count())), "seed {seed}");

@@ -88,7 +88,7 @@ impl World {
     /// Subscribes to a light node's account, and to a table with its game and rolls. A third of the
     /// processes never subscribe.
     pub(super) fn subscribe(&mut self, index: usize) {
-        let (number, it) = (index - self.config.full_node_count(), &mut self.places[index]);
+        let (number, it) = (index - self.run_config.full_node_count(), &mut self.places[index]);
         if number >= SUBSCRIBERS || (number + it.life as usize).is_multiple_of(3) {
             return;
         }
@@ -100,7 +100,7 @@ impl World {
             table.iter().flat_map(|(id, it)| [StateKey::Table(*id), StateKey::Game(it.owner)]);
         let keys = keys.chain([StateKey::Account(it.keypair.peer())]).collect();
         // Receipts are verified with real signatures only.
-        let rolls = table.map(|(id, _)| *id).filter(|_| !self.config.stand_in);
+        let rolls = table.map(|(id, _)| *id).filter(|_| !self.run_config.stand_in);
         if let Some(Process::Light(node)) = &mut it.process {
             node.subscribe(it.clock.local(self.now), List::new(keys).expect("three keys"), rolls);
             it.client.pushed.get_or_insert(Height(0));
@@ -141,7 +141,7 @@ impl World {
     /// Chooses what a client looks up along with a command.
     fn query_for(&mut self, node: usize, command: &Command) -> Option<Query> {
         let rng = &mut self.curiosity;
-        if rng.below(u64::from(self.config.light)) >= CURIOUS {
+        if rng.below(u64::from(self.run_config.light)) >= CURIOUS {
             return None;
         }
         let own = self.places[node].keypair.peer();
@@ -156,7 +156,7 @@ impl World {
                 Query::Entry(StateKey::Game(entry.owner))
             }
             // Receipts are verified with real signatures only.
-            (2, Some((table, entry)), _) if !self.config.stand_in => {
+            (2, Some((table, entry)), _) if !self.run_config.stand_in => {
                 let round = Round(entry.table.round().0.saturating_sub(1));
                 Query::Receipt { table: *table, round, player: None }
             }

@@ -7,7 +7,7 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use crate::air::Air;
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::decision::{Decisions, FrameFault};
 use crate::topology::Links;
 
@@ -183,7 +183,7 @@ const RETRANSMIT_MICROS: u64 = 200_000;
 
 impl Network {
     /// Creates the links of a configuration, all of them down.
-    pub fn new(config: &Config, links: &Links, rng: &Rng) -> Self {
+    pub fn from_config(config: &RunConfig, links: &Links, rng: &Rng) -> Self {
         let mut of = vec![Vec::new(); config.node_count()];
         let (mut pairs, mut edges) = (Vec::new(), Vec::new());
         for (one, other) in links {
@@ -456,12 +456,12 @@ mod tests {
     use crate::config::{Faults, root};
     use crate::latency::Latency;
 
-    fn network(change: impl FnOnce(&mut Config)) -> (Network, Decisions) {
-        let mut config = Config { nodes: 3, ..Config::default() };
+    fn network(change: impl FnOnce(&mut RunConfig)) -> (Network, Decisions) {
+        let mut config = RunConfig { nodes: 3, ..RunConfig::default() };
         config.link.latency = Latency::Uniform { least: 1_000, most: 9_000 };
         change(&mut config);
         let links = [(0, 1), (0, 2), (1, 2)].into();
-        let mut network = Network::new(&config, &links, &root(1));
+        let mut network = Network::from_config(&config, &links, &root(1));
         for pair in 0..3 {
             network.bring_up(pair);
         }

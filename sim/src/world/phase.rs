@@ -29,7 +29,7 @@ impl World {
     /// Returns the phase of the run, with what it waits for.
     #[doc(hidden)]
     pub fn phase(&self) -> String {
-        let is_faulty = self.now.as_micros() <= self.config.faulty_ms * 1_000;
+        let is_faulty = self.now.as_micros() <= self.run_config.faulty_ms * 1_000;
         match (&self.phase.recovery, self.dice_wait()) {
             (Some(missing), _) => format!("recovery: {missing}"),
             (None, Some(wait)) => wait,
@@ -50,7 +50,7 @@ impl World {
 
     /// Returns why nobody can roll, if the dice key is being generated or lacks attestations.
     pub(crate) fn dice_wait(&self) -> Option<String> {
-        let sound = (0..self.config.full_node_count()).filter(|node| self.is_sound(*node));
+        let sound = (0..self.run_config.full_node_count()).filter(|node| self.is_sound(*node));
         let front = sound.filter_map(|node| self.node(node)).max_by_key(|it| it.header().height);
         let key = front.map(Node::state)?.generation()?;
         let members = key.members.len();

@@ -54,14 +54,14 @@ impl World {
         }
         // A validator whose clock has jumped, or which began with a snapshot, may vote earlier.
         let has_jumps = self.timed.iter().any(|(_, it)| matches!(it, TimedFault::Jump { .. }));
-        if has_jumps || self.config.snapshot_blocks > 0 {
+        if has_jumps || self.run_config.snapshot_blocks > 0 {
             return;
         }
         self.count("roll under an unconfirmed key");
         let now = self.places.iter().map(|it| it.clock.unix_ms(self.now)).max().unwrap_or(0);
         // Between two readings of the wall clock, nodes follow their drifting monotonic clocks.
         let drift_us = self.now.as_micros().min(WALL_CLOCK_MICROS)
-            * u64::from(self.config.faults.drift_ppm)
+            * u64::from(self.run_config.faults.drift_ppm)
             / 1_000_000;
         let age_ms = (now + drift_us.div_ceil(1_000)).saturating_sub(self.key_age.since.0);
         // Voters wait for five sixths of the time.
@@ -74,8 +74,8 @@ impl World {
 
     fn check_table_slots(&mut self, node: usize) {
         // Hostile leaders ignore the reserve, and former validators keep their tables.
-        let applies = self.config.is_scaled(Scaled::TableSlots)
-            && self.config.byzantine + self.config.changes == 0;
+        let applies = self.run_config.is_scaled(Scaled::TableSlots)
+            && self.run_config.byzantine + self.run_config.changes == 0;
         let Some(state) = self.node(node).map(Node::state).filter(|_| applies) else { return };
         let validators = &self.genesis.validators;
         let is_unprivileged = |owner| {
@@ -108,7 +108,7 @@ pub(super) fn require_end_of_key_wait(
 
 /// How long leaders wait for the attestations of a new dice key, in microseconds.
 pub(super) fn key_wait_us(world: &World) -> u64 {
-    if world.config.is_scaled(Scaled::KeyWait) { 1_500_000 } else { 60_000_000 }
+    if world.run_config.is_scaled(Scaled::KeyWait) { 1_500_000 } else { 60_000_000 }
 }
 
 /// Whether a roll is pending under the current key, although that lacks an attestation.

@@ -47,7 +47,8 @@ const LINES: u32 = 3;
 /// Runs all probes.
 pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     // Radios share the air, so their delays depend on all other traffic.
-    if world.config.full_node_count() > PROBED_NODES || world.config.link.channels.is_some() {
+    if world.run_config.full_node_count() > PROBED_NODES || world.run_config.link.channels.is_some()
+    {
         return Ok(());
     }
     require_gossip(world, core)?;
@@ -65,9 +66,9 @@ pub(super) fn require_first_roll(
     let balance = |index: &usize| {
         Some(world.node(*index)?.state().account(&world.address(*index).peer)?.balance)
     };
-    let is_due = world.config.has_script(Script::FirstRoll) && !has_rolled(world);
+    let is_due = world.run_config.has_script(Script::FirstRoll) && !has_rolled(world);
     let has_slot = |index: &usize| {
-        !world.config.is_scaled(Scaled::TableSlots) || world.checks.validating().contains(index)
+        !world.run_config.is_scaled(Scaled::TableSlots) || world.checks.validating().contains(index)
     };
     let richest = core.iter().copied().filter(has_slot).max_by_key(balance);
     let Some(player) = richest.filter(|_| is_due) else {
@@ -112,7 +113,7 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         world.count("gossip probe skipped");
         return Ok(());
     }
-    let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
+    let hop_us = GOSSIP_HOP_US + 3 * world.run_config.link.latency.most();
     let allowed_us = u64::from(world.diameter(core).max(1)) * hop_us;
     let mut lost = None;
     for attempt in 0..LINES {
@@ -153,14 +154,14 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 /// Requires that a light node without a seat receives the chat of the table that it watches.
 fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     // A spectator is pushed receipts, which it cannot verify with stand-in signatures.
-    if world.config.stand_in {
+    if world.run_config.stand_in {
         return Ok(());
     }
     // A hostile neighbour can accept the subscription and then withhold the lines.
     if !world.roles.byzantine.is_empty() || world.views().is_some_and(|views| !views.connected) {
         return Ok(());
     }
-    let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
+    let hop_us = GOSSIP_HOP_US + 3 * world.run_config.link.latency.most();
     let allowed_us = (u64::from(world.diameter(core)) + 1) * hop_us;
     let mut deaf = None;
     for attempt in 0..LINES {
@@ -211,7 +212,7 @@ fn is_stable(world: &World, entry: &TableEntry) -> bool {
     let is_honest = owner.is_some_and(|node| !world.roles.byzantine.contains(&node));
     // Play has ended, so short timers are about to close every hosted table.
     let is_ending =
-        table.is_closing() || table.is_last_hand() || world.config.is_scaled(Scaled::Timers);
+        table.is_closing() || table.is_last_hand() || world.run_config.is_scaled(Scaled::Timers);
     !table.is_hosted() || is_honest && !is_ending
 }
 
@@ -237,7 +238,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
             world.count("finality probe skipped");
             return Ok(());
         };
-        let to = world.address((index + 1) % usize::from(world.config.nodes));
+        let to = world.address((index + 1) % usize::from(world.run_config.nodes));
         let transfer = Command::Operate(Operation::Transfer { to, amount: Chips(1) });
         let Some(Ok(id)) = world.submit(index, transfer) else { continue };
         let is_open = |world: &World| world.places[index].commands.contains_key(&id);
@@ -263,13 +264,13 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
 
 /// Returns the time to finality with sound leaders and the slowest links and disks, plus a quarter.
 fn finality_us(world: &World, core: &BTreeSet<usize>) -> u64 {
-    let (link, diameter) = (&world.config.link, u64::from(world.diameter(core).max(1)));
+    let (link, diameter) = (&world.run_config.link, u64::from(world.diameter(core).max(1)));
     let gathers = world.checks.validating().len() >= world.settings.consensus.gathers_from;
     let messages = MESSAGES + 3 * u64::from(gathers);
     let is_direct = diameter == 1 && !world.nodes_choose();
     let is_plain = link.kilobits_per_second == 0 && link.mtu == u32::from(u16::MAX);
     let hop_us = link.latency.most() + if is_direct && is_plain { 0 } else { REQUEST_US };
-    (messages * diameter * hop_us + (MESSAGES - 1) * world.config.disk.most()) * 5 / 4 + 1_000
+    (messages * diameter * hop_us + (MESSAGES - 1) * world.run_config.disk.most()) * 5 / 4 + 1_000
 }
 
 #[cfg(test)]
@@ -277,19 +278,20 @@ mod tests {
     use bitcraps_protocol::time::Time;
 
     use super::*;
-    use crate::config::Config;
+    use crate::config::RunConfig;
+    use crate::extension::Extensions;
     use crate::latency::Latency;
 
     /// Probes a network whose links and disks are `factor` times slower than the probe assumes.
     fn probe(factor: u64) -> Result<(), Check> {
         let config = |factor: u64| {
-            let mut config = Config::default();
+            let mut config = RunConfig::default();
             config.link.latency = Latency::Constant { micros: 5_000 * factor };
-            Config { disk: Latency::Constant { micros: 0 }, ..config }
+            RunConfig { disk: Latency::Constant { micros: 0 }, ..config }
         };
-        let mut world = World::new(config(factor), None);
+        let mut world = World::create(config(factor), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(500_000)), Ok(()));
-        (world.config, world.is_playing) = (config(1), false);
+        (world.run_config, world.is_playing) = (config(1), false);
         require_finality(&mut world, &(0..4).collect()).map_err(|violation| violation.check)
     }
 
@@ -302,10 +304,14 @@ mod tests {
     #[test]
     fn a_spectator_that_receives_no_chat_is_caught() {
         for is_cut_off in [false, true] {
-            let mut world = World::new(Config { players: 6, light: 6, ..Config::default() }, None);
+            let mut world = World::create(
+                RunConfig { players: 6, light: 6, ..RunConfig::default() },
+                None,
+                Extensions::default(),
+            );
             assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
             world.is_playing = false;
-            let (full, all) = (world.config.full_node_count(), world.config.member_count());
+            let (full, all) = (world.run_config.full_node_count(), world.run_config.member_count());
             if is_cut_off {
                 let (left, right) =
                     ((0..full as u16).collect(), (full as u16..all as u16).collect());
@@ -319,7 +325,7 @@ mod tests {
 
     #[test]
     fn gossip_that_does_not_arrive_is_caught() {
-        let mut world = World::new(Config::default(), None);
+        let mut world = World::create(RunConfig::default(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
         world.is_playing = false;
         let core = (0..4).collect();

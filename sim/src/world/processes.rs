@@ -21,6 +21,7 @@ use crate::recorder::Kind;
 impl World {
     /// Repairs the disk of a node, and starts a process from its journal unless one is running.
     pub fn start(&mut self, node: usize) {
+        self.apply_config_copy();
         let it = &mut self.places[node];
         (it.disk.full, it.disk.unreadable) = (false, false);
         if it.process.is_some() || it.gone {
@@ -29,7 +30,7 @@ impl World {
         it.life += 1;
         (it.height, it.synced_at) = (Height(0), self.now);
         (it.snapshot, it.client.receipts) = Default::default();
-        let (life, kind) = (it.life, self.config.node_kind(node));
+        let (life, kind) = (it.life, self.run_config.node_kind(node));
         let seed = self.seeds.fork(&format!("{node} {life}")).bytes32();
         let process = match kind {
             NodeKind::Full => self.new_full_node(node, seed),
@@ -79,20 +80,22 @@ impl World {
         let setup = || self.setup(index, seed, begins);
         let process = if self.roles.byzantine.contains(&index) {
             let nth = self.roles.byzantine.range(..index).count();
-            let part = Part::of(&self.config, index, nth);
+            let part = Part::new(&self.run_config, index, nth);
             let rng = self.seeds.fork(&format!("hostile {index} {life}"));
             let mut hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
             hostile.extend(&self.extensions);
             let victim = self.places.get(plan::first_honest(&self.roles));
-            if let Some(victim) = victim.filter(|_| self.config.has_script(Script::StrandedRoll)) {
+            if let Some(victim) =
+                victim.filter(|_| self.run_config.has_script(Script::StrandedRoll))
+            {
                 hostile.strand_rolls_of(victim.keypair.peer(), self.owners.first_rules);
             }
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
             node.begin_with_rules(self.owners.first_rules);
-            node.set_dealer_removal(!self.config.has_script(Script::ManualRemoval));
-            if self.config.offloading && self.jobs.draw_use() {
+            node.set_dealer_removal(!self.run_config.has_script(Script::ManualRemoval));
+            if self.run_config.offloading && self.jobs.draw_use() {
                 node.enable_offloading();
             }
             Process::Honest(Box::new(node))

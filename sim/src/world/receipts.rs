@@ -24,14 +24,14 @@ impl World {
     pub(super) fn check_receipt(&mut self, index: usize, table: TableId, round: Round, dice: Dice) {
         // A canary must be caught by the check that it was made for.
         let is_redrawn = self.unconfirmed.redrawn.contains(&(table, round));
-        let is_due = (is_redrawn || self.receipts.len() < ROLLS) && !self.config.is_flawed();
+        let is_due = (is_redrawn || self.receipts.len() < ROLLS) && !self.run_config.is_flawed();
         let Some(node) = self.node(index) else { return };
         if !is_due || self.receipts.contains_key(&(table, round)) {
             return;
         }
         let epoch = node.header().epoch;
         // Receipts are verified with real signatures only.
-        let verifies = !self.config.stand_in
+        let verifies = !self.run_config.stand_in
             && (is_redrawn || self.receipts.values().filter(|it| **it == epoch).count() < RECEIPTS);
         let checked = check(node, table, round, dice, verifies).and_then(|receipt| {
             let Some(receipt) = receipt.filter(|_| is_redrawn) else { return Ok(false) };

@@ -16,8 +16,8 @@ use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
 use super::{MANY_NODES, World, exclusion, policies, probes, rollback};
 use crate::checks::{Check, Violation};
-use crate::config::Config;
-use crate::plan::{self, Roles};
+use crate::config::RunConfig;
+use crate::plan::Roles;
 use crate::run::Liveness;
 use crate::topology::Links;
 
@@ -68,7 +68,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
 /// Ends all faults, restarts the core, and stops the other honest validators permanently. Hostile
 /// nodes go on.
 fn heal(world: &mut World) -> BTreeSet<usize> {
-    let core = choose_core(&world.config, &world.roles, &world.links);
+    let core = choose_core(&world.run_config, &world.roles, &world.links);
     for node in 0..world.places.len() {
         if !core.contains(&node) && !world.roles.byzantine.contains(&node) {
             world.stop(node);
@@ -89,8 +89,8 @@ fn heal(world: &mut World) -> BTreeSet<usize> {
 /// A validator that lost its disk is added only if it is needed to connect them. It does not replace
 /// one of the n − f: it is faulty until it has recovered, and it cannot recover before the others
 /// make progress without it.
-fn choose_core(config: &Config, roles: &Roles, links: &Links) -> BTreeSet<usize> {
-    let (faulty, outcasts) = (roles.faulty(), plan::outcasts(config, roles));
+fn choose_core(config: &RunConfig, roles: &Roles, links: &Links) -> BTreeSet<usize> {
+    let (faulty, outcasts) = (roles.faulty(), roles.outcasts(config));
     let is_connected = |core: &BTreeSet<usize>| {
         layout::is_connected(config, links, core)
             && (outcasts.is_empty() || layout::is_connected(config, links, &(core - &outcasts)))
@@ -106,7 +106,7 @@ fn choose_core(config: &Config, roles: &Roles, links: &Links) -> BTreeSet<usize>
         // Any node may be needed in some epoch.
         return core;
     }
-    let absentee = plan::absentee(config, roles);
+    let absentee = roles.absentee(config);
     for victim in (0..nodes).rev().filter(|victim| Some(*victim) != absentee) {
         let sound = core.iter().filter(|it| **it < nodes && !faulty.contains(it)).count();
         let needed = !faulty.contains(&victim) && sound <= quorum;
@@ -125,8 +125,8 @@ fn require_progress(
     world: &mut World,
     core: &BTreeSet<usize>,
 ) -> (Liveness, Result<(), Violation>) {
-    let full: BTreeSet<usize> = core.range(..world.config.full_node_count()).copied().collect();
-    let goal = world.checks.tally.height + world.config.blocks;
+    let full: BTreeSet<usize> = core.range(..world.run_config.full_node_count()).copied().collect();
+    let goal = world.checks.tally.height + world.run_config.blocks;
     let pending = transfers(world, &full);
     let mut deadline = Deadline::new(world, core, 0);
     let mut seen = Vec::new();
@@ -182,7 +182,10 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
         if height > start + blocks {
-            if catch_up.has_passed(world) && world.is_playing && world.config.snapshot_blocks > 0 {
+            if catch_up.has_passed(world)
+                && world.is_playing
+                && world.run_config.snapshot_blocks > 0
+            {
                 // With frequent snapshots, a busy chain can outrun every download of a joining
                 // node, so that each preparation expires. Retry once without play.
                 world.is_playing = false;
@@ -214,7 +217,7 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
     let f = n.saturating_sub(1) / 3;
     let blocks = (f + 2) * 2 * (KEY_PATIENCE_BLOCKS + n + 1);
     let missing = |world: &World| {
-        let full = core.range(..world.config.full_node_count()).copied();
+        let full = core.range(..world.run_config.full_node_count()).copied();
         let lacking: Vec<usize> = full.filter(|index| !has_share(world, *index)).collect();
         let node = world.node(*lacking.first()?);
         let stage = node.and_then(|node| node.state().generation()).map(|it| it.stage);
@@ -263,7 +266,7 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
     let nodes = core.iter().filter_map(|index| world.node(*index));
     let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Ok(()) };
     // Hostile nodes keep a network busy, and among hundreds each simulated second costs a CPU minute.
-    let horizon_ms = if usize::from(world.config.nodes) > MANY_NODES { 0 } else { DUE_SOON_MS };
+    let horizon_ms = if usize::from(world.run_config.nodes) > MANY_NODES { 0 } else { DUE_SOON_MS };
     let (height, soon) = (front.header().height, front.header().time.plus_millis(horizon_ms));
     let is_rolling = |table: &Table| matches!(table.phase(), Phase::Rolling { .. });
     let tables = front.state().tables().map(|(id, entry)| (id, &entry.table));
@@ -298,7 +301,7 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
 /// time. The checks limit the number of those rolls.
 fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     // As for other rolls, waiting costs too much CPU time.
-    if usize::from(world.config.nodes) > MANY_NODES {
+    if usize::from(world.run_config.nodes) > MANY_NODES {
         return Ok(());
     }
     let closing = |world: &World| {
@@ -322,8 +325,10 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 /// Requires that every light node catches up, also by pushes, and answers its commands and queries
 /// in time.
 fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let lights: BTreeSet<usize> =
-        core.range(world.config.full_node_count()..world.config.member_count()).copied().collect();
+    let lights: BTreeSet<usize> = core
+        .range(world.run_config.full_node_count()..world.run_config.member_count())
+        .copied()
+        .collect();
     if lights.is_empty() {
         return Ok(());
     }
@@ -339,12 +344,12 @@ fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), 
     })?;
     let Some((height, node)) = ahead else { return Ok(()) };
     let message = format!("a light node believes a header of height {height} that is not final");
-    let result = Deadline::new(world, core, 0)
-        .wait(world, core, |world| (world.checks.tally.height < height.0).then(|| message.clone()));
-    result.map_err(|violation| match violation.message.ends_with(&message) {
-        true => world.failure(Check::Agreement, Some(node), message),
-        false => violation,
-    })
+    let missing =
+        |world: &mut World| (world.checks.tally.height < height.0).then(|| message.clone());
+    match Deadline::new(world, core, 0).try_wait(world, core, missing)? {
+        Some(message) => Err(world.failure(Check::Agreement, Some(node), message)),
+        None => Ok(()),
+    }
 }
 
 fn light_node_lacks(world: &World, index: usize, goal: u64) -> Option<String> {
@@ -442,10 +447,11 @@ mod tests {
     use bitcraps_protocol::event::Command;
 
     use super::*;
+    use crate::extension::Extensions;
 
     #[test]
     fn a_hub_that_lost_its_disk_joins_n_minus_f_others() {
-        let config = Config { nodes: 5, players: 1, ..Config::default() };
+        let config = RunConfig { nodes: 5, players: 1, ..RunConfig::default() };
         let star = (1..6).map(|node| (0, node)).collect();
         let roles = |wiped| Roles { wiped: [wiped].into(), ..Roles::default() };
         assert_eq!(choose_core(&config, &roles(0), &star), (0..6).collect());
@@ -455,9 +461,9 @@ mod tests {
 
     #[test]
     fn a_closing_table_that_does_not_roll_is_caught() {
-        let mut config = Config { rules: Some(3), stand_in: true, ..Config::default() };
+        let mut config = RunConfig { rules: Some(3), stand_in: true, ..RunConfig::default() };
         (config.workload.regulars, config.workload.tables) = (true, 1);
-        let (world, id) = (&mut World::new(config, None), TableId(1));
+        let (world, id) = (&mut World::create(config, None, Extensions::default()), TableId(1));
         let table = |world: &World| world.node(0).unwrap().state().table(id).cloned();
         let run_until = |world: &mut World, holds: fn(&Table) -> bool| {
             while !table(world).is_some_and(|entry| holds(&entry.table)) {

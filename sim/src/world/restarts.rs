@@ -146,12 +146,13 @@ mod tests {
     use bitcraps_protocol::time::Time;
 
     use super::*;
-    use crate::config::Config;
+    use crate::config::RunConfig;
     use crate::disk::Crash;
+    use crate::extension::Extensions;
 
     #[test]
     fn a_journal_without_its_newest_records_fails_the_trial() {
-        let mut world = World::new(Config::default(), None);
+        let mut world = World::create(RunConfig::default(), None, Extensions::default());
         assert_eq!(world.run_until(Time::from_micros(1_000_000)), Ok(()));
         assert!(world.counters["trial restart"] >= 3);
         world.places[1].disk.crash(Crash { kept_permille: 0, lied: 12 });

@@ -42,7 +42,7 @@ impl<'a> Rotation<'a> {
     pub(super) fn advance(&mut self, world: &mut World) -> Option<usize> {
         let has_key = |node: &usize| key_version(world, *node) >= self.version;
         let lacking =
-            *self.present.range(..world.config.full_node_count()).find(|it| !has_key(it))?;
+            *self.present.range(..world.run_config.full_node_count()).find(|it| !has_key(it))?;
         if !self.validators.iter().any(has_key) && world.now.as_micros() >= self.retry_us {
             let proposer = *self.validators.get(self.proposals % self.validators.len().max(1))?;
             self.proposal = world.submit(proposer, command(world, proposer)).and_then(Result::ok);
@@ -64,7 +64,7 @@ impl<'a> Rotation<'a> {
 /// Returns the command for a key that all members get except the excluded ones. It decides on every
 /// account, because a node that started from a snapshot cannot tell who is a member.
 fn command(world: &World, proposer: usize) -> Command {
-    let members = (0..world.config.member_count()).filter(|it| !world.excluded.contains(it));
+    let members = (0..world.run_config.member_count()).filter(|it| !world.excluded.contains(it));
     let with: Vec<PeerId> = members.map(|index| world.address(index).peer).collect();
     let accounts = world.node(proposer).into_iter().flat_map(|node| node.state().accounts());
     let excluded = world.excluded.iter().map(|index| world.address(*index).peer);

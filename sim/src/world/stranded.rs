@@ -64,7 +64,7 @@ pub(super) fn require_removal(world: &mut World, core: &BTreeSet<usize>) -> Resu
             || newest(world).is_some_and(|it| it.next_generation().is_some())
     };
     if !is_removal_automatic(world) {
-        if is_unattended && world.config.has_script(Script::ManualRemoval) {
+        if is_unattended && world.run_config.has_script(Script::ManualRemoval) {
             world.run_for(MANUAL_REMOVAL_US)?;
             if has_stranded_rolls(world) && has_begun(world) {
                 let message = "validators remove a dealer although that is turned off".to_owned();
@@ -85,7 +85,7 @@ pub(super) fn require_removal(world: &mut World, core: &BTreeSet<usize>) -> Resu
 }
 
 fn is_removal_automatic(world: &World) -> bool {
-    !world.config.has_script(Script::ManualRemoval)
+    !world.run_config.has_script(Script::ManualRemoval)
         && newest(world).is_some_and(|state| state.rules() >= rules::REDRAW)
 }
 
@@ -96,7 +96,7 @@ impl World {
         let stranded = newest(self).into_iter().flat_map(State::stranded_rolls);
         let mut rolls = self.unconfirmed.redrawn.clone();
         rolls.extend(stranded.map(|roll| (roll.table, roll.round)));
-        for node in self.config.full_node_count()..self.config.member_count() {
+        for node in self.run_config.full_node_count()..self.run_config.member_count() {
             for (table, round) in rolls.iter().copied() {
                 self.query(node, Query::Receipt { table, round, player: None });
             }

@@ -5,11 +5,14 @@ use bitcraps_protocol::event::{Direction, Endpoint, Label, LinkKind, Notice, Pos
 use bytes::Bytes;
 
 use super::*;
+use crate::extension::Extensions;
 
 /// Four validators that have run for a while, of whom the first is sound.
 fn world() -> World {
-    let config = Config { byzantine: 1, ..Config::default() };
-    let worlds = (1..).map(|seed| World::new(Config { seed, ..config.clone() }, None));
+    let config = RunConfig { byzantine: 1, ..RunConfig::default() };
+    let worlds = (1..).map(|seed| {
+        World::create(RunConfig { seed, ..config.clone() }, None, Extensions::default())
+    });
     let mut worlds = worlds.filter(|world| world.is_sound(0));
     let mut world = worlds.next().expect("somebody is sound");
     assert_eq!(world.run_until(Time::from_micros(200_000)), Ok(()));

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use bitcraps_protocol::chain::rules::NEWEST;
-use bitcraps_sim::config::Config;
+use bitcraps_sim::config::RunConfig;
 use serde_json::{Value, json};
 
 use crate::shell::{Ran, Shell, wait_until};
@@ -29,6 +29,7 @@ fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
     drop(swarm);
     let summary = shell.expect(14, "merge --json runs").json();
     assert_eq!(summary["runs"], shell.read("runs").lines().count());
+    shell.expect(0, "merge --partial runs").says("MISSING: ");
 }
 
 #[test]
@@ -55,8 +56,8 @@ fn fewer_changes_than_asked_for_prove_nothing() {
 
 #[test]
 fn a_drawn_fault_without_effect_does_not_fail_a_run() {
-    let is_suited = |config: &Config| config.faults.liars > 0 && config.node_count() <= 6;
-    let seed = (1..).map(Config::drawn).find(is_suited).unwrap().seed;
+    let is_suited = |config: &RunConfig| config.faults.liars > 0 && config.node_count() <= 6;
+    let seed = (1..).map(RunConfig::drawn).find(is_suited).unwrap().seed;
     // So early, the disk has no durable record to lose.
     let run = format!("run --draw --seed {seed} --until 0 --blocks 1 --json");
     let report = Shell::new().expect(0, &run).json();

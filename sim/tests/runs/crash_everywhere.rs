@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 
 use bitcraps_protocol::testing::sampling;
-use bitcraps_sim::config::{Config, Faults, LinkConfig, Workload};
+use bitcraps_sim::Runner;
+use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::decision::{Decision, TimedFault};
 use bitcraps_sim::latency::Latency;
-use bitcraps_sim::run::{Watch, run};
+use bitcraps_sim::run::Watch;
 
 /// The validator that crashes.
 const NODE: u16 = 1;
@@ -21,31 +22,25 @@ const AWAY_US: u64 = 40_000;
 const CHANGE_MOMENTS: usize = 40;
 
 /// Four validators that make a snapshot every four blocks, so that restarts begin at a checkpoint.
-fn config() -> Config {
-    let base = Config::default();
-    Config {
-        players: 1,
-        stand_in: true,
-        snapshot_blocks: 4,
-        link: LinkConfig {
-            latency: Latency::Uniform { least: 1_000, most: 4_000 },
-            clear: true,
-            ..base.link.clone()
-        },
-        disk: Latency::Uniform { least: 200, most: 3_000 },
-        faults: Faults::default(),
-        workload: Workload { every_ms: 10, ..base.workload },
-        faulty_ms: 500,
-        stabilises_ms: 500,
-        blocks: 3,
-        ..base
-    }
+fn config() -> RunConfig {
+    let mut config = RunConfig::default();
+    config.players = 1;
+    config.stand_in = true;
+    config.snapshot_blocks = 4;
+    config.link.latency = Latency::Uniform { least: 1_000, most: 4_000 };
+    config.link.clear = true;
+    config.disk = Latency::Uniform { least: 200, most: 3_000 };
+    config.workload.every_ms = 10;
+    config.faulty_ms = 500;
+    config.stabilises_ms = 500;
+    config.blocks = 3;
+    config
 }
 
 /// Returns every moment at which the validator does something.
-fn moments(config: &Config) -> BTreeSet<u64> {
+fn moments(config: &RunConfig) -> BTreeSet<u64> {
     let watch = Watch { timeline: Some((0, u64::MAX)), ..Watch::default() };
-    let outcome = run(config, Some(&[]), watch);
+    let outcome = Runner::new().decisions(&[]).watch(watch).run(config);
     assert_eq!(outcome.report.violation, None);
     let timeline = outcome.timeline.expect("it was asked for");
     let sent = timeline.flights.iter().filter(|flight| flight.from == NODE).map(|it| it.sent);
@@ -56,10 +51,12 @@ fn moments(config: &Config) -> BTreeSet<u64> {
 
 #[test]
 fn validator_change_survives_one_or_all_nodes_crashing() {
-    let config =
-        Config { players: 3, changes: 1, snapshot_blocks: 0, faulty_ms: 1_200, ..config() };
-    let watch = Watch::default();
-    let calm = run(&config, Some(&[]), watch).report;
+    let mut config = config();
+    config.players = 3;
+    config.changes = 1;
+    config.snapshot_blocks = 0;
+    config.faulty_ms = 1_200;
+    let calm = Runner::new().decisions(&[]).run(&config).report;
     assert_eq!(calm.violation, None);
     let nodes = config.node_count() as u64;
     assert_eq!(calm.counters.get("epoch ended"), Some(&(2 * nodes)), "the upgrade and a change");
@@ -77,7 +74,7 @@ fn validator_change_survives_one_or_all_nodes_crashing() {
         let restart = |node: &u16| timed(moment + AWAY_US, TimedFault::Restart { place: *node });
         let decisions: Vec<Decision> =
             indexes.iter().map(crash).chain(indexes.iter().map(restart)).collect();
-        let report = run(&config, Some(&decisions), watch).report;
+        let report = Runner::new().decisions(&decisions).run(&config).report;
         assert_eq!(report.violation, None, "{indexes:?} at {moment} µs");
         assert!(
             report.counters.get("epoch ended") >= Some(&(2 * nodes)),
@@ -99,7 +96,7 @@ fn crash_after_any_action_causes_no_violation() {
             timed(moment + 1, TimedFault::Crash { place: NODE, kept_permille, lied: 0 }),
             timed(moment + AWAY_US, TimedFault::Restart { place: NODE }),
         ];
-        let report = run(&config, Some(&decisions), Watch::default()).report;
+        let report = Runner::new().decisions(&decisions).run(&config).report;
         assert_eq!(report.violation, None, "crash {nth}, at {moment} µs");
         let count = |name: &str| report.counters.get(name).copied().unwrap_or_default();
         assert_eq!(count("restarted"), 1, "crash {nth}, at {moment} µs");

@@ -45,7 +45,8 @@ fn works(arguments: &[String], index: &str, directory: &Path) {
     let output = sim(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(0), "{arguments:?}: {said}");
-    let reports = bitcraps_sim::swarm::read(&directory.join("out.jsonl")).expect("it is written");
+    let reports =
+        bitcraps_sim::swarm::read_reports(&directory.join("out.jsonl")).expect("it is written");
     assert_eq!(reports.iter().map(|report| report.config.seed).collect::<Vec<_>>(), [1]);
 }
 

@@ -7,33 +7,39 @@ use bitcraps_protocol::consensus::Message;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::simulation::Packet;
-use bitcraps_sim::RunOptions;
+use bitcraps_sim::Runner;
 use bitcraps_sim::checks::Check;
-use bitcraps_sim::config::{Config, Scaled};
+use bitcraps_sim::config::RunConfig;
 use bitcraps_sim::decision::Decision;
 use bitcraps_sim::extension::{
     Attacker, CustomCheck, CustomStrategy, Extensions, Original, PacketCheck, Received,
 };
-use bitcraps_sim::failure::{Failure, Replayed, SavedRun};
-use bitcraps_sim::run::{Outcome, Watch, run};
+use bitcraps_sim::failure::{FailedRun, RecordedRun, Replayed};
+use bitcraps_sim::run::RunOutcome;
 use bitcraps_sim::swarm::Swarm;
 use bitcraps_sim::topology::{Links, Topology};
 use bitcraps_sim::world::World;
 
 use crate::shell::Shell;
 
-fn short(seed: u64) -> Config {
-    let config =
-        Config { seed, faulty_ms: 300, stabilises_ms: 300, blocks: 1, ..Config::default() };
-    Config { stand_in: true, ..config }
+fn short(seed: u64) -> RunConfig {
+    let mut config = RunConfig::default();
+    config.seed = seed;
+    config.faulty_ms = 300;
+    config.stabilises_ms = 300;
+    config.blocks = 1;
+    config.stand_in = true;
+    config
 }
 
-fn hostile() -> Config {
-    Config { byzantine: 1, ..short(1) }
+fn hostile() -> RunConfig {
+    let mut config = short(1);
+    config.byzantine = 1;
+    config
 }
 
-fn simulate(config: &Config, extensions: &Extensions) -> Outcome {
-    RunOptions::new().extensions(|| extensions.clone()).run(config)
+fn simulate(config: &RunConfig, extensions: &Extensions) -> RunOutcome {
+    Runner::new().extensions(|| extensions.clone()).run(config)
 }
 
 /// A check that judges the end of a run with a function.
@@ -81,7 +87,7 @@ impl CustomStrategy for HalfDeaf {
 
 #[test]
 fn end_of_run_check_does_not_change_the_run() {
-    let plain = run(&short(1), None, Watch::default()).report;
+    let plain = short(1).run().report;
     let checked = simulate(&short(1), &counting()).report;
     let violation = checked.violation.unwrap();
     assert_eq!((violation.check, violation.at), (Check::Custom, plain.simulated_us));
@@ -89,29 +95,16 @@ fn end_of_run_check_does_not_change_the_run() {
 }
 
 #[test]
-fn options_give_the_same_run_as_a_config_and_a_list_of_decisions() {
-    let mut config = short(1);
-    config.faults.loss_ppm = 100_000;
-    let options = RunOptions::new().scale(Scaled::Timers);
-    let drawn = options.run(&config);
-    let listed = options.decisions(&[]).run(&config).report;
-    assert_ne!(listed.digest, drawn.report.digest);
-    config.flaws = vec!["short-timers".to_owned()];
-    assert_eq!(listed.config, config);
-    assert_eq!(listed.digest, run(&config, Some(&[]), Watch::default()).report.digest);
-}
-
-#[test]
 fn each_run_of_a_swarm_and_of_shrinking_has_new_extensions() {
     let swarm = Swarm { first: 1, last: 3, shard: (0, 1), jobs: 2, budget: None };
     let mut failures = Vec::new();
-    let options = RunOptions::new().extensions(counting);
-    options.swarm(&swarm, short, |_, failure| failures.extend(failure.cloned()));
+    let runner = Runner::new().extensions(counting);
+    runner.swarm(&swarm, short, |_, failure| failures.extend(failure.cloned()));
     assert_eq!(failures.len(), 3);
-    let shrunk = options.shrink(failures[0].clone(), 4, |_| {});
+    let shrunk = runner.shrink(failures[0].clone(), 4, |_| {});
     assert!(shrunk.config.faulty_ms < 300);
     for failure in failures.into_iter().chain([shrunk]) {
-        let (replayed, outcome) = options.replay(&failure);
+        let (replayed, outcome) = runner.replay(&failure);
         assert_eq!(replayed, Replayed::Same);
         assert_eq!(outcome.report.violation.unwrap().message, failure.message);
     }
@@ -120,11 +113,14 @@ fn each_run_of_a_swarm_and_of_shrinking_has_new_extensions() {
 #[test]
 fn shrinking_does_not_switch_to_another_custom_check() {
     let extensions = || {
-        let five = AtEnd(|world| if world.config.nodes == 5 { Err("five".into()) } else { Ok(()) });
+        let five =
+            AtEnd(|world| if world.config().nodes == 5 { Err("five".into()) } else { Ok(()) });
         Extensions::default().check(five).check(AtEnd(|_| Err("always".into())))
     };
-    let failure = Failure::of(&simulate(&Config { nodes: 5, ..short(1) }, &extensions())).unwrap();
-    let shrunk = RunOptions::new().extensions(extensions).shrink(failure, 2, |_| {});
+    let mut config = short(1);
+    config.nodes = 5;
+    let failure = FailedRun::of(&simulate(&config, &extensions())).unwrap();
+    let shrunk = Runner::new().extensions(extensions).shrink(failure, 2, |_| {});
     assert_eq!((shrunk.config.nodes, shrunk.message.as_str()), (5, "five"));
 }
 
@@ -146,7 +142,10 @@ fn a_packet_check_sees_decrypted_packets_and_their_senders() {
             Err("reached the end".into())
         }
     }
-    let config = Config { nodes: 6, topology: Topology::Ring, private: true, ..short(1) };
+    let mut config = short(1);
+    config.nodes = 6;
+    config.topology = Topology::Ring;
+    config.private = true;
     let outcome =
         simulate(&config, &Extensions::default().packet_check(VotesOnLinks(Links::new())));
     assert_eq!(outcome.report.violation.unwrap().message, "reached the end");
@@ -167,15 +166,15 @@ fn a_packet_check_can_fail_a_run() {
 
 #[test]
 fn the_chances_of_a_strategy_are_decisions() {
-    let options = RunOptions::new().extensions(|| Extensions::default().strategy(HalfDeaf));
-    let outcome = options.run(&hostile());
+    let runner = Runner::new().extensions(|| Extensions::default().strategy(HalfDeaf));
+    let outcome = runner.run(&hostile());
     assert_eq!(outcome.report.violation, None);
     let choices = outcome.decisions.iter().filter(|it| matches!(it, Decision::Choice { .. }));
     assert_eq!(choices.count() as u64, outcome.report.followed["custom"]);
-    let mut saved = SavedRun::of(&outcome);
-    assert_eq!(options.replay_saved(&saved).report.digest, saved.digest);
+    let mut saved = RecordedRun::of(&outcome);
+    assert_eq!(runner.replay_saved(&saved).report.digest, saved.digest);
     saved.decisions.clear();
-    assert_eq!(options.replay_saved(&saved).report.followed.get("custom"), None);
+    assert_eq!(runner.replay_saved(&saved).report.followed.get("custom"), None);
 }
 
 #[test]
@@ -205,20 +204,22 @@ fn timers_expire_in_order_and_on_time() {
 #[test]
 fn the_command_line_replays_only_what_needs_no_extensions() {
     let shell = Shell::new();
-    let save = |config: &Config, extensions| SavedRun::of(&simulate(config, &extensions));
+    let save = |config: &RunConfig, extensions| RecordedRun::of(&simulate(config, &extensions));
     let passing = || Extensions::default().check(AtEnd(|_| Ok(())));
+    let mut of_0_4_0 = save(&short(1), counting());
+    of_0_4_0.format = 1;
     for saved in [
         save(&hostile(), Extensions::default().strategy(HalfDeaf)),
         save(&short(1), passing()),
-        // As 0.4.0 wrote it.
-        SavedRun { format: 1, ..save(&short(1), counting()) },
+        of_0_4_0,
     ] {
         saved.write(&shell.path("run.sim")).unwrap();
         for command in ["replay", "shrink", "show"] {
             shell.expect(2, &format!("{command} run.sim")).says("a custom strategy or check");
         }
     }
-    let flawed = Config { flaws: vec!["quorum-2f".to_owned()], ..short(1) };
+    let mut flawed = short(1);
+    flawed.flaws = vec!["quorum-2f".to_owned()];
     save(&flawed, passing()).write(&shell.path("run.sim")).unwrap();
     shell.expect(10, "replay run.sim").says("The run fails as recorded.");
 }

@@ -1,6 +1,7 @@
 //! Tests of the simulator's public interface and commands, in one binary so that they overlap.
 
 mod cli;
+mod compat;
 mod crash_everywhere;
 mod deploy;
 mod extensions;

@@ -1,20 +1,22 @@
 //! Whole runs with light nodes, relays, exclusions, an absent node and changes of the validators.
 
-use bitcraps_sim::config::{Config, Faults, Workload};
-use bitcraps_sim::run::{Report, Watch, run};
+use bitcraps_sim::config::{Faults, RunConfig, Workload};
+use bitcraps_sim::run::RunReport;
 use bitcraps_sim::scenario::Timeline;
 
 /// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
-fn passed(change: impl FnOnce(&mut Config)) -> Report {
-    let mut config = Config { faulty_ms: 3_000, stabilises_ms: 3_000, ..Config::default() };
+fn passed(change: impl FnOnce(&mut RunConfig)) -> RunReport {
+    let mut config = RunConfig::default();
+    config.faulty_ms = 3_000;
+    config.stabilises_ms = 3_000;
     config.link.clear = true;
     change(&mut config);
-    let report = run(&config, None, Watch::default()).report;
+    let report = config.run().report;
     assert_eq!((&report.violation, unmet(&report)), (&None, Vec::new()));
     report
 }
 
-fn assert_reached(report: &Report, states: &[&str]) {
+fn assert_reached(report: &RunReport, states: &[&str]) {
     for state in states {
         assert!(report.counters.contains_key(*state), "no {state:?} in {:?}", report.counters);
     }
@@ -137,10 +139,10 @@ fn nodes_that_offload_agree_and_restart_from_their_snapshots() {
     assert_reached(&report, &states);
 }
 
-fn unmet(report: &Report) -> Vec<String> {
+fn unmet(report: &RunReport) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
     let requested = bitcraps_sim::verdict::Requested { changes, exclusions, ..Default::default() };
-    requested.missing(std::slice::from_ref(report))
+    requested.unmet(std::slice::from_ref(report))
 }
 
 #[test]

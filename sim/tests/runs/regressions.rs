@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bitcraps_protocol::testing::sampling;
-use bitcraps_sim::failure::Failure;
+use bitcraps_sim::failure::FailedRun;
 use bitcraps_sim::run::Watch;
 
 fn corpus() -> Vec<PathBuf> {
@@ -20,7 +20,7 @@ fn corpus() -> Vec<PathBuf> {
 #[test]
 fn regression_corpus_has_no_violations() {
     let replay = |path: PathBuf| {
-        let failure = Failure::read(&path).expect("it is a failed run");
+        let failure = FailedRun::read(&path).expect("it is a failed run");
         assert!(!failure.config.is_flawed(), "{} is a canary", path.display());
         let (_, outcome) = failure.replay(Watch::default());
         let (once, name) = (failure.message, path.display());

@@ -1,4 +1,4 @@
-//! Tests that `run`, `replay`, `swarm` and `merge` agree, and that missing runs are never a pass.
+//! Tests that `run`, `replay`, `swarm` and `merge` agree, and that missing runs pass only on request.
 
 use serde_json::{Value, json};
 use xml::reader::XmlEvent;
@@ -129,6 +129,41 @@ fn a_missing_shard_or_seed_is_named() {
 }
 
 #[test]
+fn a_partial_merge_lists_missing_runs_and_passes() {
+    let shell = Shell::new();
+    shell.expect(0, &format!("swarm {PLAYED} --seeds 1..2 --shard 1/2 --json one"));
+    shell.write("empty", "");
+    let lost = "shard 0/2 of seeds 1..2 has no report for 1 seed: 2";
+    shell.expect(14, "merge one").says("pass --partial");
+    let strict = shell.expect(14, "merge one --json").says("pass --partial").json();
+    assert_eq!((&strict["missing"], &strict["vacuous"]), (&json!([lost]), &json!([lost])));
+
+    let merge = shell.expect(0, "merge one --partial --junit junit.xml");
+    merge.says(&format!("MISSING: {lost}\nPASSED: no check failed in 1 run; others are missing"));
+    assert_eq!(merge.stderr, "");
+    assert_eq!(cases(&shell, "junit.xml"), ["seed 1", "completion skipped"]);
+
+    let merge = shell.expect(0, "merge one empty --partial");
+    merge.says("MISSING: empty has no report\n\nPASSED: the worst verdict of 1 swarm");
+    let partial = shell.expect(0, "merge one empty --partial --json").json();
+    assert_eq!(partial["missing"], json!([lost, "empty has no report"]));
+    assert_eq!((&partial["verdict"], &partial["vacuous"]), (&json!("passed"), &json!([])));
+}
+
+#[test]
+fn a_partial_merge_fails_for_everything_but_missing_runs() {
+    let shell = Shell::new();
+    let shard = format!("swarm {IDLE} --seeds 1..2 --shard 1/2");
+    shell.expect(10, &format!("{shard} --flaw quorum-2f --json flawed"));
+    shell.expect(10, "merge flawed --partial").says("VIOLATED: 1 of 1 run failed");
+    shell.expect(14, &format!("{shard} {UNUSED_STRATEGY} --json vacuous"));
+    shell.expect(14, "merge vacuous --partial").says("an expected event never happened");
+    shell.write("empty", "");
+    shell.expect(14, "merge empty --partial --junit junit.xml").says("nothing was tested");
+    assert_eq!(cases(&shell, "junit.xml"), ["completion failure"]);
+}
+
+#[test]
 fn nothing_tested_is_not_a_pass() {
     let shell = Shell::new();
     shell.expect(14, "swarm --seeds 1..2 --shard 3/4 --json empty").says("use more seeds");
@@ -151,8 +186,9 @@ fn seeds_after_the_budget_are_not_missing() {
 fn a_saved_run_that_records_no_request_keeps_its_exit_code() {
     let shell = Shell::new();
     shell.expect(14, &format!("run {PLAYED} {UNUSED_STRATEGY} --save run.sim"));
-    let saved = serde_json::from_str::<bitcraps_sim::failure::SavedRun>(&shell.read("run.sim"));
-    saved.unwrap().write(&shell.path("run.sim")).unwrap();
+    let mut saved = bitcraps_sim::failure::RecordedRun::read(&shell.path("run.sim")).unwrap();
+    saved.requested = None;
+    saved.write(&shell.path("run.sim")).unwrap();
     let replay = shell.expect(0, "replay run.sim --junit junit.xml");
     assert!(replay.stdout.starts_with("INCOMPLETE: "), "{}", replay.stdout);
     replay.says("does not record which of these events were requested");

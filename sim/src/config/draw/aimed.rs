@@ -8,7 +8,7 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
 use super::HOUR_MS;
-use crate::config::{Config, DiceKeySource, Faults, Scaled, Script, Workload, root};
+use crate::config::{DiceKeySource, Faults, RunConfig, Scaled, Script, Workload, root};
 use crate::decision::TimedFault;
 use crate::latency::Latency;
 use crate::plan::{self, Roles};
@@ -70,7 +70,7 @@ const CROWD: Aim = Aim::new("large bucket", &["state fetched"]);
 
 /// Returns the aimed configuration of a seed, if it has one. It keeps those features of `drawn`
 /// that do not interfere with the aim.
-pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
+pub(super) fn draw(drawn: &RunConfig) -> Option<(RunConfig, Aim)> {
     let seed = drawn.seed;
     let rng = &mut root(seed).fork("drawn aim");
     Some(match seed % SLOTS * STRIDE % SLOTS {
@@ -80,7 +80,7 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
         36 => (stranded_roll(drawn, rules::RECONFIGURATION, rng), STRANDED_ROLL),
         48 => (stranded_roll(drawn, rules::FIRST, rng), STRANDED_ROLL),
         4 | 34 => (key_sync(drawn, rng), KEY_SYNC),
-        46 => (Config { relays: 0, ..key_sync(drawn, rng) }, MISSED_KEY),
+        46 => (RunConfig { relays: 0, ..key_sync(drawn, rng) }, MISSED_KEY),
         16 => (key_fork(drawn), KEY_FORK),
         8 => overload(seed, Topology::Ring),
         32 | 40 => overload(seed, Topology::Star),
@@ -95,9 +95,9 @@ pub(super) fn draw(drawn: &Config) -> Option<(Config, Aim)> {
 
 /// Returns four validators on fast links. Their frames are lost and duplicated, and their clocks
 /// drift, as in `drawn`.
-fn small(drawn: &Config, faulty_ms: u64) -> Config {
+fn small(drawn: &RunConfig, faulty_ms: u64) -> RunConfig {
     let Faults { loss_ppm, duplicate_ppm, drift_ppm, restarts_at_milestones, .. } = drawn.faults;
-    let mut config = Config {
+    let mut config = RunConfig {
         seed: drawn.seed,
         rules: Some(rules::NEWEST),
         faults: Faults {
@@ -110,7 +110,7 @@ fn small(drawn: &Config, faulty_ms: u64) -> Config {
         workload: drawn.workload,
         faulty_ms,
         stabilises_ms: faulty_ms,
-        ..Config::default()
+        ..RunConfig::default()
     };
     config.link.datagram = drawn.link.datagram;
     config.link.clear = drawn.link.clear;
@@ -118,9 +118,9 @@ fn small(drawn: &Config, faulty_ms: u64) -> Config {
 }
 
 /// A dealer cheats a validator that is away from the start.
-fn stranded_roll(drawn: &Config, first_rules: u32, rng: &mut Rng) -> Config {
+fn stranded_roll(drawn: &RunConfig, first_rules: u32, rng: &mut Rng) -> RunConfig {
     let mut config = small(drawn, 1_000);
-    config.add_script(Script::StrandedRoll);
+    config.scripts.insert(Script::StrandedRoll);
     config.rules = Some(first_rules);
     config.dice_key = DiceKeySource::Chain;
     config.private = drawn.private;
@@ -147,30 +147,30 @@ fn stranded_roll(drawn: &Config, first_rules: u32, rng: &mut Rng) -> Config {
         }
         _ => {}
     }
-    let roles = Roles::drawn(&config, &root(config.seed));
+    let roles = Roles::draw(&config, &root(config.seed));
     let node = plan::first_honest(&roles) as u16;
     config.timeline = vec![(0, TimedFault::Crash { place: node, kept_permille: 0, lied: 0 })];
     config
 }
 
 /// The validators free the roll without their owners. A light node asks for its receipt.
-fn automatic_removal(drawn: &Config, rng: &mut Rng) -> Config {
-    Config { changes: 0, light: 1, players: 2, ..stranded_roll(drawn, rules::NEWEST, rng) }
+fn automatic_removal(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
+    RunConfig { changes: 0, light: 1, players: 2, ..stranded_roll(drawn, rules::NEWEST, rng) }
 }
 
 /// The owners free the roll: they have turned the automatic removal off, or race it with a change.
-fn removal_by_owners(drawn: &Config, rng: &mut Rng) -> Config {
+fn removal_by_owners(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
     let mut config = stranded_roll(drawn, rules::NEWEST, rng);
     if config.changes == 0 {
-        config.add_script(Script::ManualRemoval);
+        config.scripts.insert(Script::ManualRemoval);
     }
     config
 }
 
 /// A member behind a relay misses the end of an epoch and a new key.
-fn key_sync(drawn: &Config, rng: &mut Rng) -> Config {
+fn key_sync(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
     let mut config = small(drawn, 1_500);
-    config.add_script(Script::KeySync);
+    config.scripts.insert(Script::KeySync);
     config.private = true;
     config.relays = 1;
     config.players = 3 + rng.below(2) as u16;
@@ -178,14 +178,14 @@ fn key_sync(drawn: &Config, rng: &mut Rng) -> Config {
     config.absent_ms = HOUR_MS;
     config.snapshot_blocks = [0, 24][rng.below(2) as usize];
     // A page then holds only one epoch's end, and the other members fill its table of circuits.
-    config.scale(Scaled::Capacities);
+    config.scaled.insert(Scaled::Capacities);
     config
 }
 
 /// Each side of a relay has enough validators to rotate the key.
-fn key_fork(drawn: &Config) -> Config {
+fn key_fork(drawn: &RunConfig) -> RunConfig {
     let mut config = small(drawn, 2_000);
-    config.add_script(Script::KeyFork);
+    config.scripts.insert(Script::KeyFork);
     config.private = true;
     config.relays = 1;
     config
@@ -193,9 +193,9 @@ fn key_fork(drawn: &Config) -> Config {
 
 /// Two hostile validators attack together. In a ring, their messages reach honest nodes from two
 /// sides. In a star, they add up on the links of the hub.
-fn overload(seed: u64, topology: Topology) -> (Config, Aim) {
+fn overload(seed: u64, topology: Topology) -> (RunConfig, Aim) {
     let mut config = loaded(seed, rules::NEWEST);
-    config.add_script(Script::Overload);
+    config.scripts.insert(Script::Overload);
     config.nodes = 7;
     config.players = 1;
     config.byzantine = 2;
@@ -204,22 +204,22 @@ fn overload(seed: u64, topology: Topology) -> (Config, Aim) {
     config.workload.every_ms = 200;
     config.faulty_ms = 1_500;
     config.stabilises_ms = config.faulty_ms;
-    let has_honest_hub = plan::first_honest(&Roles::drawn(&config, &root(seed))) == 0;
+    let has_honest_hub = plan::first_honest(&Roles::draw(&config, &root(seed))) == 0;
     if topology == Topology::Star && has_honest_hub {
-        (Config { topology, ..config }, OVERLOADED_STAR)
+        (RunConfig { topology, ..config }, OVERLOADED_STAR)
     } else {
-        (Config { topology: Topology::Ring, ..config }, OVERLOADED_RING)
+        (RunConfig { topology: Topology::Ring, ..config }, OVERLOADED_RING)
     }
 }
 
 /// The first burst of many light nodes congests the network.
-fn congestion(seed: u64, rng: &mut Rng) -> Config {
+fn congestion(seed: u64, rng: &mut Rng) -> RunConfig {
     let config = with_small_budgets(seed, rng);
-    Config { light: 28, players: 28, ..config }
+    RunConfig { light: 28, players: 28, ..config }
 }
 
 /// Beside the bursts of light nodes, a hostile node sends many signatures for one transaction.
-fn re_signing(seed: u64, rng: &mut Rng) -> Config {
+fn re_signing(seed: u64, rng: &mut Rng) -> RunConfig {
     let mut config = with_small_budgets(seed, rng);
     config.light = 2 + rng.below(3) as u16;
     add_re_signer(&mut config, rng);
@@ -227,7 +227,7 @@ fn re_signing(seed: u64, rng: &mut Rng) -> Config {
 }
 
 /// Those signatures use up the work budget for a relay's gossip.
-fn relay_budget(seed: u64, rng: &mut Rng) -> Config {
+fn relay_budget(seed: u64, rng: &mut Rng) -> RunConfig {
     let mut config = with_small_budgets(seed, rng);
     config.private = true;
     config.relays = 1;
@@ -235,7 +235,7 @@ fn relay_budget(seed: u64, rng: &mut Rng) -> Config {
     config
 }
 
-fn add_re_signer(config: &mut Config, rng: &mut Rng) {
+fn add_re_signer(config: &mut RunConfig, rng: &mut Rng) {
     if rng.below(2) == 0 {
         config.hostile_players = 1;
     } else {
@@ -246,16 +246,17 @@ fn add_re_signer(config: &mut Config, rng: &mut Rng) {
     config.faults.crashes = rng.below(2) as u16;
 }
 
-fn with_small_budgets(seed: u64, rng: &mut Rng) -> Config {
+fn with_small_budgets(seed: u64, rng: &mut Rng) -> RunConfig {
     let mut config = loaded(seed, if rng.below(4) == 0 { rules::FIRST } else { rules::NEWEST });
     config.link.latency = Latency::Constant { micros: 10_000 + rng.below(40_000) };
-    config.scale(Scaled::Budgets);
+    config.scaled.insert(Scaled::Budgets);
     config
 }
 
 /// Returns a short run without faults in which every player has chips.
-fn loaded(seed: u64, first_rules: u32) -> Config {
-    let mut config = Config { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..Config::default() };
+fn loaded(seed: u64, first_rules: u32) -> RunConfig {
+    let mut config =
+        RunConfig { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..RunConfig::default() };
     config.rules = Some(first_rules);
     config.link.clear = true;
     config.workload.every_ms = 40;
@@ -264,19 +265,20 @@ fn loaded(seed: u64, first_rules: u32) -> Config {
 }
 
 /// Players and honest validators want more tables than there are unreserved slots.
-fn few_table_slots(seed: u64) -> Config {
-    let mut config = Config { seed, players: 4, rules: Some(rules::NEWEST), ..Config::default() };
+fn few_table_slots(seed: u64) -> RunConfig {
+    let mut config =
+        RunConfig { seed, players: 4, rules: Some(rules::NEWEST), ..RunConfig::default() };
     config.dice_key = DiceKeySource::Chain;
     config.link.clear = true;
     config.workload.tables = 16;
-    config.scale(Scaled::TableSlots);
+    config.scaled.insert(Scaled::TableSlots);
     config
 }
 
 /// One bucket of the state outgrows a message, and an absent node has to fetch it. So many
 /// transactions leave no CPU time for other faults.
-fn crowded(seed: u64) -> Config {
-    let mut config = Config { seed, players: 1, stand_in: true, ..Config::default() };
+fn crowded(seed: u64) -> RunConfig {
+    let mut config = RunConfig { seed, players: 1, stand_in: true, ..RunConfig::default() };
     config.rules = Some(rules::NEWEST);
     config.link.clear = true;
     config.link.latency = Latency::Constant { micros: 2_000 };

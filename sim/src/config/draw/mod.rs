@@ -7,7 +7,7 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, Faults, Scaled, Script, root};
+use crate::config::{DiceKeySource, Faults, RunConfig, Scaled, Script, root};
 use crate::latency::Latency;
 use crate::topology::Topology;
 pub(crate) use aimed::Aim;
@@ -17,7 +17,7 @@ const HOUR_MS: u64 = 3_600_000;
 /// Largest number of validators for which features are drawn that multiply the CPU time of a run.
 const SMALL_NODES: u16 = 10;
 
-impl Config {
+impl RunConfig {
     /// Draws a configuration from a seed, as a swarm does: size, topology, faults, hostile
     /// validators and workload.
     pub fn drawn(seed: u64) -> Self {
@@ -33,10 +33,10 @@ impl Config {
             None => (config, aim),
         };
         config.offloading = root(seed).fork("drawn offloading").below(2) == 0;
-        config.add_script(Script::FirstRoll);
+        config.scripts.insert(Script::FirstRoll);
         // Other runs are over before the real wait, and would have no rolls.
         if !config.has_script(Script::StrandedRoll) {
-            config.scale(Scaled::KeyWait);
+            config.scaled.insert(Scaled::KeyWait);
         }
         (config, aim)
     }
@@ -156,13 +156,13 @@ impl Config {
         let is_hosted = self.final_rules() >= rules::HOSTED;
         // Small caches cost CPU time, so they go to the runs that use circuits or request ends.
         if rng.below(2) == 0 && (has_circuits || self.absent_ms > 0) {
-            self.scale(Scaled::Capacities);
+            self.scaled.insert(Scaled::Capacities);
         }
         if rng.below(3) == 0 && (has_circuits || is_hosted && self.workload.varied) {
-            self.scale(Scaled::Timers);
+            self.scaled.insert(Scaled::Timers);
         }
         if rng.below(4) == 0 && is_hosted {
-            self.scale(Scaled::BlockWork);
+            self.scaled.insert(Scaled::BlockWork);
         }
     }
 
@@ -288,19 +288,19 @@ impl Faults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{self, Roles};
+    use crate::plan::Roles;
 
     #[test]
     fn every_feature_is_drawn_and_has_the_nodes_that_it_needs() {
-        let drawn: Vec<Config> = (0..600).map(Config::drawn).collect();
+        let drawn: Vec<RunConfig> = (0..600).map(RunConfig::drawn).collect();
         for config in &drawn {
-            let roles = Roles::drawn(config, &root(config.seed));
+            let roles = Roles::draw(config, &root(config.seed));
             assert!(config.light + config.hostile_players + config.exclusions <= config.players);
             assert!(roles.faulty().iter().all(|node| *node < config.full_node_count()));
-            let outcasts = plan::outcasts(config, &roles);
+            let outcasts = roles.outcasts(config);
             assert_eq!(outcasts.len(), usize::from(config.exclusions), "seed {}", config.seed);
         }
-        let count = |has: fn(&Config) -> bool| drawn.iter().filter(|config| has(config)).count();
+        let count = |has: fn(&RunConfig) -> bool| drawn.iter().filter(|config| has(config)).count();
         assert!((150..280).contains(&count(|it| it.light > 0)));
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
         assert!(count(|it| it.is_scaled(Scaled::Budgets)) >= 30);

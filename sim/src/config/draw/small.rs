@@ -6,7 +6,7 @@ use bitcraps_protocol::chain::rules;
 
 use super::{Aim, HOUR_MS};
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, Script, root};
+use crate::config::{DiceKeySource, RunConfig, Script, root};
 use crate::topology::Topology;
 
 const USUAL_GAME: Aim = Aim::new(
@@ -22,7 +22,7 @@ const USUAL_GAME: Aim = Aim::new(
 const FEW_VALIDATORS: Aim = Aim::new("few validators", &["all validators went back in time"]);
 
 /// Returns a small network instead of `drawn` for some seeds, including the first of a swarm.
-pub(super) fn draw(drawn: Config) -> (Config, Option<Aim>) {
+pub(super) fn draw(drawn: RunConfig) -> (RunConfig, Option<Aim>) {
     let rng = &mut root(drawn.seed).fork("drawn small network");
     // Generic strategies need many runs to reach every rejection.
     let is_generic = |name: &String| adversary::named(name).is_some_and(|it| it.is_generic());
@@ -37,7 +37,7 @@ pub(super) fn draw(drawn: Config) -> (Config, Option<Aim>) {
     }
     let nodes = if is_first { 1 } else { [1, 1, 1, 1, 2, 2, 3][rng.below(7) as usize] };
     let light = 1 + rng.below(3) as u16;
-    let mut config = Config {
+    let mut config = RunConfig {
         nodes,
         light,
         players: light + drawn.hostile_players + 1 + rng.below(2) as u16,
@@ -62,7 +62,7 @@ pub(super) fn draw(drawn: Config) -> (Config, Option<Aim>) {
         config.dice_key = DiceKeySource::Chain;
         config.changes = 0;
     }
-    config.add_script(Script::Rollback);
+    config.scripts.insert(Script::Rollback);
     let aim = if is_usual { Some(USUAL_GAME) } else { (nodes > 1).then_some(FEW_VALIDATORS) };
     (config, aim)
 }

@@ -1,4 +1,4 @@
-//! Scenario files: a short description of a run in TOML. The keys are the [`Options`] of the
+//! Scenario files: a short description of a run in TOML. The keys are the [`NetworkOptions`] of the
 //! command line, and omitted keys have their defaults.
 //!
 //! ```toml
@@ -20,8 +20,12 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 pub(crate) use newest::dealer_flaw;
-pub use options::Options;
+pub use options::NetworkOptions;
+pub(crate) use options::parse_timeline;
 pub use timeline::Timeline;
+
+#[doc(hidden)]
+pub use crate::compat::scenario::*;
 
 /// A parsed scenario file.
 #[derive(Clone, Debug, Default)]
@@ -60,7 +64,9 @@ impl Scenario {
             let items = items(value).iter().map(|item| scalar(item.get_ref()));
             let items: anyhow::Result<Vec<_>> = items.collect();
             let value = items.with_context(|| format!("line {line}: {key}"))?.join(",");
-            Options::default().fill(&key, &value).with_context(|| format!("line {line}: {key}"))?;
+            NetworkOptions::default()
+                .fill(&key, &value)
+                .with_context(|| format!("line {line}: {key}"))?;
             scenario.entries.push(Entry { line, key, value });
         }
         Ok(scenario)
@@ -73,7 +79,7 @@ impl Scenario {
 
     /// Returns the options of the scenario. Those set in `flags` take precedence. Returns an error,
     /// with the line that causes it, if the result cannot be run.
-    pub fn options(&self, flags: &Options) -> anyhow::Result<Options> {
+    pub fn apply(&self, flags: &NetworkOptions) -> anyhow::Result<NetworkOptions> {
         let problem = |skipped| {
             let options = self.filled(flags, skipped);
             options.and_then(|it| it.config(it.seed())).err().map(|error| format!("{error:#}"))
@@ -92,7 +98,11 @@ impl Scenario {
         Ok(options)
     }
 
-    fn filled(&self, flags: &Options, skipped_line: Option<usize>) -> anyhow::Result<Options> {
+    fn filled(
+        &self,
+        flags: &NetworkOptions,
+        skipped_line: Option<usize>,
+    ) -> anyhow::Result<NetworkOptions> {
         let mut options = flags.clone();
         let mut entries = self.entries.iter().filter(|entry| Some(entry.line) != skipped_line);
         entries.try_for_each(|entry| options.fill(&entry.key, &entry.value))?;
@@ -204,28 +214,38 @@ fn timeline(text: &str, value: &Spanned<DeValue<'_>>) -> anyhow::Result<Timeline
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Config, Profile};
+    use crate::config::{Profile, RunConfig};
 
-    fn config_with(text: &str, flags: &Options) -> Result<Config, String> {
-        let options = Scenario::parse(text).and_then(|scenario| scenario.options(flags));
+    fn config_with(text: &str, flags: &NetworkOptions) -> Result<RunConfig, String> {
+        let options = Scenario::parse(text).and_then(|scenario| scenario.apply(flags));
         options.and_then(|it| it.config(it.seed())).map_err(|error| format!("{error:#}"))
     }
 
-    fn config(text: &str) -> Result<Config, String> {
-        config_with(text, &Options::default())
+    fn config(text: &str) -> Result<RunConfig, String> {
+        config_with(text, &NetworkOptions::default())
     }
 
     #[test]
     fn a_scenario_names_only_what_differs() {
-        assert_eq!(config(""), Ok(Config::default()));
-        let mut expected = Config { seed: 9, nodes: 7, ..Config::of(Profile::Wan) };
+        assert_eq!(config(""), Ok(RunConfig::default()));
+        let mut expected = RunConfig { seed: 9, nodes: 7, ..RunConfig::of(Profile::Wan) };
         expected.faults.loss_ppm = 25_000;
         assert_eq!(config("seed = 9\nprofile = 'wan'\nnodes = 7\nloss = '2.5%'"), Ok(expected));
     }
 
     #[test]
+    fn limits_and_scripts_have_their_own_keys() {
+        let own = config("scale = ['short-timers', 'small-blocks']\nscript = 'rollback'").unwrap();
+        assert_eq!((own.flaws.len(), own.scaled.len(), own.scripts.len()), (0, 2, 1));
+        assert_eq!(config("flaw = ['small-blocks', 'rollback', 'short-timers']"), Ok(own));
+        let error = config("script = 'short-timers'").unwrap_err();
+        assert!(error.starts_with("line 1: script: \"short-timers\" is not one of"), "{error}");
+    }
+
+    #[test]
     fn flags_take_precedence() {
-        let flags = Options { nodes: Some(5), loss_ppm: Some(7), ..Options::default() };
+        let flags =
+            NetworkOptions { nodes: Some(5), loss_ppm: Some(7), ..NetworkOptions::default() };
         let config = config_with("nodes = 7\nplayers = 2\nloss = '1%'", &flags).unwrap();
         assert_eq!((config.nodes, config.players, config.faults.loss_ppm), (5, 2, 7));
     }

@@ -4,11 +4,11 @@ use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::simulation::Flaw;
 
-use super::Options;
+use super::NetworkOptions;
 use crate::canary;
 use crate::config::DiceKeySource;
 
-impl Options {
+impl NetworkOptions {
     /// Selects what a real new network has, as the command line does: the newest rules, and a dice
     /// key that the validators generate.
     ///
@@ -38,7 +38,7 @@ pub(crate) fn dealer_flaw(flaws: &[String]) -> Option<&String> {
 mod tests {
     use super::super::options::tests::options;
     use super::*;
-    use crate::config::Partial;
+    use crate::config::PartialConfig;
 
     #[test]
     fn options_that_choose_no_rules_get_the_newest() {
@@ -59,7 +59,10 @@ mod tests {
             "--dice-key dealer",
             "--flaw threshold-too-low",
         ];
-        let from_file = Options { base: Partial::from_json("{}").ok(), ..Options::default() };
+        let from_file = NetworkOptions {
+            base: PartialConfig::from_json("{}").ok(),
+            ..NetworkOptions::default()
+        };
         for options in lines.map(options).into_iter().chain([from_file]) {
             for seed in 1..20 {
                 let expected = options.config(seed).unwrap();

@@ -1,5 +1,5 @@
 //! The options that describe a network, on the command line and in scenario files, and how they
-//! become a [`Config`]. An option that is set is never changed; defaults and drawn values are
+//! become a [`RunConfig`]. An option that is set is never changed; defaults and drawn values are
 //! fitted to it.
 
 use std::time::Duration;
@@ -12,7 +12,8 @@ use super::Timeline;
 use super::units::{self, Amount, number};
 use crate::adversary::{self, How};
 use crate::config::{
-    Config, DiceKeySource, Faults, LinkConfig, Partial, Profile, RADIO_VIEWS, parse_topology,
+    DiceKeySource, Faults, LinkConfig, PartialConfig, Profile, RADIO_VIEWS, RunConfig, Scaled,
+    Script, parse_topology,
 };
 use crate::latency::Latency;
 use crate::topology::Topology;
@@ -42,19 +43,20 @@ const AGAINST_CHANGES: [&str; 2] = ["misplaced-body", "early-deal"];
 
 /// The keys of a scenario file.
 const KEYS: &str = "seed profile nodes players light relays hostile-players byzantine strategy \
-    flaw topology views latency datagram clear sealed stand-in private exclusions changes \
-    gathers-from until rolls blocks crashes absent cuts loss loss-ppm rotten dice-key tables every \
-    timeline rules upgrade";
+    flaw scale script topology views latency datagram clear sealed stand-in private exclusions \
+    changes gathers-from until rolls blocks crashes absent cuts loss loss-ppm rotten dice-key \
+    tables every timeline rules upgrade";
 
 /// Options that describe a network.
 #[derive(Clone, Debug, Default, Args)]
-pub struct Options {
+#[non_exhaustive]
+pub struct NetworkOptions {
     /// The seed, if one was chosen
     #[arg(skip)]
     pub seed: Option<u64>,
     /// A configuration to start from
     #[arg(skip)]
-    pub base: Option<Partial>,
+    pub base: Option<PartialConfig>,
     /// Draw the whole configuration from the seed, as `swarm` does
     #[arg(long, conflicts_with = "profile")]
     pub draw: bool,
@@ -83,12 +85,16 @@ pub struct Options {
     /// such as a hostile validator. Can be repeated [default: drawn from the seed]
     #[arg(long = "strategy", value_name = "NAME")]
     pub strategies: Vec<String>,
-    /// Inject this flaw into the core of every node; see `canary`. Also takes limits to scale down:
-    /// small-budgets, small-capacities, short-timers, small-blocks, short-key-wait or
-    /// few-table-slots; and scripts that lead to a rare state: stranded-roll, manual-removal,
-    /// key-sync, key-fork, overload or first-roll
+    /// Inject this flaw into the core of every node; see `canary`. Can be repeated. Also accepts
+    /// the names of --scale and --script
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
+    /// Scale down a group of limits, so that a short run reaches them. Can be repeated
+    #[arg(long = "scale", value_name = "LIMITS", value_enum, value_delimiter = ',')]
+    pub scaled: Vec<Scaled>,
+    /// Run a script that leads to a rare state. Can be repeated
+    #[arg(long = "script", value_name = "NAME", value_enum, value_delimiter = ',')]
+    pub scripts: Vec<Script>,
     /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or
     /// `islands[:COUNT]`
     #[arg(long, value_parser = parse_topology)]
@@ -161,7 +167,7 @@ pub struct Options {
     #[arg(long)]
     pub rotten: Option<u16>,
     /// Scripted faults, such as "at 2s partition 0,1 from 2,3; at 5s heal"
-    #[arg(long, value_name = "EVENTS", value_parser = timeline)]
+    #[arg(long, value_name = "EVENTS", value_parser = parse_timeline)]
     pub timeline: Option<Timeline>,
     /// Source of the dice key in epoch 0. Later rules than 1 generate their own, so `dealer` implies
     /// rules 1 [default: chain, unless the rules are older or chosen]
@@ -176,22 +182,23 @@ pub struct Options {
     pub every: Option<Duration>,
 }
 
-impl Options {
+impl NetworkOptions {
     /// Returns the seed of a single run: the chosen one, that of the base configuration, or 1.
     pub fn seed(&self) -> u64 {
         self.seed.or(self.base.as_ref().map(|base| base.config.seed)).unwrap_or(1)
     }
 
     /// Returns the configuration for a seed, or an error if it cannot be run.
-    pub fn config(&self, seed: u64) -> anyhow::Result<Config> {
+    pub fn config(&self, seed: u64) -> anyhow::Result<RunConfig> {
         let mut config = match (self.draw, self.profile, &self.base) {
-            (true, ..) => Config::drawn(seed),
-            (false, Some(profile), _) => Config::of(profile),
+            (true, ..) => RunConfig::drawn(seed),
+            (false, Some(profile), _) => RunConfig::of(profile),
             (false, None, Some(base)) => base.config.clone(),
-            (false, None, None) => Config::default(),
+            (false, None, None) => RunConfig::default(),
         };
         config.seed = seed;
         self.set_validators(&mut config)?;
+        self.set_flaws_limits_and_scripts(&mut config);
         self.set_rules(&mut config)?;
         self.set_players(&mut config);
         self.set_strategies(&mut config);
@@ -203,7 +210,7 @@ impl Options {
 
     /// Returns the events that these options request, as opposed to those that the seed draws.
     pub fn requested(&self) -> Requested {
-        let is_copy = self.base.as_ref().is_some_and(Partial::is_drawn);
+        let is_copy = self.base.as_ref().is_some_and(PartialConfig::is_drawn);
         let base = self.base.as_ref().map(|base| &base.config).filter(|_| !is_copy);
         let faults = Faults {
             crashes: self.crashes.unwrap_or(0),
@@ -237,6 +244,8 @@ impl Options {
             "byzantine" => fill(&mut self.byzantine, units::amount(value)?),
             "strategy" | "strategies" => fill_names(&mut self.strategies, value),
             "flaw" | "flaws" => fill_names(&mut self.flaws, value),
+            "scale" | "scaled" => fill_choices(&mut self.scaled, value)?,
+            "script" | "scripts" => fill_choices(&mut self.scripts, value)?,
             "topology" => fill(&mut self.topology, parse_topology(value)?),
             "views" => fill(&mut self.views, number(value)?),
             "latency" => fill(&mut self.latency, units::latency(value)?),
@@ -282,7 +291,7 @@ impl Options {
         self.base.as_ref().is_some_and(|base| base.sets(pointer))
     }
 
-    fn set_validators(&self, config: &mut Config) -> anyhow::Result<()> {
+    fn set_validators(&self, config: &mut RunConfig) -> anyhow::Result<()> {
         set(&mut config.nodes, self.nodes);
         set(&mut config.faults.rotten, self.rotten);
         set(&mut config.dice_key, self.dice_key);
@@ -298,22 +307,19 @@ impl Options {
             self.fit_drawn_validators(config, least);
         }
         config.byzantine = config.byzantine.max(least);
-        if !self.flaws.is_empty() {
-            config.set_flaws(&self.flaws);
-        }
         self.strategies.iter().try_for_each(|name| playable(name))
     }
 
     /// Makes room for `byzantine` hostile validators and the other faulty ones that were asked for:
     /// in a larger network if its size is free, and with fewer of the drawn faulty validators.
-    fn fit_drawn_validators(&self, config: &mut Config, byzantine: u16) {
+    fn fit_drawn_validators(&self, config: &mut RunConfig, byzantine: u16) {
         let rotten = self.rotten.unwrap_or(0);
         let asked = byzantine.saturating_add(rotten);
         if self.nodes.is_none() && !matches!(self.byzantine, Some(Amount::Share(_))) {
             config.nodes = config.nodes.max(asked.saturating_mul(3).saturating_add(1));
         }
         let mut room = config.tolerated().saturating_sub(asked);
-        let Config { faults, byzantine: hostile, .. } = config;
+        let RunConfig { faults, byzantine: hostile, .. } = config;
         let (liars, wipes) = ((&mut faults.liars, 0), (&mut faults.wipes, 0));
         for (count, asked) in [liars, wipes, (&mut faults.rotten, rotten), (hostile, byzantine)] {
             let drawn = count.saturating_sub(asked).min(room);
@@ -326,8 +332,18 @@ impl Options {
         }
     }
 
+    /// Flaws replace those of the configuration. Scaled limits and scripts are added to its own.
+    fn set_flaws_limits_and_scripts(&self, config: &mut RunConfig) {
+        if !self.flaws.is_empty() {
+            config.flaws.clone_from(&self.flaws);
+            config.separate_flaws();
+        }
+        config.scaled.extend(&self.scaled);
+        config.scripts.extend(&self.scripts);
+    }
+
     /// Either option replaces both drawn values.
-    fn set_rules(&self, config: &mut Config) -> anyhow::Result<()> {
+    fn set_rules(&self, config: &mut RunConfig) -> anyhow::Result<()> {
         let is_chosen = self.rules.is_some() || self.upgrade.is_some();
         if self.draw && (is_chosen || usize::from(config.nodes) > MEMBERS) {
             (config.rules, config.upgrade_ms) = (None, None);
@@ -337,7 +353,7 @@ impl Options {
         Ok(())
     }
 
-    fn set_players(&self, config: &mut Config) {
+    fn set_players(&self, config: &mut RunConfig) {
         set(&mut config.players, self.players);
         set(&mut config.light, self.light);
         set(&mut config.hostile_players, self.hostile_players);
@@ -367,7 +383,7 @@ impl Options {
     }
 
     /// Chooses the strategies, and gives those that were named what they need.
-    fn set_strategies(&self, config: &mut Config) {
+    fn set_strategies(&self, config: &mut RunConfig) {
         if self.strategies.is_empty() {
             if config.strategies.is_empty() && !self.base_sets("/strategies") {
                 config.draw_strategies();
@@ -389,7 +405,7 @@ impl Options {
         }
     }
 
-    fn set_links(&self, config: &mut Config) -> anyhow::Result<()> {
+    fn set_links(&self, config: &mut RunConfig) -> anyhow::Result<()> {
         set(&mut config.topology, self.topology);
         if matches!(config.topology, Topology::Radio { .. }) && !self.is_predefined() {
             (config.views, config.link) = (Some(RADIO_VIEWS), LinkConfig::radio());
@@ -410,7 +426,7 @@ impl Options {
         Ok(())
     }
 
-    fn set_faults(&self, config: &mut Config) -> anyhow::Result<()> {
+    fn set_faults(&self, config: &mut RunConfig) -> anyhow::Result<()> {
         set(&mut config.blocks, self.blocks);
         set(&mut config.faults.crashes, self.crashes);
         set(&mut config.faults.cuts, self.cuts);
@@ -448,7 +464,7 @@ fn playable(name: &str) -> anyhow::Result<()> {
 }
 
 /// Parses `--timeline`. clap prints only the outermost error, so the causes are joined.
-fn timeline(text: &str) -> Result<Timeline, String> {
+pub(crate) fn parse_timeline(text: &str) -> Result<Timeline, String> {
     Timeline::parse(text).map_err(|error| format!("{error:#}"))
 }
 
@@ -469,9 +485,19 @@ fn fill<T>(option: &mut Option<T>, value: T) {
 
 fn fill_names(names: &mut Vec<String>, value: &str) {
     if names.is_empty() {
-        let listed = value.split(',').map(str::trim).filter(|name| !name.is_empty());
-        names.extend(listed.map(str::to_owned));
+        names.extend(listed(value).map(str::to_owned));
     }
+}
+
+fn fill_choices<T: ValueEnum>(choices: &mut Vec<T>, value: &str) -> anyhow::Result<()> {
+    if choices.is_empty() {
+        *choices = listed(value).map(choice).collect::<anyhow::Result<_>>()?;
+    }
+    Ok(())
+}
+
+fn listed(value: &str) -> impl Iterator<Item = &str> {
+    value.split(',').map(str::trim).filter(|name| !name.is_empty())
 }
 
 fn switch(value: &str) -> anyhow::Result<bool> {
@@ -495,14 +521,14 @@ pub(super) mod tests {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
-        options: Options,
+        options: NetworkOptions,
     }
 
-    pub(in super::super) fn options(line: &str) -> Options {
+    pub(in super::super) fn options(line: &str) -> NetworkOptions {
         Line::parse_from(["run"].into_iter().chain(line.split_whitespace())).options
     }
 
-    fn config(line: &str) -> Config {
+    fn config(line: &str) -> RunConfig {
         options(line).config(1).unwrap()
     }
 
@@ -513,8 +539,11 @@ pub(super) mod tests {
         assert!(flags.len() > 30);
         for flag in flags.into_iter().filter(|flag| *flag != "draw") {
             assert!(KEYS.split(' ').any(|key| key == flag), "{flag}");
-            let error = Options::default().fill(flag, "1").err().map(|it| it.to_string());
-            assert!(flag == "timeline" || !error.is_some_and(|it| it.contains("key")), "{flag}");
+            let error = NetworkOptions::default().fill(flag, "1").err().map(|it| it.to_string());
+            assert!(
+                flag == "timeline" || !error.is_some_and(|it| it.contains("unknown key")),
+                "{flag}"
+            );
         }
     }
 
@@ -525,11 +554,36 @@ pub(super) mod tests {
              --every 20 --rolls 9 --until 2h --rules 2 --upgrade 4s",
         );
         assert_eq!((config.rules, config.upgrade_ms), (Some(2), Some(4_000)));
-        let Config { players, light, relays, hostile_players, exclusions, .. } = config;
+        let RunConfig { players, light, relays, hostile_players, exclusions, .. } = config;
         assert_eq!([players, light, relays, hostile_players, exclusions], [4, 2, 1, 1, 1]);
         assert_eq!((config.private, config.absent_ms, config.faulty_ms), (true, 3_000, 7_200_000));
         let workload = config.workload;
         assert_eq!((workload.tables, workload.every_ms, workload.rolls), (4, 20, 9));
+    }
+
+    #[test]
+    fn flaw_accepts_the_names_of_limits_and_scripts() {
+        for limits in Scaled::value_variants() {
+            let scaled = config(&format!("--scale {limits}"));
+            assert_eq!(scaled, RunConfig { scaled: [*limits].into(), ..config("") });
+            assert_eq!(config(&format!("--flaw {limits}")), scaled);
+            assert_eq!(serde_json::to_value(limits).unwrap(), limits.to_string());
+        }
+        for script in Script::value_variants() {
+            let scripted = config(&format!("--script {script}"));
+            assert_eq!(scripted, RunConfig { scripts: [*script].into(), ..config("") });
+            assert_eq!(config(&format!("--flaw {script}")), scripted);
+            assert_eq!(serde_json::to_value(script).unwrap(), script.to_string());
+        }
+    }
+
+    #[test]
+    fn new_flaws_keep_scaled_limits() {
+        let base = PartialConfig::from_json(r#"{"flaws": ["nonce-reused", "short-timers"]}"#).ok();
+        let options = NetworkOptions { base, ..options("--flaw unpaced --scale small-blocks") };
+        let config = options.config(1).unwrap();
+        assert_eq!(config.flaws, ["unpaced"]);
+        assert_eq!(config.scaled, [Scaled::Timers, Scaled::BlockWork].into());
     }
 
     #[test]
@@ -580,9 +634,10 @@ pub(super) mod tests {
 
     #[test]
     fn a_complete_configuration_is_not_changed() {
-        for config in [config("--nodes 70 --sealed"), config("--byzantine 1"), Config::drawn(42)] {
-            let base = Partial::from_json(&serde_json::to_string(&config).unwrap()).unwrap();
-            let options = Options { base: Some(base), ..Options::default() };
+        for config in [config("--nodes 70 --sealed"), config("--byzantine 1"), RunConfig::drawn(42)]
+        {
+            let base = PartialConfig::from_json(&serde_json::to_string(&config).unwrap()).unwrap();
+            let options = NetworkOptions { base: Some(base), ..NetworkOptions::default() };
             assert_eq!(options.config(options.seed()).unwrap(), config);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Options;
+use super::NetworkOptions;
 use crate::config::{Faults, MILLION};
 use crate::topology::Topology;
 
@@ -17,7 +17,7 @@ const SLOW_LINK_US: u64 = 1_000_000;
 
 const ROLLS: u32 = 10;
 
-impl Options {
+impl NetworkOptions {
     /// Adds a workload that settles rolls, if these options choose none and the network is too large
     /// for the default one. The fault phase then lasts until the rolls are settled, so options with
     /// which the network may never play stay as they are.
@@ -33,7 +33,7 @@ impl Options {
             || self.blocks.is_some()
             || self.tables.is_some();
         let may_stall = self.timeline.is_some()
-            || !self.flaws.is_empty()
+            || !(config.flaws.is_empty() && config.scaled.is_empty() && config.scripts.is_empty())
             || config.faulty() > config.tolerated()
             || config.faults.loss_ppm > MILLION / 10
             || config.link.latency.typical() > SLOW_LINK_US;
@@ -78,6 +78,8 @@ mod tests {
             "--nodes 31 --loss 50%",
             "--nodes 31 --latency 60s",
             "--nodes 31 --profile lan",
+            "--nodes 31 --scale short-timers",
+            "--nodes 31 --script overload",
         ] {
             assert_eq!(config(line), options(line).config(1).unwrap(), "{line}");
         }

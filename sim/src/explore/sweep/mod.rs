@@ -6,12 +6,11 @@ mod plot;
 use anyhow::{Context as _, ensure};
 use serde::Serialize;
 
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::latency::Latency;
-use crate::run::Report;
-use crate::scenario::{Options, units};
+use crate::run::RunReport;
+use crate::scenario::{NetworkOptions, units};
 use crate::timing::Percentiles;
-use crate::verdict;
 
 /// Default number of validators in a sweep of the hostile share: each 10% is one validator.
 const HOSTILE_NODES: u16 = 10;
@@ -54,7 +53,11 @@ impl Parameter {
 
     /// Returns the options for each of the comma-separated `values`, in ascending order, with the
     /// value in the unit of [`Self::column`].
-    pub fn vary(self, base: &Options, values: Option<&str>) -> anyhow::Result<Vec<(f64, Options)>> {
+    pub fn variants(
+        self,
+        base: &NetworkOptions,
+        values: Option<&str>,
+    ) -> anyhow::Result<Vec<(f64, NetworkOptions)>> {
         let values = values.unwrap_or(match self {
             Self::Nodes => "4,7,10,16",
             Self::Hostile => "0%,10%,20%,30%",
@@ -81,7 +84,7 @@ impl Parameter {
     }
 
     /// Whether `options` set this parameter.
-    pub const fn is_set(self, options: &Options) -> bool {
+    pub const fn is_set_in(self, options: &NetworkOptions) -> bool {
         match self {
             Self::Nodes => options.nodes.is_some(),
             Self::Hostile => options.byzantine.is_some(),
@@ -90,7 +93,7 @@ impl Parameter {
         }
     }
 
-    fn set(self, mut options: Options, value: &str) -> anyhow::Result<Options> {
+    fn set(self, mut options: NetworkOptions, value: &str) -> anyhow::Result<NetworkOptions> {
         match self {
             Self::Nodes => options.nodes = Some(units::number(value)?),
             Self::Hostile => {
@@ -111,7 +114,7 @@ impl Parameter {
         Ok(options)
     }
 
-    fn value(self, config: &Config) -> f64 {
+    fn value(self, config: &RunConfig) -> f64 {
         match self {
             Self::Nodes => config.nodes.into(),
             Self::Hostile => {
@@ -199,16 +202,16 @@ impl Sweep {
 
 impl Point {
     /// Summarises the runs with one value.
-    pub fn of(value: f64, reports: &[Report]) -> Self {
+    pub fn new(value: f64, reports: &[RunReport]) -> Self {
         let passed: Vec<_> = reports.iter().filter(|report| report.violation.is_none()).collect();
-        let spread = |measure: fn(&Report) -> Option<f64>| {
+        let spread = |measure: fn(&RunReport) -> Option<f64>| {
             Spread::of(passed.iter().copied().filter_map(measure).collect())
         };
         Self {
             value,
             runs: reports.len(),
             failed: reports.len() - passed.len(),
-            without_workload: passed.iter().filter(|it| !verdict::workload_happened(it)).count(),
+            without_workload: passed.iter().filter(|it| !it.workload_happened()).count(),
             to_final_ms: spread(|report| median_ms(&report.timing.to_final)),
             to_dice_ms: spread(|report| median_ms(&report.timing.to_dice)),
             bytes_per_node_and_block: spread(|report| {
@@ -237,12 +240,11 @@ fn median_ms(percentiles: &Percentiles) -> Option<f64> {
 mod tests {
     use super::*;
     use crate::checks::{Check, Violation};
-    use crate::run::{Watch, run};
 
     #[test]
     fn values_are_sorted_and_converted_to_the_unit_of_the_column() {
         let values = |parameter: Parameter, values| {
-            let varied = parameter.vary(&Options::default(), values).unwrap();
+            let varied = parameter.variants(&NetworkOptions::default(), values).unwrap();
             varied.into_iter().map(|(value, _)| value).collect::<Vec<_>>()
         };
         assert_eq!(values(Parameter::Hostile, Some("33%, 1, 10%,0")), [0.0, 10.0, 30.0]);
@@ -253,8 +255,9 @@ mod tests {
 
     #[test]
     fn failed_runs_and_missing_samples_are_not_measured() {
-        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
-        let mut reports = vec![run(&config, None, Watch::default()).report; 5];
+        let config =
+            RunConfig { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..RunConfig::default() };
+        let mut reports = vec![config.run().report; 5];
         for (report, ms) in reports.iter_mut().zip([40, 10, 20, 90, 900]) {
             report.timing = Default::default();
             (report.timing.to_final.count, report.timing.to_final.p50_us) = (1, ms * 1_000);
@@ -262,7 +265,7 @@ mod tests {
         }
         let message = String::new();
         reports[4].violation = Some(Violation { at: 0, check: Check::Dice, place: None, message });
-        let sweep = Sweep { parameter: Parameter::Loss, points: vec![Point::of(0.5, &reports)] };
+        let sweep = Sweep { parameter: Parameter::Loss, points: vec![Point::new(0.5, &reports)] };
         let csv = String::from_utf8(sweep.csv().unwrap()).unwrap();
         assert_eq!(csv.lines().nth(1), Some("0.5,5,1,4,30,10,90,,,,30,10,90,600,200,1800"));
     }

@@ -204,8 +204,9 @@ mod tests {
     #[test]
     fn a_value_without_a_measurement_is_marked_and_not_drawn_as_zero() {
         let spread = Some(Spread { median: 20.0, min: 10.0, max: 40.0 });
-        let measured = |value| Point { runs: 3, to_final_ms: spread, ..Point::of(value, &[]) };
-        let points = vec![measured(0.0), Point { failed: 3, ..Point::of(2.0, &[]) }, measured(4.0)];
+        let measured = |value| Point { runs: 3, to_final_ms: spread, ..Point::new(value, &[]) };
+        let points =
+            vec![measured(0.0), Point { failed: 3, ..Point::new(2.0, &[]) }, measured(4.0)];
         let svg = svg(&Sweep { parameter: Parameter::Loss, points });
         let count = |text: &str| svg.matches(text).count();
         assert_eq!(["<polyline", "<circle", "3 failed", "no data"].map(count), [2, 2, 3, 4]);

@@ -9,11 +9,11 @@ use super::decode::Decoder;
 use super::describe::{self, Content};
 use super::header::Header;
 use crate::checks::Violation;
-use crate::config::{Config, root};
+use crate::config::{RunConfig, root};
 use crate::decision::TimedFault;
 use crate::plan::Roles;
 use crate::recorder::{Column, Delays, Delivery, Kind, Series, Timeline, VoteKind, is_window};
-use crate::run::Report;
+use crate::run::RunReport;
 
 /// Maximum number of bytes of the fields of all messages. The latest messages keep theirs.
 const MAX_FIELD_BYTES: usize = 4 << 20;
@@ -94,7 +94,7 @@ pub(super) struct Messages {
 }
 
 impl<'a> Data<'a> {
-    pub(super) fn new(header: Header, report: &'a Report, timeline: &'a Timeline) -> Self {
+    pub(super) fn new(header: Header, report: &'a RunReport, timeline: &'a Timeline) -> Self {
         let end = report.simulated_us.max(1);
         let nodes = nodes(&report.config);
         let overview = &timeline.overview;
@@ -124,8 +124,8 @@ impl<'a> Data<'a> {
     }
 }
 
-fn nodes(config: &Config) -> Vec<Node> {
-    let roles = Roles::drawn(config, &root(config.seed));
+fn nodes(config: &RunConfig) -> Vec<Node> {
+    let roles = Roles::draw(config, &root(config.seed));
     let full = config.players.saturating_sub(config.light);
     let groups = [
         ("validator", config.nodes),
@@ -228,7 +228,7 @@ fn votes(timeline: &Timeline) -> Vec<(u64, u16, &'static str, u64, String)> {
 }
 
 impl Messages {
-    fn new(report: &Report, timeline: &Timeline, end: u64) -> Self {
+    fn new(report: &RunReport, timeline: &Timeline, end: u64) -> Self {
         let frames = &timeline.frames;
         let first = frames.list.front().filter(|_| frames.evicted > 0);
         let from = first.map_or(timeline.span.0, |frame| frame.sent);

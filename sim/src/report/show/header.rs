@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use crate::config::{Config, Scaled, is_setting};
-use crate::failure::Failure;
+use crate::config::RunConfig;
+use crate::failure::FailedRun;
 use crate::recorder::Timeline;
-use crate::run::Report;
+use crate::run::RunReport;
 use crate::swarm::Summary;
 use crate::tested::Tested;
 use crate::timing::Timing;
@@ -50,13 +50,13 @@ struct Repeat {
 
 impl Header {
     pub(super) fn new(
-        report: &Report,
+        report: &RunReport,
         requested: &Requested,
         timeline: Option<&Timeline>,
-        failure: Option<&Failure>,
+        failure: Option<&FailedRun>,
     ) -> Self {
-        let Report { config, tally, .. } = report;
-        let summary = Summary::with(std::slice::from_ref(report), requested);
+        let RunReport { config, tally, .. } = report;
+        let summary = Summary::new(std::slice::from_ref(report), requested);
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
@@ -78,7 +78,7 @@ impl Header {
 
 impl Repeat {
     /// Failures and replays are repeated from their decisions, which need not follow from the seed.
-    fn new(config: &Config, failure: Option<&Failure>, is_replay: bool) -> Self {
+    fn new(config: &RunConfig, failure: Option<&FailedRun>, is_replay: bool) -> Self {
         let seed = config.seed;
         if let Some(failure) = failure.filter(|it| it.decisions.len() <= MAX_DECISIONS) {
             let name = format!("fail-{seed}.sim");
@@ -91,7 +91,7 @@ impl Repeat {
         if is_replay {
             return Self { command: "bitcraps-sim replay FILE".to_owned(), file: None };
         }
-        if *config == Config::drawn(seed) {
+        if *config == RunConfig::drawn(seed) {
             return Self { command: format!("bitcraps-sim run --draw --seed {seed}"), file: None };
         }
         let name = format!("run-{seed}.json");
@@ -102,11 +102,11 @@ impl Repeat {
     }
 }
 
-fn json(config: &Config) -> String {
+fn json(config: &RunConfig) -> String {
     serde_json::to_string_pretty(config).expect("a configuration has only string keys")
 }
 
-fn setup(config: &Config, tested: &Tested) -> Vec<String> {
+fn setup(config: &RunConfig, tested: &Tested) -> Vec<String> {
     let count = |count: u16, one: &str, many: &str| {
         (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }))
     };
@@ -126,10 +126,8 @@ fn setup(config: &Config, tested: &Tested) -> Vec<String> {
     let (link, faults) = (&config.link, &config.faults);
     let topology = format!("{:?}", config.topology).to_lowercase();
     let full = config.players.saturating_sub(config.light);
-    let (settings, flaws): (Vec<_>, Vec<_>) =
-        config.flaws.iter().cloned().partition(|name| is_setting(name));
-    let (scaled, scripts): (Vec<_>, Vec<_>) =
-        settings.into_iter().partition(|name| Scaled::named(name).is_some());
+    let scaled: Vec<_> = config.scaled.iter().map(ToString::to_string).collect();
+    let scripts: Vec<_> = config.scripts.iter().map(ToString::to_string).collect();
     let phrases = [
         count(config.nodes, "validator", "validators").map(|it| hostile(it, config.byzantine)),
         count(full, "player", "players").map(|it| hostile(it, config.hostile_players)),
@@ -150,7 +148,7 @@ fn setup(config: &Config, tested: &Tested) -> Vec<String> {
         (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
         config.private.then(|| "private network".to_owned()),
         list("strategies", &config.strategies),
-        list("flaws", &flaws),
+        list("flaws", &config.flaws),
         list("scaled limits", &scaled),
         list("scripts", &scripts),
     ];

@@ -8,12 +8,15 @@ mod header;
 #[cfg(test)]
 mod tests;
 
-use crate::failure::Failure;
+use crate::failure::FailedRun;
 use crate::recorder::{Happening, Kind, Timeline, is_window};
-use crate::run::{Outcome, Report};
+use crate::run::{RunOutcome, RunReport};
 use crate::verdict::Requested;
 use data::Data;
 use header::Header;
+
+#[doc(hidden)]
+pub use crate::compat::show::*;
 
 const TEMPLATE: &str = include_str!("../../../page/src/page.html");
 const STYLE: &str = include_str!("../../../page/src/page.css");
@@ -32,31 +35,20 @@ const MODULES: [&str; 10] = [
     include_str!("../../../page/src/main.js"),
 ];
 
-/// Returns the page of a run. Without a timeline, it shows only the report.
-pub fn html(outcome: &Outcome) -> String {
-    html_with(outcome, &Requested::implied_by(std::slice::from_ref(&outcome.report)))
-}
-
-/// Like [`html`]. The verdict also requires that the `requested` events happened.
-#[doc(hidden)]
-pub fn html_with(outcome: &Outcome, requested: &Requested) -> String {
+/// Returns the page of a run. Without a timeline, it shows only the report. The verdict requires
+/// that the `requested` events happened.
+pub fn render(outcome: &RunOutcome, requested: &Requested) -> String {
     let report = &outcome.report;
     let timeline = outcome.timeline.as_ref();
-    let header = Header::new(report, requested, timeline, Failure::of(outcome).as_ref());
+    let header = Header::new(report, requested, timeline, FailedRun::of(outcome).as_ref());
     fill(&Data::new(header, report, timeline.unwrap_or(&Timeline::default())))
 }
 
 /// Returns the page of a run, which opens at the recorded window of frames or else at `view`.
 ///
-/// Prefer [`html`]: without the decisions of the run, the page cannot offer a `.sim` file.
-pub fn page(report: &Report, timeline: &Timeline, view: Option<u64>) -> String {
-    page_with(report, timeline, view, &Requested::implied_by(std::slice::from_ref(report)))
-}
-
-/// Like [`page`]. The verdict also requires that the `requested` events happened.
-#[doc(hidden)]
-pub fn page_with(
-    report: &Report,
+/// Prefer [`render`]: without the decisions of the run, the page cannot offer a `.sim` file.
+pub fn render_view(
+    report: &RunReport,
     timeline: &Timeline,
     view: Option<u64>,
     requested: &Requested,

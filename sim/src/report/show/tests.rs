@@ -4,21 +4,27 @@ use serde_json::Value;
 
 use super::describe::Topic;
 use super::*;
+use crate::Runner;
 use crate::checks::{Check, Violation};
-use crate::config::Config;
+use crate::config::RunConfig;
 use crate::decision::TimedFault;
 use crate::recorder::Delivery;
-use crate::run::{Watch, run};
+use crate::run::Watch;
 
-fn config() -> Config {
-    let mut config = Config { faulty_ms: 600, stabilises_ms: 600, blocks: 2, ..Config::default() };
+fn config() -> RunConfig {
+    let mut config =
+        RunConfig { faulty_ms: 600, stabilises_ms: 600, blocks: 2, ..RunConfig::default() };
     config.link.clear = true;
     config.workload.every_ms = 10;
     config
 }
 
-fn recorded(config: &Config) -> Outcome {
-    run(config, None, Watch { timeline: Some((0, u64::MAX)), ..Watch::default() })
+fn recorded(config: &RunConfig) -> RunOutcome {
+    Runner::new().watch(Watch { timeline: Some((0, u64::MAX)), ..Watch::default() }).run(config)
+}
+
+fn html(outcome: &RunOutcome) -> String {
+    render(outcome, &Requested::inferred(std::slice::from_ref(&outcome.report)))
 }
 
 /// Returns the data in a page, as a browser would read it.
@@ -28,7 +34,7 @@ fn data_in(page: &str) -> Value {
 }
 
 /// Returns the summaries of all frames, with their topics.
-fn summaries(outcome: &Outcome) -> BTreeSet<(Topic, String)> {
+fn summaries(outcome: &RunOutcome) -> BTreeSet<(Topic, String)> {
     let (report, timeline) = (&outcome.report, outcome.timeline.as_ref().unwrap());
     let data = Data::new(
         Header::new(report, &Requested::default(), Some(timeline), None),
@@ -43,7 +49,7 @@ fn summaries(outcome: &Outcome) -> BTreeSet<(Topic, String)> {
 fn recording_does_not_change_the_digest() {
     let mut config = config();
     (config.faults.cuts, config.faults.crashes, config.faults.loss_ppm) = (1, 1, 20_000);
-    let plain = run(&config, None, Watch::default());
+    let plain = config.run();
     assert!(plain.timeline.is_none());
     assert_eq!(recorded(&config).report.digest, plain.report.digest);
 }
@@ -92,7 +98,7 @@ fn every_frame_of_honest_nodes_on_clear_links_is_decoded() {
 
 #[test]
 fn frames_on_encrypted_links_are_not_decoded() {
-    let mut config = Config { faulty_ms: 100, stabilises_ms: 100, ..config() };
+    let mut config = RunConfig { faulty_ms: 100, stabilises_ms: 100, ..config() };
     config.link.clear = false;
     let topics: BTreeSet<Topic> = summaries(&recorded(&config)).iter().map(|it| it.0).collect();
     assert_eq!(topics, [Topic::Link, Topic::Encrypted].into());
@@ -100,7 +106,7 @@ fn frames_on_encrypted_links_are_not_decoded() {
 
 #[test]
 fn text_from_the_run_cannot_end_the_data_or_fill_the_template() {
-    let mut outcome = recorded(&Config { faulty_ms: 100, stabilises_ms: 100, ..config() });
+    let mut outcome = recorded(&RunConfig { faulty_ms: 100, stabilises_ms: 100, ..config() });
     let message = "</script><!--<script>/*SCRIPT*/ /*STYLE*/ \"DATA\"".to_owned();
     let violation = Violation { at: 5, check: Check::Panic, place: None, message: message.clone() };
     outcome.report.violation = Some(violation);
@@ -111,8 +117,7 @@ fn text_from_the_run_cannot_end_the_data_or_fill_the_template() {
 
 #[test]
 fn roles_follow_the_order_of_places_even_without_a_timeline() {
-    let mut outcome =
-        run(&Config { faulty_ms: 1, stabilises_ms: 1, ..config() }, None, Watch::default());
+    let mut outcome = RunConfig { faulty_ms: 1, stabilises_ms: 1, ..config() }.run();
     let config = &mut outcome.report.config;
     (config.nodes, config.players, config.light, config.relays) = (1, 3, 1, 1);
     config.hostile_players = 1;
@@ -133,8 +138,14 @@ fn roles_follow_the_order_of_places_even_without_a_timeline() {
 #[test]
 fn the_page_of_a_view_starts_at_that_view_and_has_only_its_messages() {
     let span = span_of(&recorded(&config()).timeline.unwrap(), 2).unwrap();
-    let outcome = run(&config(), None, Watch { timeline: Some(span), ..Watch::default() });
-    let data = data_in(&page(&outcome.report, &outcome.timeline.unwrap(), Some(2)));
+    let outcome =
+        Runner::new().watch(Watch { timeline: Some(span), ..Watch::default() }).run(&config());
+    let data = data_in(&render_view(
+        &outcome.report,
+        &outcome.timeline.unwrap(),
+        Some(2),
+        &Requested::default(),
+    ));
     assert_eq!(data["focus"], serde_json::json!(span));
     let rows = data["messages"]["rows"].as_array().unwrap();
     assert!(!rows.is_empty());
@@ -143,7 +154,7 @@ fn the_page_of_a_view_starts_at_that_view_and_has_only_its_messages() {
 
 #[test]
 fn the_offered_file_repeats_a_passed_run_and_a_replay_is_not_repeated_from_its_seed() {
-    let mut config = Config { seed: u64::MAX, faulty_ms: 200, stabilises_ms: 200, ..config() };
+    let mut config = RunConfig { seed: u64::MAX, faulty_ms: 200, stabilises_ms: 200, ..config() };
     config.faults.loss_ppm = 50_000;
     let outcome = recorded(&config);
     let repeat = data_in(&html(&outcome))["header"]["repeat"].take();
@@ -152,9 +163,12 @@ fn the_offered_file_repeats_a_passed_run_and_a_replay_is_not_repeated_from_its_s
         repeat["command"],
         format!("bitcraps-sim run --config run-{seed}.json --seed {seed}")
     );
-    let offered = Config::from_json(repeat["file"][1].as_str().unwrap()).unwrap();
-    assert_eq!(run(&offered, None, Watch::default()).report.digest, outcome.report.digest);
+    let offered = RunConfig::from_json(repeat["file"][1].as_str().unwrap()).unwrap();
+    assert_eq!(offered.run().report.digest, outcome.report.digest);
 
-    let replay = run(&config, Some(&[]), Watch { timeline: Some((0, 0)), ..Watch::default() });
+    let replay = Runner::new()
+        .decisions(&[])
+        .watch(Watch { timeline: Some((0, 0)), ..Watch::default() })
+        .run(&config);
     assert_eq!(data_in(&html(&replay))["header"]["repeat"]["command"], "bitcraps-sim replay FILE");
 }

@@ -66,7 +66,7 @@ pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     let balance = |node: &usize| {
         Some(world.node(*node)?.state().account(&world.address(*node).peer)?.balance)
     };
-    let is_suitable = world.config.has_script(Script::Rollback)
+    let is_suitable = world.run_config.has_script(Script::Rollback)
         && validators.len() <= MAX_VALIDATORS
         && validators.iter().all(|node| !world.roles.faulty().contains(node))
         && world.excluded.is_empty()
@@ -80,7 +80,7 @@ pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     }
     world.history.has_begun = true;
     world.checks.end();
-    let rng = root(world.config.seed).fork("rollback");
+    let rng = root(world.run_config.seed).fork("rollback");
     let mut script = Rollback { world, rng, host, backups: Vec::new() };
     script.pass_time(NEXT_DAY_MS);
     (0..2 + script.rng.below(2)).try_for_each(|_| script.night())
@@ -195,15 +195,15 @@ impl Rollback<'_> {
         // The link to the host comes up second, but before any block arrives.
         self.cut(CUT - 1, &[newcomer], &[host]);
         self.reset(newcomer);
-        self.world.run_for(self.world.config.link.latency.typical())?;
+        self.world.run_for(self.world.run_config.link.latency.typical())?;
         self.world.heal(CUT - 1);
         self.wait(|script| {
-            script.lacks_branch(newcomer).filter(|_| script.halt_reason(newcomer).is_none())
+            script.lacks_branch(newcomer).filter(|_| script.halt_cause(newcomer).is_none())
         })?;
         let process = (newcomer, self.world.places[newcomer].life);
         let knew_host =
             self.world.history.early_links.contains(&(process, self.world.address(host).peer));
-        if knew_host && self.halt_reason(newcomer).is_some() {
+        if knew_host && self.halt_cause(newcomer).is_some() {
             let message =
                 "a new node that was linked to the host has followed a lost branch".to_owned();
             return Err(self.world.failure(Check::Halted, Some(newcomer), message));
@@ -218,7 +218,7 @@ impl Rollback<'_> {
     /// Starts all nodes, and requires that each ends on the host's branch, if need be after it has said
     /// that the game was restored.
     fn settle(&mut self) -> Result<(), Violation> {
-        let nodes = 0..self.world.config.member_count();
+        let nodes = 0..self.world.run_config.member_count();
         nodes.clone().for_each(|node| self.world.start(node));
         let mut failure = None;
         let result = self.wait(|script| {
@@ -251,12 +251,12 @@ impl Rollback<'_> {
                 continue;
             };
             let is_lost = !self.is_on_chain(block) || self.epoch(node) > self.epoch(self.host);
-            if HaltCause::of(&reason) != HaltCause::GameRestored || !is_lost {
+            if self.halt_cause(node) != Some(HaltCause::GameRestored) || !is_lost {
                 let branch = if is_lost { "a lost" } else { "the host's" };
                 let message = format!("it has halted on {branch} branch: {reason}");
                 return Err(self.world.failure(Check::Halted, Some(node), message));
             }
-            self.world.count(match self.world.config.node_kind(node) {
+            self.world.count(match self.world.run_config.node_kind(node) {
                 NodeKind::Light => "light node was told of a restore",
                 NodeKind::Full | NodeKind::Relay => "full node was told of a restore",
             });
@@ -353,7 +353,7 @@ impl Rollback<'_> {
     fn players(&self) -> Vec<usize> {
         let validators = self.validators();
         let is_player = |node: &usize| !validators.contains(node) && !self.world.places[*node].gone;
-        (0..self.world.config.member_count()).filter(is_player).collect()
+        (0..self.world.run_config.member_count()).filter(is_player).collect()
     }
 
     fn is_on_chain(&self, block: BlockHash) -> bool {
@@ -365,8 +365,9 @@ impl Rollback<'_> {
         light.or_else(|| self.world.node(index).map(Node::status))
     }
 
-    fn halt_reason(&self, node: usize) -> Option<String> {
-        self.status(node)?.halted
+    fn halt_cause(&self, index: usize) -> Option<HaltCause> {
+        let light = self.world.light_node(index).and_then(|node| node.halted());
+        light.or_else(|| self.world.node(index)?.halted()).map(|halt| halt.cause)
     }
 
     fn epoch(&self, index: usize) -> Option<u64> {
@@ -384,7 +385,7 @@ impl World {
     /// Adds a final block that a node writes to the history.
     pub(super) fn note_record(&mut self, node: usize, record: &Record) {
         if matches!(record.label, Label::Block(_))
-            && self.config.has_script(Script::Rollback)
+            && self.run_config.has_script(Script::Rollback)
             && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
             && let Err((check, message)) = self.history.branches.add(decided)
         {

@@ -90,7 +90,7 @@ impl Rollback<'_> {
             return Ok(());
         };
         let validator = host.validators().0.peer(vote.voter).expect("a voter of this epoch");
-        for node in 0..self.world.config.member_count() {
+        for node in 0..self.world.run_config.member_count() {
             self.operate(
                 node,
                 Operation::Accuse { validator, accusation: accusation.clone().into() },
@@ -101,8 +101,8 @@ impl Rollback<'_> {
     }
 
     fn pay_host(&mut self) {
-        let node = self.rng.below(4 * self.world.config.member_count() as u64) as usize;
-        if node < self.world.config.member_count()
+        let node = self.rng.below(4 * self.world.run_config.member_count() as u64) as usize;
+        if node < self.world.run_config.member_count()
             && node != self.host
             && !self.world.is_waiting(node)
         {

@@ -10,7 +10,6 @@ use bitcraps_protocol::keyring::GRACE;
 use super::{wait_for, without_play};
 use crate::checks::Violation;
 use crate::config::root;
-use crate::plan;
 use crate::world::World;
 use crate::world::rotation::{Rotation, key_version};
 
@@ -27,13 +26,13 @@ const FLAP_PAUSE_US: u64 = 2_500_000;
 /// Rotates the key after the validator changes, while the absent node stays away. In half of the
 /// runs, it returns only when its old key has expired. The recovery restarts it.
 pub(super) fn outdate_absent_node(world: &mut World) -> Result<(), Violation> {
-    if !world.config.private || plan::absentee(&world.config, &world.roles).is_none() {
+    if !world.run_config.private || world.roles.absentee(&world.run_config).is_none() {
         return Ok(());
     }
     wait_for(world, |world| !world.owners.waits(world))?;
     without_play(world, |world| {
-        rotate(world, &running(world, 0..world.config.full_node_count()))?;
-        let expires = root(world.config.seed).fork("script").below(2) == 0;
+        rotate(world, &running(world, 0..world.run_config.full_node_count()))?;
+        let expires = root(world.run_config.seed).fork("script").below(2) == 0;
         world.run_for(if expires { EXPIRY_US } else { 0 })
     })
 }
@@ -41,13 +40,13 @@ pub(super) fn outdate_absent_node(world: &mut World) -> Result<(), Violation> {
 /// Stops the relays, lets each side rotate the key, and waits until their common key has expired.
 /// The relays then return, at first too briefly for key sync, so that only gossip can join the sides.
 pub(super) fn fork(world: &mut World) -> Result<(), Violation> {
-    if !world.config.private || world.config.relays == 0 {
+    if !world.run_config.private || world.run_config.relays == 0 {
         return Ok(());
     }
     without_play(world, |world| {
-        let relays = world.config.member_count()..world.places.len();
+        let relays = world.run_config.member_count()..world.places.len();
         relays.clone().for_each(|relay| world.stop(relay));
-        let full = world.config.full_node_count();
+        let full = world.run_config.full_node_count();
         rotate(world, &running(world, 0..full / 2))?;
         rotate(world, &running(world, full / 2..full))?;
         for pause_us in [EXPIRY_US, FLAP_PAUSE_US] {

@@ -33,16 +33,16 @@ const FLOOD_CHIPS: Chips = Chips(1_000);
 
 /// Runs the scripts that cause faults.
 pub(crate) fn run(world: &mut World) -> Result<(), Violation> {
-    if world.config.has_script(Script::StrandedRoll) {
+    if world.run_config.has_script(Script::StrandedRoll) {
         strand_rolls(world)?;
     }
-    if world.config.has_script(Script::KeySync) {
+    if world.run_config.has_script(Script::KeySync) {
         keys::outdate_absent_node(world)?;
     }
-    if world.config.has_script(Script::KeyFork) {
+    if world.run_config.has_script(Script::KeyFork) {
         keys::fork(world)?;
     }
-    if world.config.has_script(Script::Overload) {
+    if world.run_config.has_script(Script::Overload) {
         overload(world)?;
     }
     Ok(())
@@ -52,7 +52,7 @@ pub(crate) fn run(world: &mut World) -> Result<(), Violation> {
 /// another node then restarts with the stranded rolls in its journal.
 fn strand_rolls(world: &mut World) -> Result<(), Violation> {
     let victim = plan::first_honest(&world.roles);
-    if victim >= usize::from(world.config.nodes) {
+    if victim >= usize::from(world.run_config.nodes) {
         return Ok(());
     }
     // The victim stays away for longer than the dice wait for it.
@@ -67,7 +67,7 @@ fn strand_rolls(world: &mut World) -> Result<(), Violation> {
     world.run_for(SPOILT_KEY_US)?;
     world.start(victim);
     let is_stranded = wait_for(world, |world| has_stranded_rolls(world))?;
-    let restarts = is_stranded && root(world.config.seed).fork("script").below(2) == 0;
+    let restarts = is_stranded && root(world.run_config.seed).fork("script").below(2) == 0;
     if let Some(node) = chief(world).filter(|_| restarts) {
         world.crash(node, 0, 0);
         world.start(node);

@@ -1,52 +1,53 @@
-//! The options with which a program starts, replays and shrinks runs.
+//! Starts, replays and shrinks runs for a program.
 
 use std::fmt;
 use std::sync::Arc;
 
-use crate::config::{Config, Scaled};
+use crate::config::RunConfig;
 use crate::decision::Decision;
 use crate::extension::Extensions;
-use crate::failure::{Failure, Replayed, SavedRun};
-use crate::run::{self, Outcome, Report, Watch};
+use crate::failure::{FailedRun, RecordedRun, Replayed};
+use crate::run::{self, RunOutcome, RunReport, Watch};
 use crate::shrink;
 use crate::swarm::Swarm;
 
-/// Options for runs, beyond their [`Config`]. Set them, then call [`run`](Self::run),
-/// [`swarm`](Self::swarm), [`replay`](Self::replay) or [`shrink`](Self::shrink).
+/// Executes runs. Set the options that are not part of their [`RunConfig`], then call
+/// [`run`](Self::run), [`swarm`](Self::swarm), [`replay`](Self::replay) or
+/// [`shrink`](Self::shrink).
 ///
 /// ```no_run
-/// use bitcraps_sim::RunOptions;
-/// use bitcraps_sim::config::{Config, Scaled};
-/// use bitcraps_sim::failure::Failure;
+/// use bitcraps_sim::Runner;
+/// use bitcraps_sim::config::{RunConfig, Scaled};
+/// use bitcraps_sim::failure::FailedRun;
 ///
 /// # fn main() -> anyhow::Result<()> {
-/// let options = RunOptions::new().scale(Scaled::Timers).isolated_tests(false);
-/// let outcome = options.run(&Config { seed: 7, ..Config::default() });
-/// if let Some(failure) = Failure::of(&outcome) {
-///     options.shrink(failure, 100, |_| {}).write("failure.sim".as_ref())?;
+/// let mut config = RunConfig::default();
+/// config.seed = 7;
+/// config.scaled.insert(Scaled::Timers);
+/// let runner = Runner::new().isolated_tests(false);
+/// if let Some(failure) = FailedRun::of(&runner.run(&config)) {
+///     runner.shrink(failure, 100, |_| {}).write("failure.sim".as_ref())?;
 /// }
 /// # Ok(())
 /// # }
 /// ```
 #[derive(Clone)]
 #[must_use]
-pub struct RunOptions<'a> {
+pub struct Runner<'a> {
     extensions: Arc<dyn Fn() -> Extensions + Send + Sync + 'a>,
-    watch: Watch<'a>,
-    decisions: Option<&'a [Decision]>,
-    scaled: Vec<Scaled>,
-    has_isolated_tests: bool,
+    pub(crate) watch: Watch<'a>,
+    pub(crate) decisions: Option<&'a [Decision]>,
+    pub(crate) has_isolated_tests: bool,
 }
 
-impl<'a> RunOptions<'a> {
-    /// Returns the default options: no extensions or recordings, decisions drawn from the seed, the
-    /// configuration's limits, and isolated tests.
+impl<'a> Runner<'a> {
+    /// Returns the default options: no extensions or recordings, decisions drawn from the seed, and
+    /// isolated tests.
     pub fn new() -> Self {
         Self {
             extensions: Arc::new(Extensions::default),
             watch: Watch::default(),
             decisions: None,
-            scaled: Vec::new(),
             has_isolated_tests: true,
         }
     }
@@ -70,12 +71,6 @@ impl<'a> RunOptions<'a> {
         self
     }
 
-    /// Scales down a group of limits in new runs. Their reports and saved runs record it.
-    pub fn scale(mut self, limits: Scaled) -> Self {
-        self.scaled.push(limits);
-        self
-    }
-
     /// Sets whether long new runs end with the [`isolated`](crate::isolated) tests, which do not
     /// affect the digest. A replay repeats them only if they may be what failed.
     pub const fn isolated_tests(mut self, is_enabled: bool) -> Self {
@@ -84,8 +79,8 @@ impl<'a> RunOptions<'a> {
     }
 
     /// Runs one configuration.
-    pub fn run(&self, config: &Config) -> Outcome {
-        self.start(config.clone(), self.watch)
+    pub fn run(&self, config: &RunConfig) -> RunOutcome {
+        self.start(config, self.watch)
     }
 
     /// Runs the seeds of `swarm` with the configurations that `config` returns. Calls `seen` after
@@ -93,10 +88,10 @@ impl<'a> RunOptions<'a> {
     pub fn swarm(
         &self,
         swarm: &Swarm,
-        config: impl Fn(u64) -> Config + Sync,
-        mut seen: impl FnMut(&Report, Option<&Failure>),
-    ) -> Vec<Report> {
-        let seen = |report: &Report, failure: Option<&Failure>| {
+        config: impl Fn(u64) -> RunConfig + Sync,
+        mut seen: impl FnMut(&RunReport, Option<&FailedRun>),
+    ) -> Vec<RunReport> {
+        let seen = |report: &RunReport, failure: Option<&FailedRun>| {
             seen(report, failure);
             Ok(())
         };
@@ -108,52 +103,53 @@ impl<'a> RunOptions<'a> {
     pub fn try_swarm(
         &self,
         swarm: &Swarm,
-        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
-        seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
-    ) -> (Vec<Report>, anyhow::Result<()>) {
-        swarm.execute(|seed| Ok(self.start(config(seed)?, Watch::default())), seen)
+        config: impl Fn(u64) -> anyhow::Result<RunConfig> + Sync,
+        seen: impl FnMut(&RunReport, Option<&FailedRun>) -> anyhow::Result<()>,
+    ) -> (Vec<RunReport>, anyhow::Result<()>) {
+        swarm.execute(|seed| Ok(self.start(&config(seed)?, Watch::default())), seen)
     }
 
     /// Replays a failed run, and compares the result with the recorded one.
-    pub fn replay(&self, failure: &Failure) -> (Replayed, Outcome) {
-        let Failure { config, decisions, check, .. } = failure;
+    pub fn replay(&self, failure: &FailedRun) -> (Replayed, RunOutcome) {
+        let FailedRun { config, decisions, check, .. } = failure;
         let outcome =
             run::replay(config, decisions, self.watch, Some(*check), &(self.extensions)());
         (failure.compare(&outcome.report), outcome)
     }
 
     /// Replays a run that passed or failed.
-    pub fn replay_saved(&self, saved: &SavedRun) -> Outcome {
+    pub fn replay_saved(&self, saved: &RecordedRun) -> RunOutcome {
         run::replay(&saved.config, &saved.decisions, self.watch, saved.check, &(self.extensions)())
     }
 
     /// Shrinks `failure` with at most `attempts` runs. Calls `seen` with the best result after each
     /// pass. If one of several custom checks failed, the same one fails in the result.
-    pub fn shrink(&self, failure: Failure, attempts: u32, seen: impl FnMut(&Failure)) -> Failure {
+    pub fn shrink(
+        &self,
+        failure: FailedRun,
+        attempts: u32,
+        seen: impl FnMut(&FailedRun),
+    ) -> FailedRun {
         shrink::execute(failure, attempts, &*self.extensions, seen)
     }
 
-    fn start(&self, mut config: Config, watch: Watch<'_>) -> Outcome {
-        for limits in &self.scaled {
-            config.scale(*limits);
-        }
-        run::execute(&config, self.decisions, watch, &(self.extensions)(), self.has_isolated_tests)
+    fn start(&self, config: &RunConfig, watch: Watch<'_>) -> RunOutcome {
+        run::execute(config, self.decisions, watch, &(self.extensions)(), self.has_isolated_tests)
     }
 }
 
-impl Default for RunOptions<'_> {
+impl Default for Runner<'_> {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl fmt::Debug for RunOptions<'_> {
+impl fmt::Debug for Runner<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter
-            .debug_struct("RunOptions")
+            .debug_struct("Runner")
             .field("watch", &self.watch)
             .field("decisions", &self.decisions)
-            .field("scaled", &self.scaled)
             .field("has_isolated_tests", &self.has_isolated_tests)
             .finish_non_exhaustive()
     }

@@ -1,0 +1,97 @@
+//! The JSON of a [`RunConfig`], which reports and saved runs contain.
+//!
+//! A new field needs a default that gives the same run as before, so that saved runs replay. It
+//! must be skipped while it has that default, because shards name their scenario by a hash of this
+//! JSON.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::latency::Latency;
+use super::topology::Topology;
+use super::{DiceKeySource, Faults, LinkConfig, RunConfig, Scaled, Script, Workload};
+use crate::adversary;
+use crate::decision::TimedFault;
+
+/// Lists scaled limits and scripts in `flaws`, where programs for earlier releases read them.
+impl Serialize for RunConfig {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut config = self.clone();
+        config.join_flaws();
+        Fields::serialize(&config, serializer)
+    }
+}
+
+/// Also accepts the names of scaled limits and scripts in `flaws`.
+impl<'de> Deserialize<'de> for RunConfig {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut config = Fields::deserialize(deserializer)?;
+        config.separate_flaws();
+        Ok(config)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "RunConfig", deny_unknown_fields)]
+struct Fields {
+    seed: u64,
+    nodes: u16,
+    players: u16,
+    #[serde(default)]
+    light: u16,
+    #[serde(default)]
+    relays: u16,
+    #[serde(default)]
+    hostile_players: u16,
+    #[serde(default)]
+    exclusions: u16,
+    #[serde(default)]
+    absent_ms: u64,
+    #[serde(default)]
+    timeline: Vec<(u64, TimedFault)>,
+    byzantine: u16,
+    strategies: Vec<String>,
+    #[serde(default)]
+    scheme: Option<adversary::Scheme>,
+    #[serde(default)]
+    twins: Option<Vec<adversary::Round>>,
+    #[serde(default)]
+    stand_in: bool,
+    #[serde(default)]
+    flaws: Vec<String>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    scaled: BTreeSet<Scaled>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    scripts: BTreeSet<Script>,
+    #[serde(skip)]
+    given_order: crate::compat::names::GivenOrder,
+    #[serde(default)]
+    dice_key: DiceKeySource,
+    #[serde(default)]
+    snapshot_blocks: u64,
+    #[serde(default)]
+    private: bool,
+    #[serde(default)]
+    changes: u16,
+    #[serde(default)]
+    rules: Option<u32>,
+    #[serde(default)]
+    upgrade_ms: Option<u64>,
+    #[serde(default)]
+    low_account_limits: bool,
+    #[serde(default)]
+    offloading: bool,
+    #[serde(default)]
+    gathers_from: Option<u16>,
+    topology: Topology,
+    #[serde(default)]
+    views: Option<u16>,
+    link: LinkConfig,
+    faults: Faults,
+    disk: Latency,
+    workload: Workload,
+    faulty_ms: u64,
+    stabilises_ms: u64,
+    blocks: u64,
+}
