@@ -19,6 +19,8 @@ const MOUNT_ADVICE: &str = "mount the disk, then run `bitcraps backup create`. I
     good, set `backup` to another directory";
 const EMPTY_ADVICE: &str = "if they are on a disk that is not mounted, mount it, and restart the \
     node. If you have removed them, this warning ends with the next start";
+const MOVED_ADVICE: &str =
+    "set `backup` to the full path of the directory that you mean, and restart the node";
 
 /// A directory that is configured as a node's backup target.
 #[derive(Clone, Debug)]
@@ -60,9 +62,36 @@ impl Location {
         })
     }
 
+    /// Returns the directory's full path.
+    pub fn directory(&self) -> &Path {
+        &self.directory
+    }
+
     /// Returns the most important concern, if any. It changes nothing.
     pub fn concern(&self) -> Option<Concern> {
         self.unmounted().or_else(|| self.misspelled())
+    }
+
+    /// Returns advice that is no concern: a stored relative path works, as long as the working
+    /// directory stays the same.
+    pub fn remark(&self) -> Option<String> {
+        let is_relative = Mistake::find(&self.setting) == Some(Mistake::Relative);
+        (is_relative && self.is_stored && self.earlier_directory().is_none()).then(|| {
+            let (setting, reason) = (&self.setting, Mistake::Relative.reason());
+            format!(
+                "{setting:?} {reason}; to be safe, use its full path, {}",
+                self.directory.display()
+            )
+        })
+    }
+
+    /// Returns the place to which the setting has led the node, whatever this process's working
+    /// directory is.
+    pub fn as_recorded(self) -> Self {
+        match self.record().filter(|record| record.setting == self.setting) {
+            Some(Record { directory, .. }) => Self { directory, ..self },
+            None => self,
+        }
     }
 
     /// Returns a concern if the directory had backups, but has none now. The next backup hides that.
@@ -129,23 +158,31 @@ impl Location {
     fn misspelled(&self) -> Option<Concern> {
         let mistake = Mistake::find(&self.setting)?;
         let earlier = self.earlier_directory();
-        if mistake == Mistake::Relative && !self.is_stored && earlier.is_none() {
-            return None;
-        }
+        let next = match (mistake, &earlier) {
+            (Mistake::Relative, None) => return None,
+            (Mistake::Relative, Some(_)) => MOVED_ADVICE,
+            (Mistake::Escaped | Mistake::Remote | Mistake::Windows | Mistake::Variable, _) => {
+                mistake.advice()
+            }
+        };
         let mut reason = format!("{:?} {}", self.setting, mistake.reason());
         if let Some(earlier) = earlier {
             reason += &format!(", and the node's earlier backups are in {}", earlier.display());
         } else if self.has_backups() {
             reason += &format!(", and has led to {}", self.directory.display());
         }
-        Some(Concern { reason, next: mistake.advice() })
+        Some(Concern { reason, next })
     }
 
-    /// Returns the other directory to which the same setting has led, if it still has backups.
+    /// Returns the other directory to which the same setting has led, if it still has backups, or
+    /// had them on a disk that is no longer mounted.
     fn earlier_directory(&self) -> Option<PathBuf> {
         let record = self.record().filter(|record| record.setting == self.setting)?;
-        let is_other = record.directory.canonicalize().ok() != self.directory.canonicalize().ok();
-        (is_other && has_backups(&record.directory)).then_some(record.directory)
+        let resolve = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
+        let is_other = resolve(&record.directory) != resolve(&self.directory);
+        let is_unmounted = record.has_backups
+            && mount::root_of(&record.directory).is_some_and(|disk| disk != record.disk);
+        (is_other && (is_unmounted || has_backups(&record.directory))).then_some(record.directory)
     }
 
     fn has_backups(&self) -> bool {
@@ -227,20 +264,41 @@ mod tests {
     }
 
     #[test]
-    fn relative_flag_is_reported_once_it_leads_elsewhere() {
+    #[cfg(unix)]
+    fn relative_path_does_not_forget_backups_on_an_unmounted_disk() {
         let home = tempfile::tempdir().unwrap();
-        let started_in = |name: &str| Location {
-            directory: home.path().join(name).join("backups"),
-            ..Location::new("backups", false, home.path()).unwrap()
+        let location = Location {
+            directory: home.path().join("backups"),
+            ..Location::new("backups", true, home.path()).unwrap()
         };
-        let first = started_in("one");
-        put_backup(&first.directory);
-        first.remember();
-        assert_eq!(first.concern(), None);
-        let second = started_in("two");
-        put_backup(&second.directory);
-        second.remember();
-        let reason = second.concern().unwrap().reason;
-        assert!(reason.ends_with(&format!("are in {}", first.directory.display())), "{reason}");
+        let disk = home.path().join("disk");
+        let directory = disk.join("backups");
+        let record = Record { setting: "backups".into(), directory, disk, has_backups: true };
+        location.data_dir.write(FILE, record.encode().as_bytes()).unwrap();
+        location.remember();
+        assert_eq!(location.concern().map(|concern| concern.next), Some(MOVED_ADVICE));
+        assert_eq!(location.record().unwrap().directory, record.directory);
+    }
+
+    #[test]
+    fn relative_path_is_a_concern_once_it_leads_elsewhere() {
+        for is_stored in [false, true] {
+            let home = tempfile::tempdir().unwrap();
+            let started_in = |name: &str| Location {
+                directory: home.path().join(name).join("backups"),
+                ..Location::new("backups", is_stored, home.path()).unwrap()
+            };
+            let first = started_in("one");
+            put_backup(&first.directory);
+            first.remember();
+            assert_eq!((first.concern(), first.remark().is_some()), (None, is_stored));
+            let second = started_in("two");
+            put_backup(&second.directory);
+            second.remember();
+            let Concern { reason, next } = second.concern().unwrap();
+            assert!(reason.ends_with(&format!("are in {}", first.directory.display())), "{reason}");
+            assert_eq!((next, second.remark()), (MOVED_ADVICE, None));
+            assert_eq!(second.as_recorded().directory, first.directory);
+        }
     }
 }

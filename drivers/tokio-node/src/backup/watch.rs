@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bitcraps_host::Handle;
 use bitcraps_host::backup::location::{Concern, Location};
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -22,7 +22,7 @@ const LAST_DELAY: Duration = Duration::from_secs(60);
 
 /// Checks the directory now, and then until the result is dropped. Call it before the first backup,
 /// which hides that the directory was empty.
-pub(crate) async fn watch_target(config: &Config, handle: &Handle) -> JoinSet<()> {
+pub(crate) async fn watch_target(config: &Settings, handle: &Handle) -> JoinSet<()> {
     let mut task = JoinSet::new();
     if let Some(location) = config.backup_location() {
         let (has_checked, checked) = oneshot::channel();
@@ -57,6 +57,9 @@ async fn watch(location: Location, handle: Handle, has_checked: oneshot::Sender<
 fn check_at_start(location: &Location) -> Option<Concern> {
     if location.concern().is_some() {
         return None;
+    }
+    if let Some(remark) = location.remark() {
+        tracing::warn!("backup: {remark}");
     }
     if location.is_new() && location.shares_disk() {
         tracing::warn!(
