@@ -10,7 +10,7 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Body, HistoryView, Route, Service};
+use bitcraps_host::api::{ApiRequest, Body, Call, Caller, HistoryView, Service};
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::journal::{self, Journal, Origin, Recovery};
 use bitcraps_host::{Host, Identity, Options};
@@ -145,8 +145,12 @@ fn look_up(directory: &Path, genesis: &Genesis, validator: &Keypair, blocks: u64
 }
 
 fn ask(service: &Service, query: &str) -> Option<HistoryView> {
-    let route = Route::of("GET", &format!("/v1/history?{query}")).ok()?;
-    let answer = smol::block_on(service.answer(route, &[], std::future::pending()));
+    let route = ApiRequest::parse("GET", &format!("/v1/history?{query}")).ok()?;
+    let answer = smol::block_on(service.respond(
+        route,
+        Call::new(Caller::Owner, &[]),
+        std::future::pending(),
+    ));
     match answer.body {
         Body::Json(json) => serde_json::from_slice(&json).ok(),
         Body::Metrics(_) | Body::Lines(_) => None,

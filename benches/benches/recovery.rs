@@ -276,15 +276,12 @@ fn syncs() {
 }
 
 fn journal_bytes() {
-    use bitcraps_sim::{config::Config, decision::Decision, world::World};
-    const NOTHING: &[Decision] = &[];
-    let config = Config {
-        stand_in: true,
-        disk: Latency::Constant { micros: 500 },
-        faulty_ms: 60_000,
-        ..Config::default()
-    };
-    let mut world = World::new(with_newest_rules(config), Some(NOTHING));
+    use bitcraps_sim::{config::RunConfig, extension::Extensions, world::World};
+    let mut config = with_newest_rules(RunConfig::default());
+    config.stand_in = true;
+    config.disk = Latency::Constant { micros: 500 };
+    config.faulty_ms = 60_000;
+    let mut world = World::create(config, Some(&[]), Extensions::default());
     world.run_until(Time::from_micros(30_000_000)).expect("nothing goes wrong");
     let replica = &world.places[0];
     let bytes: usize = replica.disk.records().iter().map(|record| record.bytes.len()).sum();

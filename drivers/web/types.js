@@ -14,6 +14,7 @@
  * @typedef {object} Condition
  * @property {boolean} online Whether it is connected to a full node.
  * @property {boolean} deceived Whether the server sent an invalid proof, which was discarded.
+ * @property {string | null} [halt_cause] The machine-readable cause of a halt, as in `GET /v1/status`.
  * @property {boolean} [restored] Whether it has halted because the game was restored from a backup.
  * @property {boolean} lacks_network_key Whether the network is private, and the page has no current key.
  * @property {string} address The page's account address.
@@ -63,6 +64,7 @@
  * @property {{limit: number, max_bought_in: number} | null} rebuys
  * @property {Hold | null} hold
  * @property {{round: number, players: Record<string, number>} | null} next_break The earliest round, and each player's earliest time.
+ * @property {boolean} [breaks_off] Any node knows it. Releases up to 0.5.0 leave it out.
  * @property {string[] | null} bettors The players who have had a bet decided tonight.
  * @property {string[] | null} season_bettors
  * @property {Record<string, number> | null} closed Tonight's players and their buy-ins when the table closed.
@@ -75,7 +77,7 @@
 /** @typedef {import('./api.js').PlayerView} PlayerView */
 /** @typedef {import('./api.js').OddsView} OddsView */
 /** @typedef {import('./api.js').OperationRequest} Operation */
-/** @typedef {import('./api.js').PlayedView & {table?: number | null, cause?: Cause}} Played */
+/** @typedef {import('./api.js').PlayedView & {table?: number | null}} Played */
 /** @typedef {import('./api.js').Cause} Cause */
 /** @typedef {import('./api.js').ReceiptView} Shown */
 
@@ -149,6 +151,7 @@
  * @typedef {object} Verdict
  * @property {boolean} holds
  * @property {{step: string, found: string}[]} passed The steps that passed, in order.
+ * @property {string[]} [explanations] Those steps in plain words.
  * @property {{step: string, why: string} | null} failed The step that failed.
  * @property {Shown | null} shows The verified contents.
  * @property {Trust | null} [trust] The trust assumptions at the time of the roll.

@@ -14,7 +14,7 @@ use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
-use bitcraps_web::{Happened, Output, Page, Server, Setup};
+use bitcraps_web::{Happened, Page, PageOutput, Server, Setup};
 use bytes::Bytes;
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
@@ -92,7 +92,8 @@ impl<'a> Crowd<'a> {
                 endpoint: validator.web.to_string(),
                 ..Setup::default()
             };
-            let page = Page::new(setup, Time::ZERO).map_err(|failure| anyhow!(failure.message))?;
+            let page =
+                Page::start(setup, Time::ZERO).map_err(|failure| anyhow!(failure.message))?;
             let mut page = if wants_pushes { page } else { page.without_pushes() };
             page.handle(Time::ZERO, Happened::Clock { unix_ms });
             let (outgoing, frames) = unbounded_channel();
@@ -149,7 +150,10 @@ impl<'a> Crowd<'a> {
     pub(crate) fn ask(&mut self, pages: Range<usize>, request: &Value) -> Result<Vec<Value>> {
         for index in pages.clone() {
             let (now, request) = (self.now(), serde_json::from_value(request.clone())?);
-            self.pages[index].0.ask(now, 0, request).map_err(|failure| anyhow!(failure.message))?;
+            self.pages[index]
+                .0
+                .request(now, 0, request)
+                .map_err(|failure| anyhow!(failure.message))?;
             self.drain(index, None)?;
         }
         self.run_until(TIMEOUT, |it| it.answers.len() == pages.len())
@@ -211,24 +215,24 @@ impl<'a> Crowd<'a> {
 
     /// Executes a page's outputs. `timing` describes the event that caused them.
     fn drain(&mut self, index: usize, timing: Option<Sighting>) -> Result<()> {
-        while let Some(output) = self.pages[index].0.poll() {
+        while let Some(output) = self.pages[index].0.poll_output() {
             match output {
-                Output::Send { link, frame } => {
+                PageOutput::Send { link, frame } => {
                     self.traffic += frame.len() + OVERHEAD_BYTES;
                     self.pages[index].1.send(frame).context("a socket has closed")?;
                     let now = self.now();
                     self.pages[index].0.handle(now, Happened::Sent { link });
                 }
-                Output::Close { reason, .. } => bail!("page {index} closed its link: {reason}"),
-                Output::Answer { answer, .. } => {
+                PageOutput::Close { reason, .. } => bail!("page {index} closed its link: {reason}"),
+                PageOutput::Answer { answer, .. } => {
                     self.answers.insert(index, answer.map_err(|failure| anyhow!(failure.message))?);
                 }
-                Output::Event(EventView::Settled { round, .. }) => {
+                PageOutput::Event(EventView::Settled { round, .. }) => {
                     let now = Instant::now();
                     let local = Sighting { arrived: now, took: Duration::ZERO, verified: now };
                     self.sightings.entry(round).or_default().push(timing.unwrap_or(local));
                 }
-                Output::Event(_) | Output::Changed | Output::Keep { .. } => {}
+                _ => {}
             }
         }
         Ok(())

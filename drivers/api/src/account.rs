@@ -10,12 +10,12 @@ use bitcraps_protocol::node::Node;
 use serde::{Deserialize, Serialize};
 
 use crate::names::{Directory, is_label};
-use crate::{Failure, peer};
+use crate::{RequestError, parse_peer};
 
 /// `GET /v1/accounts/{id}`: returns an account's balance, which is 0 if the account does not
 /// exist. `id` is an address, a hex public key or a [label](crate::names).
-pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
-    let peer = if is_label(id) { Directory::of(state).resolve(id) } else { peer(id) }?;
+pub fn find_account(state: &State, id: &str) -> Result<AccountView, RequestError> {
+    let peer = if is_label(id) { Directory::of(state).find(id) } else { parse_peer(id) }?;
     Ok(AccountView::of(peer, state.account(&peer)))
 }
 

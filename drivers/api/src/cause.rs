@@ -1,12 +1,18 @@
 //! Stable codes for refusals, so that a client can word them itself. A released code never changes.
 
+mod codes;
+
 use alloc::string::{String, ToString as _};
 use core::fmt::Display;
 
 use bitcraps_protocol::chain::Rejection;
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::craps::TableError;
 use bitcraps_protocol::event::CommandError;
+use bitcraps_protocol::node::HaltCause;
 use serde::{Deserialize, Serialize};
+
+pub use self::codes::CauseCode;
 
 /// The machine-readable cause of a refusal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,18 +21,35 @@ use serde::{Deserialize, Serialize};
 pub struct Cause {
     /// A stable code, such as `puck_on` or `no_flat_bet`. Later releases may add codes.
     pub code: String,
-    /// The point, bet, round or limit that a table's refusal names.
+    /// The point, bet, round or limit that the refusal names, or the detail of `game_refused` and
+    /// `halted`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
 }
 
 impl Cause {
-    fn new(code: &str) -> Self {
-        Self { code: code.into(), value: None }
+    /// Returns whether the cause has this code, with any value.
+    pub fn is(&self, code: CauseCode) -> bool {
+        self.code == code.as_str()
     }
+}
 
-    fn with(code: &str, value: &dyn Display) -> Self {
-        Self { code: code.into(), value: Some(value.to_string()) }
+impl CauseCode {
+    /// Returns the cause with this code and `value`.
+    pub fn with(self, value: impl Display) -> Cause {
+        Cause { value: Some(value.to_string()), ..self.into() }
+    }
+}
+
+impl From<CauseCode> for Cause {
+    fn from(code: CauseCode) -> Self {
+        Self { code: code.as_str().into(), value: None }
+    }
+}
+
+impl From<HaltCause> for Cause {
+    fn from(cause: HaltCause) -> Self {
+        CauseCode::HALTED.with(cause.name())
     }
 }
 
@@ -34,16 +57,16 @@ impl From<&CommandError> for Cause {
     fn from(refusal: &CommandError) -> Self {
         match refusal {
             CommandError::Rejected(rejection) => rejection.into(),
-            CommandError::MempoolFull => Self::new("mempool_full"),
-            CommandError::TooManyTables => Self::new("table_rate_limit"),
-            CommandError::NotAtTable => Self::new("not_at_table"),
-            CommandError::TooMuchTalk => Self::new("chat_rate_limit"),
-            CommandError::TooManyLetters => Self::new("too_many_undelivered"),
-            CommandError::ToOneself => Self::new("to_oneself"),
-            CommandError::NoRotation(_) => Self::new("no_rotation"),
-            CommandError::NotAuthentic => Self::new("not_authentic"),
-            CommandError::Halted => Self::new("halted"),
-            CommandError::Muted => Self::new("muted"),
+            CommandError::MempoolFull => CauseCode::MEMPOOL_FULL.into(),
+            CommandError::TooManyTables => CauseCode::TABLE_RATE_LIMIT.into(),
+            CommandError::NotAtTable => CauseCode::NOT_AT_TABLE.into(),
+            CommandError::TooMuchTalk => CauseCode::CHAT_RATE_LIMIT.into(),
+            CommandError::TooManyLetters => CauseCode::TOO_MANY_UNDELIVERED.into(),
+            CommandError::ToOneself => CauseCode::TO_ONESELF.into(),
+            CommandError::NoRotation(_) => CauseCode::NO_ROTATION.into(),
+            CommandError::NotAuthentic => CauseCode::NOT_AUTHENTIC.into(),
+            CommandError::Halted => CauseCode::HALTED.into(),
+            CommandError::Muted => CauseCode::MUTED.into(),
         }
     }
 }
@@ -51,83 +74,116 @@ impl From<&CommandError> for Cause {
 impl From<&Rejection> for Cause {
     fn from(rejection: &Rejection) -> Self {
         match rejection {
-            Rejection::NoAccount => Self::new("no_account"),
-            Rejection::NonceUsed { .. } => Self::new("nonce_used"),
-            Rejection::NonceTooFar => Self::new("nonce_too_far"),
-            Rejection::Expired { .. } => Self::new("expired"),
-            Rejection::ExpiryTooFar => Self::new("expiry_too_far"),
-            Rejection::NoRoom => Self::new("no_room"),
-            Rejection::NothingToTransfer => Self::new("nothing_to_transfer"),
-            Rejection::InsufficientFunds { .. } => Self::new("insufficient_funds"),
-            Rejection::TooLittleWork { .. } => Self::new("too_little_work"),
-            Rejection::NoSuchTable { .. } => Self::new("no_such_table"),
-            Rejection::NotOwner => Self::new("not_owner"),
-            Rejection::TooManyTables => Self::new("too_many_tables"),
-            Rejection::NoDiceKey => Self::new("no_dice_key"),
-            Rejection::Withdrawn => Self::new("withdrawn"),
+            Rejection::NoAccount => CauseCode::NO_ACCOUNT.into(),
+            Rejection::NonceUsed { .. } => CauseCode::NONCE_USED.into(),
+            Rejection::NonceTooFar => CauseCode::NONCE_TOO_FAR.into(),
+            Rejection::Expired { .. } => CauseCode::EXPIRED.into(),
+            Rejection::ExpiryTooFar => CauseCode::EXPIRY_TOO_FAR.into(),
+            Rejection::NoRoom => CauseCode::NO_ROOM.into(),
+            Rejection::NothingToTransfer => CauseCode::NOTHING_TO_TRANSFER.into(),
+            Rejection::InsufficientFunds { need, .. } => CauseCode::INSUFFICIENT_FUNDS.with(need.0),
+            Rejection::TooLittleWork { .. } => CauseCode::TOO_LITTLE_WORK.into(),
+            Rejection::NoSuchTable { table } => CauseCode::NO_SUCH_TABLE.with(table.0),
+            Rejection::NotOwner => CauseCode::NOT_OWNER.into(),
+            Rejection::TooManyTables => CauseCode::TOO_MANY_TABLES.into(),
+            Rejection::NoDiceKey => CauseCode::NO_DICE_KEY.into(),
+            Rejection::Withdrawn => CauseCode::WITHDRAWN.into(),
             Rejection::Table(refusal) => refusal.into(),
-            Rejection::OldRules => Self::new("old_rules"),
-            Rejection::NotAValidator => Self::new("not_a_validator"),
-            Rejection::NoSuchProposal => Self::new("no_such_proposal"),
-            Rejection::BadChange(_) => Self::new("bad_change"),
-            Rejection::DiceRest => Self::new("validators_changing"),
-            Rejection::NameKept { .. } => Self::new("name_rate_limit"),
-            Rejection::NothingToProve => Self::new("nothing_to_prove"),
-            Rejection::NotProved => Self::new("not_proved"),
-            Rejection::Game(_) => Self::new("game_refused"),
-            Rejection::AlreadyPreparing => Self::new("already_preparing"),
-            Rejection::NotApproved => Self::new("not_approved"),
+            Rejection::OldRules => CauseCode::OLD_RULES.into(),
+            Rejection::NotAValidator => CauseCode::NOT_A_VALIDATOR.into(),
+            Rejection::NoSuchProposal => CauseCode::NO_SUCH_PROPOSAL.into(),
+            Rejection::BadChange(_) => CauseCode::BAD_CHANGE.into(),
+            Rejection::DiceRest => CauseCode::VALIDATORS_CHANGING.into(),
+            Rejection::NameKept { .. } => CauseCode::NAME_RATE_LIMIT.into(),
+            Rejection::NothingToProve => CauseCode::NOTHING_TO_PROVE.into(),
+            Rejection::NotProved => CauseCode::NOT_PROVED.into(),
+            Rejection::Game(refusal) => refusal.into(),
+            Rejection::AlreadyPreparing => CauseCode::ALREADY_PREPARING.into(),
+            Rejection::NotApproved => CauseCode::NOT_APPROVED.into(),
         }
+    }
+}
+
+impl From<&GameRejection> for Cause {
+    fn from(refusal: &GameRejection) -> Self {
+        CauseCode::GAME_REFUSED.with(match refusal {
+            GameRejection::NoGame => "no_game",
+            GameRejection::NotYourTable => "not_your_table",
+            GameRejection::BadPlaces => "invalid_places",
+            GameRejection::BadExpiry => "invalid_expiry",
+            GameRejection::UnknownInvitation => "unknown_invitation",
+            GameRejection::BadSignature => "invalid_signature",
+            GameRejection::Revoked => "invitation_revoked",
+            GameRejection::Expired => "invitation_expired",
+            GameRejection::Full => "invitation_full",
+            GameRejection::AlreadyMember => "already_member",
+            GameRejection::AlreadyWaiting => "already_waiting",
+            GameRejection::TooManyWaiting => "too_many_waiting",
+            GameRejection::TooManyMembers => "too_many_members",
+            GameRejection::NotAMember => "not_a_member",
+            GameRejection::NoRequest => "no_request",
+            GameRejection::AlreadyRequested => "already_requested",
+            GameRejection::IsHost => "is_host",
+            GameRejection::MembersOnly => "members_only",
+            GameRejection::NotYourCard => "not_your_card",
+            GameRejection::BadCard(_) => "invalid_card",
+            GameRejection::AlreadyValidator => "already_validator",
+            GameRejection::NoChips => "applicant_needs_chips",
+            GameRejection::TooManyApplicants => "too_many_applicants",
+            GameRejection::NoApplication => "no_application",
+        })
     }
 }
 
 impl From<&TableError> for Cause {
     fn from(refusal: &TableError) -> Self {
         match refusal {
-            TableError::Rules(_) => Self::new("invalid_rules"),
-            TableError::EmptyBank => Self::new("empty_bank"),
-            TableError::TooManyChips => Self::new("too_many_chips"),
-            TableError::TableFull { seats } => Self::with("table_full", seats),
-            TableError::AlreadySeated => Self::new("already_seated"),
-            TableError::NotSeated => Self::new("not_seated"),
-            TableError::Rolling => Self::new("rolling"),
-            TableError::WrongRound { current } => Self::with("wrong_round", current),
-            TableError::PuckOn { point } => Self::with("puck_on", point),
-            TableError::PuckOff => Self::new("puck_off"),
-            TableError::NotOffered { bet } => Self::with("not_offered", bet),
-            TableError::HandUnderway => Self::new("hand_underway"),
-            TableError::NoSevenBefore => Self::new("no_seven_before"),
-            TableError::OnlyTravels { bet } => Self::with("only_travels", bet),
-            TableError::NoFlatBet { flat } => Self::with("no_flat_bet", flat),
-            TableError::NotAMultiple { unit } => Self::with("not_a_multiple", unit),
-            TableError::OverOddsCap { cap } => Self::with("over_odds_cap", cap),
-            TableError::UnderMinimum { minimum } => Self::with("under_minimum", minimum),
-            TableError::OverMaximum { maximum } => Self::with("over_maximum", maximum),
-            TableError::OverMaximumPayout { maximum } => Self::with("over_maximum_payout", maximum),
-            TableError::OverMaximumPayoutOfAll { maximum } => {
-                Self::with("over_maximum_payout_of_all", maximum)
+            TableError::Rules(_) => CauseCode::INVALID_RULES.into(),
+            TableError::EmptyBank => CauseCode::EMPTY_BANK.into(),
+            TableError::TooManyChips => CauseCode::TOO_MANY_CHIPS.into(),
+            TableError::TableFull { seats } => CauseCode::TABLE_FULL.with(seats),
+            TableError::AlreadySeated => CauseCode::ALREADY_SEATED.into(),
+            TableError::NotSeated => CauseCode::NOT_SEATED.into(),
+            TableError::Rolling => CauseCode::ROLLING.into(),
+            TableError::WrongRound { current } => CauseCode::WRONG_ROUND.with(current),
+            TableError::PuckOn { point } => CauseCode::PUCK_ON.with(point),
+            TableError::PuckOff => CauseCode::PUCK_OFF.into(),
+            TableError::NotOffered { bet } => CauseCode::NOT_OFFERED.with(bet),
+            TableError::HandUnderway => CauseCode::HAND_UNDERWAY.into(),
+            TableError::NoSevenBefore => CauseCode::NO_SEVEN_BEFORE.into(),
+            TableError::OnlyTravels { bet } => CauseCode::ONLY_TRAVELS.with(bet),
+            TableError::NoFlatBet { flat } => CauseCode::NO_FLAT_BET.with(flat),
+            TableError::NotAMultiple { unit } => CauseCode::NOT_A_MULTIPLE.with(unit),
+            TableError::OverOddsCap { cap } => CauseCode::OVER_ODDS_CAP.with(cap),
+            TableError::UnderMinimum { minimum } => CauseCode::UNDER_MINIMUM.with(minimum),
+            TableError::OverMaximum { maximum } => CauseCode::OVER_MAXIMUM.with(maximum),
+            TableError::OverMaximumPayout { maximum } => {
+                CauseCode::OVER_MAXIMUM_PAYOUT.with(maximum)
             }
-            TableError::TooManyBets { limit } => Self::with("too_many_bets", limit),
-            TableError::BankCannotCover { .. } => Self::new("bank_cannot_cover"),
-            TableError::NoSuchBet { bet } => Self::with("no_such_bet", bet),
-            TableError::MoreThanIsUp { stake } => Self::with("more_than_is_up", stake),
-            TableError::ContractBet { bet } => Self::with("contract_bet", bet),
-            TableError::AlwaysOn { bet } => Self::with("always_on", bet),
-            TableError::Reserved { free } => Self::with("reserved", free),
-            TableError::NoChips => Self::new("no_chips"),
-            TableError::NotTheShooter => Self::new("not_the_shooter"),
-            TableError::NobodyElse => Self::new("nobody_else"),
-            TableError::ShooterNeedsLineBet => Self::new("shooter_needs_line_bet"),
-            TableError::BettingOpen { .. } => Self::new("betting_open"),
-            TableError::ShooterHasTime { .. } => Self::new("shooter_has_time"),
-            TableError::NothingToRoll => Self::new("nothing_to_roll"),
-            TableError::NotTheOwner => Self::new("not_the_owner"),
-            TableError::BetsUp => Self::new("bets_up"),
-            TableError::Removed => Self::new("removed"),
-            TableError::Closing => Self::new("closing"),
-            TableError::Paused => Self::new("paused"),
-            TableError::PauseUsedUp => Self::new("pause_used_up"),
-            TableError::TooMuchOff { limit } => Self::with("too_much_off", limit),
+            TableError::OverMaximumPayoutOfAll { maximum } => {
+                CauseCode::OVER_MAXIMUM_PAYOUT_OF_ALL.with(maximum)
+            }
+            TableError::TooManyBets { limit } => CauseCode::TOO_MANY_BETS.with(limit),
+            TableError::BankCannotCover { .. } => CauseCode::BANK_CANNOT_COVER.into(),
+            TableError::NoSuchBet { bet } => CauseCode::NO_SUCH_BET.with(bet),
+            TableError::MoreThanIsUp { stake } => CauseCode::MORE_THAN_IS_UP.with(stake),
+            TableError::ContractBet { bet } => CauseCode::CONTRACT_BET.with(bet),
+            TableError::AlwaysOn { bet } => CauseCode::ALWAYS_ON.with(bet),
+            TableError::Reserved { free } => CauseCode::RESERVED.with(free),
+            TableError::NoChips => CauseCode::NO_CHIPS.into(),
+            TableError::NotTheShooter => CauseCode::NOT_THE_SHOOTER.into(),
+            TableError::NobodyElse => CauseCode::NOBODY_ELSE.into(),
+            TableError::ShooterNeedsLineBet => CauseCode::SHOOTER_NEEDS_LINE_BET.into(),
+            TableError::BettingOpen { .. } => CauseCode::BETTING_OPEN.into(),
+            TableError::ShooterHasTime { .. } => CauseCode::SHOOTER_HAS_TIME.into(),
+            TableError::NothingToRoll => CauseCode::NOTHING_TO_ROLL.into(),
+            TableError::NotTheOwner => CauseCode::NOT_THE_OWNER.into(),
+            TableError::BetsUp => CauseCode::BETS_UP.into(),
+            TableError::Removed => CauseCode::REMOVED.into(),
+            TableError::Closing => CauseCode::CLOSING.into(),
+            TableError::Paused => CauseCode::PAUSED.into(),
+            TableError::PauseUsedUp => CauseCode::PAUSE_USED_UP.into(),
+            TableError::TooMuchOff { limit } => CauseCode::TOO_MUCH_OFF.with(limit),
         }
     }
 }

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use self::applicants::{ApplicantView, ApplicationView, Applications};
 use crate::names::Directory;
-use crate::{Code, Failure, peer};
+use crate::{CauseCode, Code, RequestError, parse_peer};
 
 /// A request to propose or approve a change of the validator set or the rules version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -225,19 +225,19 @@ impl<'a> Names<'a> {
     }
 
     /// Resolves an address or public key, or else a name or key prefix of a peer in `among`.
-    fn find(&self, who: &str, among: &[PeerId]) -> Result<PeerId, Failure> {
+    fn find(&self, who: &str, among: &[PeerId]) -> Result<PeerId, RequestError> {
         self.search(who, among, true)
     }
 
     /// As [`find`](Self::find), but a name must be unique in the whole network. Anybody can become
     /// an applicant, so the only applicant called anna need not be the one who is meant.
-    fn find_exactly(&self, who: &str, among: &[PeerId]) -> Result<PeerId, Failure> {
+    fn find_exactly(&self, who: &str, among: &[PeerId]) -> Result<PeerId, RequestError> {
         self.search(who, among, false)
     }
 
-    fn search(&self, who: &str, among: &[PeerId], is_local: bool) -> Result<PeerId, Failure> {
+    fn search(&self, who: &str, among: &[PeerId], is_local: bool) -> Result<PeerId, RequestError> {
         let who = who.trim();
-        if let Ok(found) = peer(who) {
+        if let Ok(found) = parse_peer(who) {
             return Ok(found);
         }
         // A name only has to be unique among the candidates, so an outsider cannot take it away.
@@ -245,7 +245,7 @@ impl<'a> Names<'a> {
         let is_key = who.len() >= 8 && who.bytes().all(|it| it.is_ascii_hexdigit());
         let candidates = among.iter().filter(|_| is_local && !is_key);
         let named = Directory::among(candidates.map(name)).namesakes(who);
-        let labelled = self.directory.resolve(who).ok();
+        let labelled = self.directory.find(who).ok();
         let matches = |peer: &&PeerId| {
             named.contains(peer)
                 || labelled == Some(**peer)
@@ -258,12 +258,12 @@ impl<'a> Names<'a> {
             [] => {
                 let known: Vec<String> = among.iter().map(|peer| self.called(peer)).collect();
                 let message = format!("{who:?} matches none of {}", list(&known));
-                Err(Failure::new(Code::BadRequest, message))
+                Err(RequestError::new(Code::BadRequest, CauseCode::UNKNOWN_PLAYER, message))
             }
             [..] => {
                 let labels: Vec<String> = found.iter().map(|peer| self.called(peer)).collect();
                 let message = format!("{who:?} is ambiguous: use {}", labels.join(" or "));
-                Err(Failure::new(Code::BadRequest, message))
+                Err(RequestError::new(Code::BadRequest, CauseCode::AMBIGUOUS_PLAYER, message))
             }
         }
     }
@@ -272,7 +272,7 @@ impl<'a> Names<'a> {
 impl ChangeRequest {
     /// Converts the request to a node command, resolving names against `state`. Fails for
     /// requests that depend on their sender; those are served by [`Applications`].
-    pub fn command(self, state: &State) -> Result<Command, Failure> {
+    pub fn into_command(self, state: &State) -> Result<Command, RequestError> {
         let reconfiguration = || state.reconfiguration().ok_or_else(upgrade_required);
         let operation = match self {
             Self::Upgrade {} => return Ok(Command::Upgrade),
@@ -281,7 +281,7 @@ impl ChangeRequest {
             | Self::Confirm { .. }
             | Self::Decline { .. } => {
                 let message = "this request is not a single command: send it to POST /v1/changes";
-                return Err(Failure::new(Code::BadRequest, message));
+                return Err(RequestError::invalid(message));
             }
             Self::Propose { add, remove, rules } => {
                 let (names, present) =
@@ -290,12 +290,17 @@ impl ChangeRequest {
                 let join = add.iter().map(|card| {
                     let read = card.trim().parse::<ValidatorCard>();
                     let message = |error| format!("the card {}… {error}", short(card));
-                    read.map_err(|error| Failure::new(Code::BadRequest, message(error)))
+                    read.map_err(|error| RequestError::invalid(message(error)))
                 });
                 let (leave, join) =
                     (leave.collect::<Result<_, _>>()?, join.collect::<Result<_, _>>()?);
-                let too_many =
-                    |_| Failure::new(Code::BadRequest, "too many validators in one change");
+                let too_many = |_| {
+                    RequestError::new(
+                        Code::BadRequest,
+                        CauseCode::BAD_CHANGE,
+                        "too many validators in one change",
+                    )
+                };
                 let leave = List::new(leave).map_err(too_many)?;
                 let change = Change { leave, join: List::new(join).map_err(too_many)?, rules };
                 Operation::Propose { change: Box::new(change) }
@@ -305,16 +310,30 @@ impl ChangeRequest {
                 let proposals: Vec<(PeerId, &Proposal)> = state.proposals().collect();
                 let proposers: Vec<PeerId> = proposals.iter().map(|(peer, _)| *peer).collect();
                 let selected = match (proposer, &proposers[..]) {
-                    (_, []) => Err(Failure::new(Code::NotFound, "nobody has proposed a change")),
+                    (_, []) => Err(RequestError::new(
+                        Code::NotFound,
+                        CauseCode::NO_SUCH_PROPOSAL,
+                        "nobody has proposed a change",
+                    )),
                     (Some(who), _) => Names::of(state).find(&who, &proposers),
                     (None, [one]) => Ok(*one),
                     (None, _) => {
                         let message = "there are several proposals: name the proposer";
-                        Err(Failure::new(Code::BadRequest, message))
+                        Err(RequestError::new(
+                            Code::BadRequest,
+                            CauseCode::AMBIGUOUS_PROPOSAL,
+                            message,
+                        ))
                     }
                 }?;
                 let proposal = proposals.iter().find(|(peer, _)| *peer == selected);
-                let none = || Failure::new(Code::NotFound, "this validator has no proposal");
+                let none = || {
+                    RequestError::new(
+                        Code::NotFound,
+                        CauseCode::NO_SUCH_PROPOSAL,
+                        "this validator has no proposal",
+                    )
+                };
                 let (proposer, proposal) = proposal.ok_or_else(none)?;
                 Operation::Approve { proposer: *proposer, change: proposal.change.hash() }
             }
@@ -462,10 +481,10 @@ impl PreparationView {
     }
 }
 
-fn upgrade_required() -> Failure {
+fn upgrade_required() -> RequestError {
     let message = "this network still has the first rules, under which validators cannot change: the \
                    owners of its validators have to run `bitcraps network upgrade` first";
-    Failure::new(Code::Refused, message)
+    RequestError::new(Code::Refused, CauseCode::OLD_RULES, message)
 }
 
 fn short(word: &str) -> String {

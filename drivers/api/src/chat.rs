@@ -9,7 +9,7 @@ use bitcraps_protocol::chat::{Line, Room, Words};
 use bitcraps_protocol::node::Node;
 use serde::{Deserialize, Serialize};
 
-use crate::{Code, Failure, peer};
+use crate::{RequestError, parse_peer};
 
 /// A chat message for a table or a single peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,11 +62,11 @@ impl ChatRequest {
     }
 
     /// Validates the request and returns its room and text.
-    pub fn said(self) -> Result<(Room, Words), Failure> {
-        let bad = |message: &str| Failure::new(Code::BadRequest, message);
+    pub fn into_message(self) -> Result<(Room, Words), RequestError> {
+        let bad = |message: &str| RequestError::invalid(message);
         let room = match (self.table, self.peer) {
             (Some(table), None) => Room::Table(TableId(table)),
-            (None, Some(id)) => Room::Peer(peer(&id)?),
+            (None, Some(id)) => Room::Peer(parse_peer(&id)?),
             (None, None) | (Some(_), Some(_)) => return Err(bad("give either a table or a peer")),
         };
         let words = Words::new(self.text).map_err(|error| {

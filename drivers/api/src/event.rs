@@ -7,6 +7,7 @@ use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::Notice;
 use serde::{Deserialize, Serialize};
 
+use crate::Cause;
 use crate::table::pips;
 
 /// Converts a notice to its JSON form.
@@ -29,6 +30,9 @@ pub struct EventLine {
     /// Absent if it is the first eight digits of the key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
+    /// The machine-readable cause of a `failed` or `halted` event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
 
 /// A node event.

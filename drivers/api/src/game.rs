@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::game::{Game, Invitation, MEMBERS, Period, Standing};
 use bitcraps_protocol::chain::{State, TableEntry, rules};
 use bitcraps_protocol::craps::{Chips, Player};
@@ -12,10 +13,10 @@ use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
 use crate::names::Directory;
-use crate::{Code, Failure, PersonView};
+use crate::{CauseCode, Code, PersonView, RequestError};
 
 /// `GET /v1/games`: lists the games, as seen by the account `own`.
-pub fn games(state: &State, own: PeerId) -> Result<Vec<GameSummary>, Failure> {
+pub fn list_games(state: &State, own: PeerId) -> Result<Vec<GameSummary>, RequestError> {
     expect_games(state.rules())?;
     let names = Directory::of(state);
     let summary = |(host, game)| GameSummary::of(person(host, names.label(&host)), game, own);
@@ -23,7 +24,7 @@ pub fn games(state: &State, own: PeerId) -> Result<Vec<GameSummary>, Failure> {
 }
 
 /// `GET /v1/games/{host}`: returns a game after the block of time `now`.
-pub fn game(state: &State, host: PeerId, now: BlockTime) -> Result<GameView, Failure> {
+pub fn find_game(state: &State, host: PeerId, now: BlockTime) -> Result<GameView, RequestError> {
     expect_games(state.rules())?;
     let game = state.game(&host).ok_or_else(|| no_game(host))?;
     let names = Directory::of(state);
@@ -346,7 +347,7 @@ pub(crate) fn person(peer: PeerId, called: String) -> PersonView {
 }
 
 /// Refuses a network whose rules version has no games.
-pub(crate) fn expect_games(version: u32) -> Result<(), Failure> {
+pub(crate) fn expect_games(version: u32) -> Result<(), RequestError> {
     if version >= rules::HOSTED {
         return Ok(());
     }
@@ -355,10 +356,10 @@ pub(crate) fn expect_games(version: u32) -> Result<(), Failure> {
          validators must run `bitcraps network upgrade`",
         rules::HOSTED
     );
-    Err(Failure::new(Code::Refused, message))
+    Err(RequestError::new(Code::Refused, CauseCode::OLD_RULES, message))
 }
 
-pub(crate) fn no_game(host: PeerId) -> Failure {
+pub(crate) fn no_game(host: PeerId) -> RequestError {
     let message = format!("{} hosts no game: a host starts one with `bitcraps host`", host.short());
-    Failure::new(Code::NotFound, message)
+    RequestError::new(Code::NotFound, &GameRejection::NoGame, message)
 }

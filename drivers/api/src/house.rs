@@ -253,9 +253,9 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
         let mut reason = describe(error.inner());
         let given = field.split('.').try_fold(&value, |value, name| value.get(name));
         if let Some(text) = given.and_then(Value::as_str)
-            && reason == bitcraps_protocol::craps::RatioError.to_string()
+            && takes_ratio(&value, &field)
         {
-            // That error blames lowest terms, which only the wire format requires.
+            // A ratio's own error blames lowest terms, which only the wire format requires.
             reason = match posted::ratio(field.split('.').next().unwrap_or_default(), text) {
                 Ok(ratio) => format!("not a ratio: write {text:?} as \"{ratio}\""),
                 Err(cause) => format!("not a ratio: {cause}"),
@@ -268,6 +268,20 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
         }
         BadField { field, reason }
     })
+}
+
+/// Whether the invalid `field` of `rules` becomes valid with a ratio. Serde's errors have no kind.
+#[cfg(feature = "std")]
+fn takes_ratio(rules: &Value, field: &str) -> bool {
+    let mut rules = rules.clone();
+    let Some(value) = field.split('.').try_fold(&mut rules, |value, name| value.get_mut(name))
+    else {
+        return false;
+    };
+    *value = "1:1".into();
+    serde_path_to_error::deserialize::<_, Rules>(&rules)
+        .err()
+        .is_none_or(|error| error.path().to_string() != field)
 }
 
 /// Returns the JSON of a field in the standard rules. An object is shortened to its first field.

@@ -19,8 +19,10 @@ mod change;
 mod chat;
 mod compat;
 pub mod endpoint;
+mod error;
 mod event;
-mod failure;
+#[doc(hidden)]
+pub mod explain;
 mod game;
 pub mod gateway;
 pub mod group;
@@ -37,7 +39,7 @@ mod outcome;
 #[cfg(feature = "std")]
 pub mod parse_error;
 pub mod phrase;
-pub mod proved;
+pub mod proofs;
 mod receipt;
 mod request;
 pub mod rounding;
@@ -63,8 +65,8 @@ use alloc::vec::Vec;
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
-pub use account::{AccountView, EscrowedSupply, SupplyView, account, supply};
-pub use cause::Cause;
+pub use account::{AccountView, EscrowedSupply, SupplyView, find_account, supply};
+pub use cause::{Cause, CauseCode};
 pub use change::applicants::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
 };
@@ -73,15 +75,19 @@ pub use change::{
     ProposalView, changes,
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
+#[doc(hidden)]
+pub use compat::*;
+pub use error::{Code, RequestError};
 pub use event::{EventLine, EventView, event};
-pub use failure::{Code, Failure, FailureCause};
-pub use game::{GameInvitationView, GameSummary, GameView, RankView, StandingsView, game, games};
+pub use game::{
+    GameInvitationView, GameSummary, GameView, RankView, StandingsView, find_game, list_games,
+};
 pub use hosting::{HostedSummary, HostedTable, HostingView};
 pub use life::{LifeState, LifeView, ReasonView};
 pub use odds::{OddsView, Share};
 pub use outcome::{Outcome, Outcomes};
 pub use receipt::{
-    DecidedView, HeaderView, ReceiptView, header, no_receipt, receipt, receipt_material,
+    DecidedView, HeaderView, ReceiptView, build_receipt, find_receipt_material, header,
 };
 pub use request::{
     InvitationRequest, OperationRequest, RotationRequest, RotationView, TransactionRequest,
@@ -92,10 +98,9 @@ pub use status::{
     PeerView, PendingKeyView, PluginView, PrivateView, RelayView, RouteView, SnapshotView,
     StatusView, UnreachableView, status,
 };
-pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tables};
+pub use table::{BetView, SeatView, TableSummary, TableView, find_table, table_not_found, tables};
 pub use transaction::{TransactionState, TransactionView};
 pub use trust::{TrustView, TrustedVerdict};
-#[cfg(feature = "std")]
 #[doc(hidden)]
 pub use verdict::decode_receipt;
 pub use verdict::{FailedView, VerdictView, check};
@@ -111,13 +116,13 @@ pub fn unhex(digits: &str) -> Option<Vec<u8>> {
 }
 
 /// Parses an account id: an address or a hex public key.
-pub fn peer(id: &str) -> Result<PeerId, Failure> {
+pub fn parse_peer(id: &str) -> Result<PeerId, RequestError> {
     let id = id.trim();
     if let Ok(Hash(bytes)) = id.parse() {
         return Ok(PeerId(bytes));
     }
     let address = id
         .parse::<Address>()
-        .map_err(|error| Failure::new(Code::BadRequest, format!("the account {id:?} {error}")))?;
+        .map_err(|error| RequestError::invalid(format!("the account {id:?} {error}")))?;
     Ok(address.peer)
 }

@@ -28,7 +28,7 @@ use bitcraps_protocol::identity::PeerId;
 use self::index::Index;
 pub use self::spelling::visible;
 use self::spelling::{ADDRESS_PREFIX, Spelling, caseless};
-use crate::{Code, Failure, peer};
+use crate::{CauseCode, Code, RequestError, parse_peer};
 
 /// The minimum number of digits after a name.
 const SUFFIX_DIGITS: usize = 4;
@@ -98,8 +98,8 @@ impl Directory {
     ///
     /// Fails with `bad_request` unless exactly one account matches. A bare name does not match an
     /// account whose label has a suffix. The message lists the candidates.
-    pub fn resolve(&self, who: &str) -> Result<PeerId, Failure> {
-        let failure = match peer(who) {
+    pub fn find(&self, who: &str) -> Result<PeerId, RequestError> {
+        let failure = match parse_peer(who) {
             Ok(peer) => return Ok(peer),
             Err(failure) => failure,
         };
@@ -124,7 +124,11 @@ impl Directory {
                 }
             },
         };
-        Err(Failure::new(Code::BadRequest, message))
+        let cause = match found.len() {
+            0 | 1 => CauseCode::UNKNOWN_PLAYER,
+            _ => CauseCode::AMBIGUOUS_PLAYER,
+        };
+        Err(RequestError::new(Code::BadRequest, cause, message))
     }
 
     /// Returns the accounts whose names resemble `name`, provided that one of them has that name.
@@ -139,7 +143,7 @@ impl Directory {
     /// Returns the first accounts with a look-alike of `name`, unless it is empty, and a key that
     /// starts with `digits`.
     fn candidates(&self, name: &Spelling, digits: &str) -> Vec<PeerId> {
-        let Ok(first) = peer(&format!("{digits:0<64}")) else { return Vec::new() };
+        let Ok(first) = parse_peer(&format!("{digits:0<64}")) else { return Vec::new() };
         let has_digits = |peer: &PeerId| peer.to_string().starts_with(digits);
         if name.text.is_empty() {
             return self
@@ -191,7 +195,10 @@ pub fn is_label(who: &str) -> bool {
         && !who.contains(' ');
     let has_suffix = who.rsplit_once('#').is_some_and(|(_, it)| is_digits(it, SUFFIX_DIGITS));
     has_suffix
-        || !(who.is_empty() || is_key || who.starts_with(ADDRESS_PREFIX) || peer(&who).is_ok())
+        || !(who.is_empty()
+            || is_key
+            || who.starts_with(ADDRESS_PREFIX)
+            || parse_peer(&who).is_ok())
 }
 
 /// Splits a label into its name and its lowercase digits. Either can be empty.

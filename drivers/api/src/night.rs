@@ -8,6 +8,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use bitcraps_protocol::chat;
 use serde::{Deserialize, Serialize};
 
 use crate::{GameView, LineView};
@@ -18,6 +19,11 @@ pub const BREAK: &str = "/break";
 pub const BACK: &str = "/back";
 /// The notice of a host who stops while the table is open.
 pub const STOPPED: &str = "[night] the host has stopped";
+/// The host's message while breaks are off. It is no `[night]` notice, because a page of release
+/// 0.5.0 takes any of those for the whole plan.
+pub const BREAKS_OFF: &str = "[breaks] the host has turned breaks off";
+/// The host's message that withdraws [`BREAKS_OFF`] during the same night.
+pub const BREAKS_ON: &str = "[breaks] the host has turned breaks on";
 /// The start of every notice.
 const PREFIX: &str = "[night] ";
 /// The notice of a plan without a goal, a limit or a hold.
@@ -38,6 +44,9 @@ pub struct NightPlan {
     pub hold: Option<Hold>,
     /// When players may ask for a break, while the table is open. Only the host's node knows it.
     pub next_break: Option<NextBreak>,
+    /// Whether the host has turned breaks off, whatever `next_break` says.
+    #[serde(default)]
+    pub breaks_off: bool,
 }
 
 /// A number of rolls, after which the hand is played to its seven-out and the table closes.
@@ -122,12 +131,25 @@ impl NightPlan {
         format!("{PREFIX}{}", if parts.is_empty() { OPEN_PLAY.into() } else { parts.join("; ") })
     }
 
-    /// Returns the plan in the host's latest notice among `lines`, the chat of the game's table.
+    /// Returns the plan in the host's latest notice among `lines`, the chat of the game's table,
+    /// completed by the latest [`BREAKS_OFF`] or [`BREAKS_ON`].
     pub fn from_chat(game: &GameView, lines: &[LineView]) -> Option<Self> {
         let since_start = lines.iter().rev().take_while(|line| line.at_ms >= game.started_ms);
-        let mut of_host = since_start.filter(|line| line.from == game.host.peer);
+        let of_host = since_start.filter(|line| line.from == game.host.peer);
+        let texts: Vec<_> = of_host.map(|line| line.text.as_str()).collect();
         let link_buy_in = game.invitation.as_ref().map_or(0, |link| link.buy_in);
-        of_host.find_map(|line| Self::parse(&line.text, game.buy_in, link_buy_in))
+        let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in, link_buy_in));
+        Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
+    }
+
+    /// Applies the first message about breaks in `texts`. A host need not announce open play, but a
+    /// missing `plan` is unknown if the chat `is_truncated`.
+    fn with_breaks(plan: Option<Self>, texts: &[&str], is_truncated: bool) -> Option<Self> {
+        let Some(latest) = texts.iter().find(|text| [BREAKS_OFF, BREAKS_ON].contains(text)) else {
+            return plan;
+        };
+        let plan = plan.or_else(|| (!is_truncated).then(Self::default))?;
+        Some(Self { breaks_off: *latest == BREAKS_OFF, ..plan })
     }
 
     fn parse(text: &str, buy_in: u64, link_buy_in: u64) -> Option<Self> {
@@ -231,7 +253,17 @@ mod tests {
         link_buy_in: u64,
         plans: BTreeMap<String, NightPlan>,
         stopped: String,
+        breaks_off: String,
+        breaks_on: String,
         not_plans: Vec<String>,
+    }
+
+    #[test]
+    fn replies_about_breaks_do_not_replace_a_plan_that_has_left_the_chat() {
+        let off = Some(NightPlan { breaks_off: true, ..NightPlan::default() });
+        assert_eq!(NightPlan::with_breaks(None, &[BREAKS_OFF, BREAKS_ON], false), off);
+        assert_eq!(NightPlan::with_breaks(None, &[BREAKS_OFF], true), None);
+        assert_eq!(NightPlan::with_breaks(Some(NightPlan::default()), &[BREAKS_OFF], true), off);
     }
 
     #[test]
@@ -242,8 +274,9 @@ mod tests {
             assert_eq!(plan.notice(), *text);
             assert_eq!(parse(text).as_ref(), Some(plan), "{text}");
         }
-        assert_eq!(STOPPED, golden.stopped);
-        for text in golden.not_plans.iter().chain([&golden.stopped]) {
+        let others = [golden.stopped, golden.breaks_off, golden.breaks_on];
+        assert_eq!(others, [STOPPED, BREAKS_OFF, BREAKS_ON]);
+        for text in golden.not_plans.iter().chain(&others) {
             assert_eq!(parse(text), None, "{text}");
         }
     }

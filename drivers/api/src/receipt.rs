@@ -15,7 +15,7 @@ use bitcraps_protocol::receipt::{
 use bitcraps_protocol::wire::encode;
 use serde::{Deserialize, Serialize};
 
-use crate::{Code, Failure, hex};
+use crate::{CauseCode, Code, RequestError, hex};
 
 /// The version of the JSON form.
 const VERSION: u16 = 1;
@@ -104,38 +104,42 @@ pub fn header(node: &Node) -> HeaderView {
 
 /// Collects the data for a receipt. This step of `GET /v1/tables/{id}/rolls/{round}/receipt` runs
 /// on the node's thread.
-pub fn receipt_material(
+pub fn find_receipt_material(
     node: &Node,
     table: TableId,
     round: Round,
-) -> Result<(Material, Genesis), Failure> {
-    let material = node.rolls().material(table, round).map_err(no_receipt)?;
+) -> Result<(Material, Genesis), RequestError> {
+    let material = node.rolls().material(table, round)?;
     Ok((material, node.genesis().clone()))
 }
 
-/// Builds and verifies a receipt from [`receipt_material`]. Can run on any thread.
-pub fn receipt(
+/// Builds and verifies a receipt from [`find_receipt_material`]. Can run on any thread.
+pub fn build_receipt(
     (material, genesis): (Material, Genesis),
     player: Option<PeerId>,
-) -> Result<ReceiptView, Failure> {
-    let receipt = material.receipt(player).map_err(no_receipt)?;
+) -> Result<ReceiptView, RequestError> {
+    let receipt = material.receipt(player)?;
     match receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
         Ok(proven) => Ok(ReceiptView::of(&receipt, &proven)),
         Err(VerifyReceiptError { step, why }) => {
             let message = format!("internal error: the receipt failed its {step} check: {why}");
-            Err(Failure::new(Code::Failed, message))
+            Err(RequestError::new(Code::Failed, CauseCode::INTERNAL_ERROR, message))
         }
     }
 }
 
-/// Converts the reason for a missing receipt to an API error.
-pub fn no_receipt(none: BuildReceiptError) -> Failure {
-    let code = match none {
-        BuildReceiptError::Unknown | BuildReceiptError::NoBet => Code::NotFound,
-        BuildReceiptError::Unsettled | BuildReceiptError::Unsigned => Code::Busy,
-        BuildReceiptError::BadCoin(_) => Code::Failed,
-    };
-    Failure::new(code, none.to_string())
+impl From<BuildReceiptError> for RequestError {
+    fn from(none: BuildReceiptError) -> Self {
+        let (code, cause) = match none {
+            BuildReceiptError::Unknown => (Code::NotFound, CauseCode::NO_SUCH_ROLL),
+            BuildReceiptError::NoBet => (Code::NotFound, CauseCode::NO_BET),
+            BuildReceiptError::Unsettled | BuildReceiptError::Unsigned => {
+                (Code::Busy, CauseCode::NOT_SETTLED)
+            }
+            BuildReceiptError::BadCoin(_) => (Code::Failed, CauseCode::INTERNAL_ERROR),
+        };
+        Self::new(code, cause, none.to_string())
+    }
 }
 
 impl HeaderView {

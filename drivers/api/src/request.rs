@@ -16,7 +16,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::house::House;
-use crate::{Code, Failure, peer};
+use crate::{CauseCode, Code, RequestError, parse_peer};
 
 /// An operation for the node to sign with its key and submit to the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -280,17 +280,17 @@ pub enum OperationRequest {
 
 impl OperationRequest {
     /// Validates the request and converts it to an [`Operation`].
-    pub fn operation(self) -> Result<Operation, Failure> {
+    pub fn into_operation(self) -> Result<Operation, RequestError> {
         Ok(match self {
             Self::Transfer { to, amount } => {
                 let to: Address = to.parse().map_err(|error| {
-                    Failure::new(Code::BadRequest, format!("the address {to:?} {error}"))
+                    RequestError::invalid(format!("the address {to:?} {error}"))
                 })?;
                 Operation::Transfer { to, amount: Chips(amount) }
             }
             Self::OpenTable { name, rules, bank } => {
                 let name = Text::new(name).map_err(|error| {
-                    Failure::new(Code::BadRequest, format!("the table's name is {error}"))
+                    RequestError::invalid(format!("the table's name is {error}"))
                 })?;
                 Operation::OpenTable {
                     name,
@@ -335,22 +335,21 @@ impl OperationRequest {
                 Operation::Roll { table: TableId(table), round: Round(round) }
             }
             Self::SetName { name } => {
-                let name = Text::new(name).map_err(|error| {
-                    Failure::new(Code::BadRequest, format!("the name is {error}"))
-                })?;
+                let name = Text::new(name)
+                    .map_err(|error| RequestError::invalid(format!("the name is {error}")))?;
                 Operation::SetName { name }
             }
             Self::Remove { table, player } => {
-                manage(table, TableAction::Remove { player: peer(&player)? })
+                manage(table, TableAction::Remove { player: parse_peer(&player)? })
             }
             Self::Readmit { table, player } => {
-                manage(table, TableAction::Readmit { player: peer(&player)? })
+                manage(table, TableAction::Readmit { player: parse_peer(&player)? })
             }
             Self::Mute { table, player } => {
-                manage(table, TableAction::Mute { player: peer(&player)?, muted: true })
+                manage(table, TableAction::Mute { player: parse_peer(&player)?, muted: true })
             }
             Self::Unmute { table, player } => {
-                manage(table, TableAction::Mute { player: peer(&player)?, muted: false })
+                manage(table, TableAction::Mute { player: parse_peer(&player)?, muted: false })
             }
             Self::Pause { table } => manage(table, TableAction::Pause { paused: true }),
             Self::Resume { table } => manage(table, TableAction::Pause { paused: false }),
@@ -362,18 +361,22 @@ impl OperationRequest {
                 GameOperation::StartNight { table: TableId(table), buy_in: Chips(buy_in) }.into()
             }
             Self::Revoke {} => GameOperation::Revoke.into(),
-            Self::Admit { player } => GameOperation::Admit { player: peer(&player)? }.into(),
+            Self::Admit { player } => GameOperation::Admit { player: parse_peer(&player)? }.into(),
             Self::RequestRebuy { host } => {
-                GameOperation::RequestRebuy { host: peer(&host)?, wanted: true }.into()
+                GameOperation::RequestRebuy { host: parse_peer(&host)?, wanted: true }.into()
             }
             Self::WithdrawRebuy { host } => {
-                GameOperation::RequestRebuy { host: peer(&host)?, wanted: false }.into()
+                GameOperation::RequestRebuy { host: parse_peer(&host)?, wanted: false }.into()
             }
             Self::Grant { player, amount } => {
                 GameOperation::Grant { player: grantee(&player)?, amount: Chips(amount) }.into()
             }
-            Self::Decline { player } => GameOperation::Decline { player: peer(&player)? }.into(),
-            Self::Forget { player } => GameOperation::Forget { player: peer(&player)? }.into(),
+            Self::Decline { player } => {
+                GameOperation::Decline { player: parse_peer(&player)? }.into()
+            }
+            Self::Forget { player } => {
+                GameOperation::Forget { player: parse_peer(&player)? }.into()
+            }
         })
     }
 
@@ -384,11 +387,13 @@ impl OperationRequest {
     }
 
     /// Resolves such odds against the bets of `player` at `table`.
-    pub fn with_odds_named(mut self, table: &Table, player: Player) -> Result<Self, Failure> {
+    pub fn resolve_odds(mut self, table: &Table, player: Player) -> Result<Self, RequestError> {
         let Some((_, odds, to_make)) = self.unresolved_odds() else { return Ok(self) };
         let named =
             if to_make { odds.to_make(table, player) } else { odds.that_are_up(table, player) };
-        let named = named.map_err(|error| Failure::new(Code::Refused, error.to_string()))?;
+        let named = named.map_err(|error| {
+            RequestError::new(Code::Refused, CauseCode::UNRESOLVED_ODDS, error.to_string())
+        })?;
         if let Self::Bet { bet, .. } | Self::TakeDown { bet, .. } | Self::SetWorking { bet, .. } =
             &mut self
         {
@@ -454,14 +459,14 @@ const fn manage(table: u32, action: TableAction) -> Operation {
 }
 
 /// Parses an address or a public key. Only a new account needs the address's proof of work.
-fn grantee(id: &str) -> Result<Address, Failure> {
-    let without_proof = Address { peer: peer(id)?, proof: ProofOfWork::default() };
+fn grantee(id: &str) -> Result<Address, RequestError> {
+    let without_proof = Address { peer: parse_peer(id)?, proof: ProofOfWork::default() };
     Ok(id.trim().parse().unwrap_or(without_proof))
 }
 
-fn parse_bet(text: &str) -> Result<Bet, Failure> {
+fn parse_bet(text: &str) -> Result<Bet, RequestError> {
     let bet = spoken::whole_bet(text);
-    bet.map_err(|error| Failure::new(Code::BadRequest, format!("{text:?}: {error}")))
+    bet.map_err(|error| RequestError::invalid(format!("{text:?}: {error}")))
 }
 
 fn amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
@@ -500,9 +505,9 @@ pub enum RotationRequest {
 
 impl RotationRequest {
     /// Validates the request and converts it to a node command.
-    pub fn command(self) -> Result<Command, Failure> {
+    pub fn into_command(self) -> Result<Command, RequestError> {
         let peers = |ids: Vec<String>| {
-            ids.iter().map(|id| peer(id)).collect::<Result<Vec<PeerId>, Failure>>()
+            ids.iter().map(|id| parse_peer(id)).collect::<Result<Vec<PeerId>, RequestError>>()
         };
         Ok(match self {
             Self::Make { without, with } => {
@@ -510,7 +515,7 @@ impl RotationRequest {
             }
             Self::Endorse(id) => {
                 let message = "the id of a proposed key has 64 hexadecimal digits";
-                let bad = |_| Failure::new(Code::BadRequest, message);
+                let bad = |_| RequestError::invalid(message);
                 Command::Endorse { rotation: id.parse().map_err(bad)? }
             }
         })
@@ -535,7 +540,7 @@ mod tests {
     fn operation(value: serde_json::Value) -> Result<Operation, String> {
         let request: OperationRequest =
             serde_json::from_value(value).map_err(|error| error.to_string())?;
-        request.operation().map_err(|failure| failure.message)
+        request.into_operation().map_err(|failure| failure.message)
     }
 
     #[test]

@@ -17,8 +17,8 @@ use bitcraps_protocol::seat;
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
-use crate::table::{name, no_table};
-use crate::{Cause, Failure, HostingView, TransactionView};
+use crate::table::{name, table_not_found};
+use crate::{Cause, Code, HostingView, RequestError, TransactionState, TransactionView};
 
 /// The maximum lag of the latest block time on an idle network: two block intervals plus a margin.
 const BLOCK_TIME_LAG_MS: u64 = 25_000;
@@ -121,6 +121,9 @@ pub struct PlayedView {
     /// The result, if the transaction is a settled roll.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roll: Option<RolledView>,
+    /// The cause, if the transaction has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
 
 /// The result of a roll for this node's player.
@@ -140,16 +143,24 @@ pub struct RolledView {
 }
 
 impl PlayedView {
+    /// Returns the error of a transaction that has failed.
+    pub fn error(&self) -> Option<RequestError> {
+        let TransactionState::Failed { reason } = &self.transaction.state else { return None };
+        let cause = self.cause.clone();
+        let cause = cause.unwrap_or_else(|| crate::compat::cause_of(Code::Failed, reason));
+        Some(RequestError::new(Code::Failed, cause, reason))
+    }
+
     /// Combines a transaction with its roll result, if known.
     pub fn new(transaction: TransactionView, roll: Option<RolledView>) -> Self {
-        Self { transaction, roll }
+        Self { transaction, roll, cause: None }
     }
 }
 
 impl From<TransactionView> for PlayedView {
     /// Wraps a transaction without a roll result.
     fn from(transaction: TransactionView) -> Self {
-        Self { transaction, roll: None }
+        Self::new(transaction, None)
     }
 }
 
@@ -174,9 +185,13 @@ pub struct Sight {
 
 impl Sight {
     /// Copies the inputs from the node. Runs on the node's thread, so it computes nothing.
-    pub fn of(node: &Node, id: TableId, player: PeerId) -> Result<(Self, Option<Thrown>), Failure> {
+    pub fn capture(
+        node: &Node,
+        id: TableId,
+        player: PeerId,
+    ) -> Result<(Self, Option<Thrown>), RequestError> {
         let state = node.state();
-        let entry = state.table(id).ok_or_else(|| no_table(id))?.clone();
+        let entry = state.table(id).ok_or_else(|| table_not_found(id))?.clone();
         let seated = entry.table.seats().iter().map(|seat| PeerId(seat.player.0));
         let names = seated.filter_map(|peer| Some((peer, state.name(&peer)?.name.to_string())));
         let names = names.collect();

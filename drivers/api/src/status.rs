@@ -5,7 +5,9 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{Leaving, PrivateStatus, RelayStatus, Status, ValidatorReport};
+use bitcraps_protocol::node::{
+    Abstention, Leaving, PrivateStatus, RelayStatus, Status, ValidatorReport,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
@@ -86,6 +88,12 @@ pub struct ConditionView {
     /// The routes of the peers that are linked over iroh, whose `path` is `other`.
     #[serde(default)]
     pub routes: Vec<RouteView>,
+    /// The machine-readable cause of `halted`, such as `game_restored`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub halt_cause: Option<String>,
+    /// The machine-readable cause of `abstains`, such as `journal_lost`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abstain_cause: Option<String>,
 }
 
 /// The route of a link over iroh.
@@ -395,6 +403,8 @@ impl ConditionView {
             subscribers: 0,
             gateways: Vec::new(),
             routes: Vec::new(),
+            halt_cause: None,
+            abstain_cause: None,
         }
     }
 
@@ -418,7 +428,16 @@ impl ConditionView {
             paced,
             light_clients: standing.light_clients,
             subscribers: standing.subscribers,
+            abstain_cause: standing.abstention.map(|cause| cause.name().into()),
             ..self
+        }
+    }
+
+    /// Returns whether the node abstains because of `cause`.
+    pub fn abstains_for(&self, cause: Abstention) -> bool {
+        match &self.abstain_cause {
+            Some(name) => name == cause.name(),
+            None => crate::compat::abstains_for(&self.status, cause),
         }
     }
 }

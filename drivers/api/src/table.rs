@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
-use crate::{Code, Failure};
+use crate::{CauseCode, Code, RequestError};
 
 /// `GET /v1/tables`: lists the open tables.
 pub fn tables(state: &State) -> Vec<TableSummary> {
@@ -19,14 +19,18 @@ pub fn tables(state: &State) -> Vec<TableSummary> {
 }
 
 /// `GET /v1/tables/{id}`: returns a table with its seats and bets.
-pub fn table(state: &State, id: TableId) -> Result<TableView, Failure> {
-    let entry = state.table(id).ok_or_else(|| no_table(id))?;
+pub fn find_table(state: &State, id: TableId) -> Result<TableView, RequestError> {
+    let entry = state.table(id).ok_or_else(|| table_not_found(id))?;
     Ok(TableView::of(id, entry, state.is_dealt()))
 }
 
 /// Returns the error for a table that is not open.
-pub fn no_table(id: TableId) -> Failure {
-    Failure::new(Code::NotFound, format!("there is no open table {}", id.0))
+pub fn table_not_found(id: TableId) -> RequestError {
+    RequestError::new(
+        Code::NotFound,
+        CauseCode::NO_SUCH_TABLE.with(id.0),
+        format!("there is no open table {}", id.0),
+    )
 }
 
 /// A summary of an open table.

@@ -63,7 +63,6 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
 }
 
 /// Decodes a receipt in any form that [`check`] accepts, without verifying it.
-#[cfg(feature = "std")]
 #[doc(hidden)]
 pub fn decode_receipt(bytes: &[u8]) -> Option<Receipt> {
     parse(bytes).ok().map(|(_, receipt)| receipt)

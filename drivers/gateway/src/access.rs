@@ -20,8 +20,7 @@ use crate::Limits;
 /// on nothing else that the server can set.
 const CONNECTION_HEADER: &str = "x-gateway-connection";
 
-// Nodes (`bitcraps-iroh`) and pages (`relay.js`) recognise "timed out", "too many clients" and
-// "token" in these reasons.
+// These reasons are a released format: see "Gateway denials" in `protocol/docs/formats.md`.
 const TIMED_OUT: &str = "the handshake timed out";
 const FULL: &str = "the gateway has too many clients";
 const ADDRESS_FULL: &str = "the gateway has too many clients from this address";

@@ -1,5 +1,7 @@
 //! Public paths of earlier releases, which the crate root re-exports.
 
+pub(crate) mod settings;
+
 pub use bitcraps_api::{house, saved_text, ticket};
 pub use bitcraps_practice::{hands, strategy};
 pub use bitcraps_store::{backup, data_dir, files, identity, journal, lock, secret};

@@ -29,8 +29,8 @@ const HOST: &str = "
 
 const STORE: &str = "
     rescue
-    backup dealer_removal history identity role
-    journal
+    backup history identity role
+    dealer_removal journal
     data_dir lock
     access files secret tilde
     mount owner path_mistake windows";
@@ -38,9 +38,10 @@ const STORE: &str = "
 const TOKIO: &str = "
     cli
     compat
-    client";
+    api_client";
 
 const TOKIO_NODE: &str = "
+    compat
     runtime
     plugin web
     api fetch

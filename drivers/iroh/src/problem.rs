@@ -87,7 +87,7 @@ fn tls_failure(error: &io::Error, gateway: &Gateway) -> GatewayProblem {
     GatewayProblem::new("certificate", reason, next)
 }
 
-/// Explains a relay's denial. The known phrases are those of `bitcraps-gateway`'s `access.rs`.
+/// Explains a relay's denial; see "Gateway denials" in `protocol/docs/formats.md`.
 fn denial(reason: &str, gateway: &Gateway) -> GatewayProblem {
     let shown = clean(reason, gateway);
     if reason.contains("too many clients") {

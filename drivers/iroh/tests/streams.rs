@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bitcraps_host::Links;
-use bitcraps_host::config::{Flags, load};
+use bitcraps_host::config::{Overrides, Settings};
 use bitcraps_host::gateway::{Gateway, IrohEndpoint};
 use bitcraps_host::inbox::Inbox;
 use bitcraps_host::net::tcp::Limits;
@@ -189,9 +189,9 @@ async fn throttling_of_the_pages_connection_is_reported() {
 #[test]
 fn public_relays_are_among_irohs_defaults() {
     let home = tempfile::tempdir().unwrap();
-    let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+    let mut flags = Overrides::in_dir(home.path());
     flags.layer.via = Some(vec!["public".into()]);
-    let public = load(flags, []).unwrap().config.via.value.unwrap();
+    let public = Settings::load(flags, []).unwrap().settings.via.value.unwrap();
     let names: Vec<_> = public.iter().map(|gateway| format!("{}.", gateway.host())).collect();
     assert_eq!(names, [NA_EAST_RELAY_HOSTNAME, EU_RELAY_HOSTNAME]);
 }

@@ -10,7 +10,8 @@ use std::time::Duration;
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE};
 use bitcraps_host::api::{
-    ActiveRequest, Answer, Body, Connection, Connections, Route, SOCKET_NAME, Service,
+    ActiveRequest, Answer, ApiRequest, Body, Call, Caller, Connection, Connections, SOCKET_NAME,
+    Service,
 };
 use bitcraps_host::audit::Auditor;
 use smol::Async;
@@ -122,7 +123,8 @@ async fn serve_connection(
         Ok((route, body, active)) => {
             let answering = async {
                 let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
-                let answer = service.answer_with_key(route, &body, key, wait).await;
+                let call = Call::new(Caller::Owner, &body).key(key);
+                let answer = service.respond(route, call, wait).await;
                 let _streaming = matches!(answer.body, Body::Lines(_)).then_some(active);
                 service.note(&request.method, &request.target, &answer);
                 request.answer(&mut stream, answer).await
@@ -139,14 +141,14 @@ pub(crate) async fn route_request(
     request: &mut Request,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     slot: &Connection,
-) -> Result<(Route, Vec<u8>, ActiveRequest), Answer> {
-    let route = Route::of(&request.method, &request.target)?;
-    let route = route.heeding(request.accept.as_deref(), request.last_event_id.as_deref())?;
+) -> Result<(ApiRequest, Vec<u8>, ActiveRequest), Answer> {
+    let route = ApiRequest::parse(&request.method, &request.target)?;
+    let route = route.with_headers(request.accept.as_deref(), request.last_event_id.as_deref())?;
     let body = match route.takes_body(request.content_type.as_deref())? {
         true => request.body(stream).await?,
         false => Vec::new(),
     };
-    let active = slot.begin(&route)?;
+    let active = slot.start(&route)?;
     Ok((route, body, active))
 }
 

@@ -4,7 +4,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use bitcraps_host::config::Flags;
+use bitcraps_host::config::Overrides;
 use bitcraps_host::exit::Usage;
 use lexopt::{Arg, Parser};
 
@@ -43,6 +43,9 @@ Options:
                          Log format [default: text]
   --security development|staging|production|high
                          Security level to enforce at startup [default: development]
+  --remove-dealers on|off
+                         As a validator, vote to remove a dealer that has frozen a roll;
+                         remembered for later starts [default: on]
   --session-timeout TIME Maximum lifetime of inbound connections, such as 12h
   --max-bandwidth-mbps N Total bandwidth limit per direction, in Mbit/s
   --accept-lost-journal  Vote even though this validator's journal was lost. It may then
@@ -71,7 +74,7 @@ pub(crate) enum Invocation {
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
-    pub(crate) flags: Flags,
+    pub(crate) flags: Overrides,
     pub(crate) genesis: Option<PathBuf>,
     pub(crate) network_key: Option<PathBuf>,
     pub(crate) accept_lost_journal: bool,
@@ -113,7 +116,7 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
             "network-key" => read.network_key = Some(value(&mut parser)?.into()),
             "listen" | "peers" | "advertise" | "lan" | "links" | "exchange" | "allow" | "deny"
             | "history" | "log" | "log-format" | "security" | "session-timeout"
-            | "max-bandwidth-mbps" => {
+            | "max-bandwidth-mbps" | "remove-dealers" => {
                 let text = value(&mut parser)?.into_string();
                 let text = text.map_err(|_| Usage(format!("--{name} is not valid UTF-8")))?;
                 read.flags.layer.set(&name.replace('-', "_"), text);
@@ -129,7 +132,7 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::config::Layer;
+    use bitcraps_host::config::{RawSettings, Settings};
 
     use super::*;
 
@@ -142,15 +145,11 @@ mod tests {
         let line = "--data-dir d node --listen 1.2.3.4:5 --peers a:1,b:2 --links=7 --log info \
                     --genesis g --network-key k --accept-lost-journal";
         let Ok(Invocation::Node(read)) = arguments(line) else { panic!("the arguments are valid") };
-        let layer = Layer {
-            listen: Some("1.2.3.4:5".into()),
-            peers: Some(vec!["a:1".into(), "b:2".into()]),
-            links: Some("7".into()),
-            log: Some("info".into()),
-            ..Layer::default()
-        };
-        let flags =
-            Flags { data_dir: Some("d".into()), config: None, without_data_dir: false, layer };
+        let mut flags = Overrides::in_dir("d");
+        flags.layer.listen = Some("1.2.3.4:5".into());
+        flags.layer.peers = Some(vec!["a:1".into(), "b:2".into()]);
+        flags.layer.links = Some("7".into());
+        flags.layer.log = Some("info".into());
         let (genesis, network_key) = (Some("g".into()), Some("k".into()));
         let expected = Arguments { flags, genesis, network_key, accept_lost_journal: true };
         assert_eq!(*read, expected);
@@ -158,14 +157,14 @@ mod tests {
 
     #[test]
     fn help_lists_exactly_the_settings_that_have_flags() {
-        let flags = Flags { without_data_dir: true, ..Flags::default() };
-        for setting in bitcraps_host::config::explain(flags, []).1 {
+        let flags = Overrides::without_data_dir();
+        for setting in Settings::explain(flags, []).1 {
             let flag = format!("--{}", setting.name.replace('_', "-"));
             let value = if setting.name == "light" { "" } else { "on" };
             let parsed = arguments(&format!("node {flag} {value}"));
             assert_eq!(parsed.is_ok(), HELP.split([' ', ',']).any(|word| word == flag), "{flag}");
             if let Ok(Invocation::Node(read)) = parsed {
-                let mut expected = Layer::default();
+                let mut expected = RawSettings::default();
                 expected.set(&setting.name, "on".into());
                 assert_eq!(read.flags.layer, expected, "{flag}");
             }

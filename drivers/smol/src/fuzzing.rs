@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bitcraps_host::api::route::BODY_BYTES;
-use bitcraps_host::api::{Answer, Connections, Route};
+use bitcraps_host::api::{Answer, ApiRequest, Connections};
 pub use bitcraps_host::fuzzing::Target;
 use bitcraps_host::fuzzing::assert_printable;
 use smol::future::block_on;
@@ -41,7 +41,7 @@ pub fn http(bytes: &[u8]) {
     let outcome = block_on(serve(&sent, read_size));
     assert_eq!(outcome, block_on(serve(&sent, usize::MAX)), "reads of {read_size} bytes");
     match outcome {
-        Outcome::Disconnected | Outcome::Static => {}
+        Outcome::Disconnected => {}
         Outcome::Refused(response) => check_refusal(&response),
         Outcome::Accepted { method, target, route: _, body } => {
             check_request(&sent, &method, &target, body.as_deref());
@@ -52,14 +52,12 @@ pub fn http(bytes: &[u8]) {
 #[derive(Debug, PartialEq)]
 enum Outcome {
     Disconnected,
-    /// The router itself responded, with the OpenAPI description.
-    Static,
     /// The response, without a `100 Continue` before it.
     Refused(String),
     Accepted {
         method: String,
         target: String,
-        route: Route,
+        route: ApiRequest,
         /// `None` if the route takes no body.
         body: Option<Vec<u8>>,
     },
@@ -80,7 +78,6 @@ async fn serve(sent: &[u8], read_size: usize) -> Outcome {
             let (method, target) = (request.method, request.target);
             Outcome::Accepted { method, target, route, body: takes_body.then_some(body) }
         }
-        Err(answer) if answer.status == 200 => Outcome::Static,
         Err(answer) => refused(answer).await,
     }
 }

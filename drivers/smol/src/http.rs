@@ -5,10 +5,10 @@ use std::io;
 use std::pin::pin;
 
 use bitcraps_host::api::route::{
-    BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, body_broken,
-    body_too_long, body_too_slow,
+    BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body,
+    slow_body, truncated_body,
 };
-use bitcraps_host::api::{Answer, Body, Code, Failure, IdempotencyKey};
+use bitcraps_host::api::{Answer, Body, CauseCode, Code, IdempotencyKey, RequestError};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;
@@ -64,7 +64,11 @@ impl Request {
                 Ok(Some(request)) => return Ok(request),
                 Ok(None) if head.len() < HEAD_BYTES => {}
                 Ok(None) => {
-                    let failure = Failure::new(Code::TooLarge, "the request's head is too long");
+                    let failure = RequestError::new(
+                        Code::TooLarge,
+                        CauseCode::REQUEST_TOO_LARGE,
+                        "the request's head is too long",
+                    );
                     return Err(NoRequest::Bad(Answer { status: 431, ..failure.into() }));
                 }
                 Err(failure) => return Err(NoRequest::Bad(failure.into())),
@@ -76,10 +80,10 @@ impl Request {
     pub(crate) async fn body(
         &mut self,
         stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, RequestError> {
         let length = usize::try_from(self.length).unwrap_or(usize::MAX);
         if length > BODY_BYTES {
-            return Err(body_too_long());
+            return Err(oversized_body());
         }
         let mut body = std::mem::take(&mut self.buffered);
         body.truncate(length);
@@ -92,8 +96,8 @@ impl Request {
             body.resize(length, 0);
             stream.read_exact(&mut body[buffered..]).await
         };
-        let read = timeout(BODY_TIMEOUT, rest).await.map_err(|_| body_too_slow())?;
-        read.map_err(|_| body_broken())?;
+        let read = timeout(BODY_TIMEOUT, rest).await.map_err(|_| slow_body())?;
+        read.map_err(|_| truncated_body())?;
         Ok(body)
     }
 
@@ -115,10 +119,10 @@ pub(crate) async fn refuse(
 }
 
 /// Parses a request; `None` if its head is incomplete.
-fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
+fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS];
     let mut parsed = httparse::Request::new(&mut headers);
-    let bad = |what: String| Failure::new(Code::BadRequest, what);
+    let bad = |what: String| RequestError::invalid(what);
     let read = parsed.parse(head).map_err(|error| bad(format!("invalid HTTP request: {error}")))?;
     let httparse::Status::Complete(end) = read else { return Ok(None) };
     let (Some(method), Some(target), Some(version)) = (parsed.method, parsed.path, parsed.version)
@@ -157,7 +161,7 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
         content_type: single("content-type")?.map(Into::into),
         accept: first("accept"),
         last_event_id: first("last-event-id"),
-        idempotency_key: IdempotencyKey::from_headers(keys.map(|it| it.value))?,
+        idempotency_key: IdempotencyKey::parse_headers(keys.map(|it| it.value))?,
         allows_chunked: version == 1,
         length,
         expects_continue: single("expect")?
@@ -283,7 +287,7 @@ mod tests {
         assert_eq!(smol::block_on(cut.body(&mut rest)), Ok(b"body".to_vec()));
         let mut broken = request(&text[..end + 2]).unwrap();
         let failure = smol::block_on(broken.body(&mut Cursor::new(b"d".to_vec())));
-        assert_eq!(failure, Err(body_broken()));
+        assert_eq!(failure, Err(truncated_body()));
     }
 
     #[test]
@@ -306,13 +310,13 @@ mod tests {
         assert_eq!(request(&long), Err(431));
         let huge = "POST / HTTP/1.1\r\nContent-Length: 99999999999999999999999\r\n\r\n";
         let body = smol::block_on(request(huge).unwrap().body(&mut Cursor::new(Vec::new())));
-        assert_eq!(body, Err(body_too_long()));
+        assert_eq!(body, Err(oversized_body()));
     }
 
     #[test]
     fn response_has_content_length_and_closes_the_connection() {
         let mut written = Vec::new();
-        let failure = Failure::new(Code::NotFound, "no");
+        let failure = RequestError::new(Code::NotFound, CauseCode::NO_SUCH_PATH, "no");
         smol::block_on(refuse(&mut written, failure.into())).unwrap();
         assert_eq!(
             String::from_utf8(written).unwrap(),

@@ -9,11 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_signal::{Signal, Signals};
-use bitcraps_host::config::{self, Config, Loaded};
+use bitcraps_host::config::{LoadedSettings, Settings};
 use bitcraps_host::data_dir::{DataDir, read_genesis};
 use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
-use bitcraps_host::launch::choose_port;
 use bitcraps_host::redeem::Claim;
 use bitcraps_host::sys::output::{self, Stream};
 use bitcraps_host::user_text;
@@ -44,8 +43,8 @@ fn run() -> anyhow::Result<()> {
         // Variables that are not valid UTF-8 are not settings.
         Some((name.into_string().ok()?, value.into_string().ok()?))
     });
-    let Loaded { mut config, warnings } = config::load(flags, variables)?;
-    log::start_queued(&config, None)?;
+    let LoadedSettings { settings: mut config, warnings, .. } = Settings::load(flags, variables)?;
+    log::init_queued(&config, None)?;
     for warning in &warnings {
         print_stderr(&format!("warning: {warning}"));
     }
@@ -67,6 +66,7 @@ fn run() -> anyhow::Result<()> {
     if config.bluetooth.value {
         print_stderr("warning: this program does not support Bluetooth");
     }
+    config.remember_flags()?;
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = genesis {
         data_dir.adopt(&read_genesis(&path)?)?;
@@ -74,7 +74,7 @@ fn run() -> anyhow::Result<()> {
     if let Some(path) = network_key {
         data_dir.adopt_key_in(&path)?;
     }
-    choose_port(&mut config, &data_dir);
+    config.choose_port(&data_dir);
     let passphrase = passphrase(&data_dir)?;
     let executor = Arc::new(Executor::new());
     let serving = serve(&executor, &config, passphrase.as_ref(), accept_lost_journal);
@@ -100,7 +100,7 @@ fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
 /// Runs the node until a signal arrives or the node fails.
 async fn serve(
     executor: &Arc<Executor>,
-    config: &Config,
+    config: &Settings,
     passphrase: Option<&Passphrase>,
     accept_lost_journal: bool,
 ) -> anyhow::Result<()> {
@@ -109,7 +109,7 @@ async fn serve(
     if bitcraps_host::sys::hangup::is_fatal() {
         signals.add_signals([Signal::Hup])?;
     }
-    let running = Running::start(executor, config, passphrase, accept_lost_journal)?;
+    let running = Running::launch(executor, config, passphrase, accept_lost_journal)?;
     let signalled = async {
         signals.next().await;
         Ok(())
@@ -129,7 +129,7 @@ async fn serve(
 }
 
 /// Claims the invitation's chips and reports readiness. Returns only on error.
-async fn play(running: &Running, config: &Config) -> anyhow::Result<()> {
+async fn play(running: &Running, config: &Settings) -> anyhow::Result<()> {
     let in_time = async {
         take_chips(running).await;
         true
@@ -156,7 +156,7 @@ async fn join_game(running: &Running) -> anyhow::Result<()> {
     let sleep = |duration| async move {
         Timer::after(duration).await;
     };
-    while let Some(state) = claim.next(sleep).await? {
+    while let Some(state) = claim.advance(sleep).await? {
         if let Err(error) = print(&claim.report(state).to_string()) {
             tracing::debug!(%error, "cannot write to standard output");
         }
@@ -165,7 +165,7 @@ async fn join_game(running: &Running) -> anyhow::Result<()> {
 }
 
 async fn take_chips(running: &Running) {
-    let printed = match running.claim_chips().await {
+    let printed = match running.redeem_ticket().await {
         Ok(Claim::Received(amount)) => print(&format!("received {amount} chips")),
         Ok(Claim::ReceivedBefore(amount)) => {
             print(&format!("you have already received its {amount} chips"))
@@ -182,7 +182,7 @@ async fn take_chips(running: &Running) {
     }
 }
 
-fn print_ready(running: &Running, config: &Config) -> io::Result<()> {
+fn print_ready(running: &Running, config: &Settings) -> io::Result<()> {
     let status = running.handle().status();
     if let Some(reason) = &status.abstains {
         print_stderr(&format!("this validator does not vote: {reason}"));

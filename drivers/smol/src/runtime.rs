@@ -7,14 +7,14 @@ use std::thread;
 use std::time::Instant;
 
 use bitcraps_host::api::SOCKET_NAME;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 use bitcraps_host::launch::group::GroupClaim;
 use bitcraps_host::launch::{LaunchError, Launched};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
-use bitcraps_host::redeem::{Chips, Claim, TakeError, claim, take_chips};
+use bitcraps_host::redeem::{Claim, ClaimError, redeem_ticket};
 use bitcraps_host::{Exit, Handle, Host};
 use bitcraps_protocol::identity::Address;
 use smol::channel::{Receiver, bounded};
@@ -79,18 +79,18 @@ pub enum RunError {
 
 impl Running {
     /// Starts the node in the data directory of `config`, with its tasks on `executor`. Blocks for
-    /// a while; see [`Launched::new`].
-    pub fn start(
+    /// a while; see [`Launched::start`].
+    pub fn launch(
         executor: &Arc<Executor>,
-        config: &Config,
+        config: &Settings,
         passphrase: Option<&Passphrase>,
         accept_lost_journal: bool,
     ) -> Result<Self, RunError> {
         let began = Instant::now();
-        let mut launched = Launched::new(config, passphrase, accept_lost_journal)?;
+        let mut launched = Launched::start(config, passphrase, accept_lost_journal, || {})?;
         let handle = launched.host.handle();
         let transports = Transports::start(executor, config, &launched, &handle)?;
-        launched.start_audit(&handle, config, transports.listens_on)?;
+        launched.open_audit_log(&handle, config, transports.listens_on)?;
         handle.note_start(began.elapsed());
         let Launched { host, home: data_dir, address, voted_without_journal, .. } = launched;
         let exit = ExitWatcher::of(host);
@@ -114,8 +114,8 @@ impl Running {
 
     /// Claims the chips of the accepted invitation, as soon as the chain shows them. May be
     /// cancelled and called again.
-    pub async fn take_chips(&self) -> Result<Chips, TakeError> {
-        take_chips(
+    pub async fn redeem_ticket(&self) -> Result<Claim, ClaimError> {
+        redeem_ticket(
             &self.data_dir,
             &self.handle,
             self.transports.api.service.hub(),
@@ -123,13 +123,6 @@ impl Running {
             sleep,
         )
         .await
-    }
-
-    /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node claimed
-    /// earlier from chips that someone else claimed.
-    pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
-        claim(&self.data_dir, &self.handle, self.transports.api.service.hub(), self.address, sleep)
-            .await
     }
 
     /// Returns the claim of the group ticket that this node joined with, unless it has a final
@@ -158,17 +151,17 @@ impl Running {
 impl Transports {
     fn start(
         executor: &Arc<Executor>,
-        config: &Config,
+        config: &Settings,
         launched: &Launched,
         handle: &Handle,
     ) -> Result<Self, RunError> {
         let data_dir = &launched.home;
-        let addresses = Addresses::of(config, data_dir)?;
+        let addresses = Addresses::prepare(config, data_dir)?;
         let at = config.listen.value;
         let tcp = Tcp::start(
             executor,
             handle.links(),
-            TcpConfig { limits: Limits::of(config), ..addresses.tcp(at) },
+            TcpConfig { limits: Limits::from_settings(config), ..addresses.tcp(at) },
         );
         let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         let tcp =
@@ -184,7 +177,7 @@ impl Transports {
         if !config.chat.value {
             api.service.mutes_chat();
         }
-        let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
+        let lan = listens_on.and_then(|address| Lan::launch(config, handle, address));
         Ok(Self { tcp, lan, listens_on, api })
     }
 }
@@ -233,7 +226,7 @@ mod tests {
         DataDir::new(&path).adopt(&genesis).unwrap();
 
         let executor = Arc::new(Executor::new());
-        let running = Running::start(&executor, &Config::embedded(&path), None, false).unwrap();
+        let running = Running::launch(&executor, &Settings::embedded(&path), None, false).unwrap();
         assert_eq!(running.listens_on(), None);
         assert!(Lock::take(&path).is_err());
         drop(running);

@@ -1,9 +1,9 @@
-//! Whether the validator of a data directory removes a faulty dealer by itself.
+//! The last `--remove-dealers`: whether a validator removes a faulty dealer by itself.
 
 use crate::data_dir::{DataDir, DataDirError};
 
 /// The file that holds `on` or `off`.
-const FILE: &str = "remove-dealers";
+pub const FILE: &str = "remove-dealers";
 
 impl DataDir {
     /// Whether the node votes by itself to remove a dealer that has frozen a roll. It does unless

@@ -13,7 +13,8 @@
 pub mod access;
 pub mod backup;
 pub mod data_dir;
-mod dealer_removal;
+#[doc(hidden)]
+pub mod dealer_removal;
 #[doc(hidden)]
 pub mod files;
 #[doc(hidden)]

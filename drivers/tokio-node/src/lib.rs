@@ -4,6 +4,7 @@
 
 pub mod api;
 pub mod backup;
+mod compat;
 pub mod fetch;
 pub mod internet;
 pub mod plugin;

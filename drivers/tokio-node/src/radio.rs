@@ -1,7 +1,7 @@
 //! Bluetooth LE links, available with the `bluetooth` feature.
 
 use bitcraps_host::Handle;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 
 /// An error from starting Bluetooth. A missing or failing adapter is not an error; it is retried.
 #[derive(Debug, thiserror::Error)]
@@ -43,13 +43,16 @@ pub use built::{Radio, look_around};
 mod built {
     use std::time::Duration;
 
-    use super::{Config, Handle, Heard, RadioError};
+    use super::{Handle, Heard, RadioError, Settings};
 
     /// The Bluetooth links of a node; uninhabited in this build.
     pub enum Radio {}
 
     impl Radio {
-        pub(crate) fn start(config: &Config, _handle: &Handle) -> Result<Option<Self>, RadioError> {
+        pub(crate) fn start(
+            config: &Settings,
+            _handle: &Handle,
+        ) -> Result<Option<Self>, RadioError> {
             if config.bluetooth.value { Err(RadioError::NotBuilt) } else { Ok(None) }
         }
 
@@ -82,7 +85,7 @@ mod built {
     use tokio::task::JoinSet;
     use tokio::time::sleep;
 
-    use super::{Config, Handle, Heard, RadioError};
+    use super::{Handle, Heard, RadioError, Settings};
     use crate::task::blocking;
 
     const TABLE_COUNT_INTERVAL: Duration = Duration::from_secs(5);
@@ -95,7 +98,10 @@ mod built {
     }
 
     impl Radio {
-        pub(crate) fn start(config: &Config, handle: &Handle) -> Result<Option<Self>, RadioError> {
+        pub(crate) fn start(
+            config: &Settings,
+            handle: &Handle,
+        ) -> Result<Option<Self>, RadioError> {
             if !config.bluetooth.value {
                 return Ok(None);
             }

@@ -19,7 +19,7 @@ use bitcraps_host::strategy::simulation::{self, Plan};
 use bitcraps_host::strategy::{Order, Seated, Strategy};
 use bitcraps_host::user_file;
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::time::timeout;
 
 /// The polling interval while there are no events.

@@ -1,8 +1,8 @@
 //! Runs a BitCraps node inside a tokio program.
 //!
 //! [`runtime::Running`] starts the node of a data directory, with TCP links and optionally
-//! Bluetooth. [`client::Client`] queries a running node and submits transactions, using the types
-//! in [`api`]. The node itself runs on a dedicated thread (`bitcraps-host`); this crate only
+//! Bluetooth. [`api_client::Client`] queries a running node and submits transactions, using the
+//! types in [`api`]. The node itself runs on a dedicated thread (`bitcraps-host`); this crate only
 //! provides its I/O.
 //!
 //! # Features
@@ -14,7 +14,7 @@
 //!
 //! The core's [stability rules](bitcraps_protocol#stability) apply to this crate too.
 
-pub mod client;
+pub mod api_client;
 mod compat;
 
 pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};

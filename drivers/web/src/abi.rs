@@ -10,7 +10,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::UnsafeCell;
 
-use bitcraps_api::Failure;
+use bitcraps_api::RequestError;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
@@ -19,7 +19,7 @@ use dlmalloc::GlobalDlmalloc;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::{Happened, Output, Page, seed_of};
+use crate::{Happened, Page, PageOutput, parse_phrase};
 
 #[global_allocator]
 static HEAP: GlobalDlmalloc = GlobalDlmalloc;
@@ -52,7 +52,7 @@ fn instance() -> &'static mut Instance {
 
 impl Instance {
     /// Writes a result to the output buffer as JSON. Returns 0 on success and 1 on error.
-    fn answer(&mut self, answer: Result<impl Serialize, Failure>) -> u32 {
+    fn answer(&mut self, answer: Result<impl Serialize, RequestError>) -> u32 {
         let (code, bytes) = match answer {
             Ok(value) => (0, serde_json::to_vec(&value)),
             Err(failure) => (1, serde_json::to_vec(&failure)),
@@ -61,8 +61,8 @@ impl Instance {
         code
     }
 
-    fn page(&mut self) -> Result<&mut Page, Failure> {
-        self.page.as_mut().ok_or_else(Failure::halted)
+    fn page(&mut self) -> Result<&mut Page, RequestError> {
+        self.page.as_mut().ok_or_else(RequestError::halted)
     }
 }
 
@@ -70,10 +70,9 @@ fn time(milliseconds: f64) -> Time {
     Time::from_micros((milliseconds * 1000.0) as u64)
 }
 
-fn read<'a, T: serde::Deserialize<'a>>(input: &'a [u8]) -> Result<T, Failure> {
-    serde_json::from_slice(input).map_err(|error| {
-        Failure::new(bitcraps_api::Code::BadRequest, alloc::string::ToString::to_string(&error))
-    })
+fn read<'a, T: serde::Deserialize<'a>>(input: &'a [u8]) -> Result<T, RequestError> {
+    serde_json::from_slice(input)
+        .map_err(|error| RequestError::invalid(alloc::string::ToString::to_string(&error)))
 }
 
 /// Resizes the input buffer to `length` bytes for the next call, and returns its address.
@@ -108,7 +107,7 @@ pub extern "C" fn output_link() -> f64 {
 pub extern "C" fn start(now: f64) -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    let page = read(&input).and_then(|setup| Page::new(setup, time(now)));
+    let page = read(&input).and_then(|setup| Page::start(setup, time(now)));
     let started = page.map(|page| instance.page = Some(page));
     instance.answer(started)
 }
@@ -157,7 +156,7 @@ pub extern "C" fn ask(now: f64, number: u32) -> u32 {
     let input = core::mem::take(&mut instance.input);
     let asked = instance.page().and_then(|page| match read(&input) {
         Ok(night) => page.ask_night(time(now), number, night),
-        Err(_) => page.ask(time(now), number, read(&input)?),
+        Err(_) => page.request(time(now), number, read(&input)?),
     });
     instance.answer(asked)
 }
@@ -175,27 +174,27 @@ pub extern "C" fn follow(now: f64, table: u32) {
 #[unsafe(no_mangle)]
 pub extern "C" fn poll() -> u32 {
     let instance = instance();
-    let Some((output, cause)) = instance.page.as_mut().and_then(Page::poll_with_cause) else {
+    let Some(output) = instance.page.as_mut().and_then(Page::poll_output) else {
         return 0;
     };
     let message = match output {
-        Output::Send { link, frame } => {
+        PageOutput::Send { link, frame } => {
             (instance.link, instance.output) = (link, frame.to_vec());
             return 1;
         }
-        Output::Close { link, reason } => {
+        PageOutput::Close { link, reason } => {
             (instance.link, instance.output) = (link, reason.into_bytes());
             return 2;
         }
-        Output::Answer { question: request, answer: Ok(answer) } => {
+        PageOutput::Answer { question: request, answer: Ok(answer) } => {
             json!({ "question": request, "answer": answer })
         }
-        Output::Answer { question: request, answer: Err(failure) } => {
-            json!({ "question": request, "failure": failure, "cause": cause })
+        PageOutput::Answer { question: request, answer: Err(failure) } => {
+            json!({ "question": request, "failure": failure })
         }
-        Output::Event(event) => json!({ "event": event }),
-        Output::Keep { name, value } => json!({ "keep": name, "value": value }),
-        Output::Changed => json!({ "changed": true }),
+        PageOutput::Event(event) => json!({ "event": event }),
+        PageOutput::Keep { name, value } => json!({ "keep": name, "value": value }),
+        PageOutput::Changed => json!({ "changed": true }),
     };
     instance.answer(Ok(message));
     3
@@ -260,7 +259,7 @@ pub extern "C" fn words() -> u32 {
 pub extern "C" fn seed() -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    instance.answer(seed_of(&String::from_utf8_lossy(&input)))
+    instance.answer(parse_phrase(&String::from_utf8_lossy(&input)))
 }
 
 /// Runs the stateless function that the input buffer describes.
@@ -268,7 +267,7 @@ pub extern "C" fn seed() -> u32 {
 pub extern "C" fn tool() -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    instance.answer(crate::run_tool(&input))
+    instance.answer(crate::call_tool(&input))
 }
 
 /// Verifies the receipt in the input buffer.
@@ -276,7 +275,7 @@ pub extern "C" fn tool() -> u32 {
 pub extern "C" fn check() -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    let verdict = instance.page().and_then(|page| page.check_with_trust(&input));
+    let verdict = instance.page().and_then(|page| page.verify(&input));
     instance.answer(verdict)
 }
 

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use bitcraps_api::{EventView, Failure};
+use bitcraps_api::{EventView, RequestError};
 use bitcraps_protocol::event::LinkId;
 use bytes::Bytes;
 use serde_json::Value;
@@ -43,7 +43,8 @@ pub enum Happened {
 
 /// An action for the page's script.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Output {
+#[non_exhaustive]
+pub enum PageOutput {
     /// Send a frame as one message.
     Send {
         /// The link.
@@ -65,7 +66,7 @@ pub enum Output {
         #[doc(alias = "request_id")]
         question: u32,
         /// The response.
-        answer: Result<Value, Failure>,
+        answer: Result<Value, RequestError>,
     },
     /// Deliver an event, as in `GET /v1/events`.
     Event(EventView),

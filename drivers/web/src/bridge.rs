@@ -13,7 +13,7 @@ use core::future::{Future, poll_fn};
 use core::task::Poll;
 use core::time::Duration;
 
-use bitcraps_api::{Cause, EventView, Failure, Outcome, Outcomes};
+use bitcraps_api::{Cause, EventView, Outcome, Outcomes, RequestError};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
 use bitcraps_protocol::craps::{Round, Table};
@@ -64,7 +64,7 @@ struct Shared {
     entries: VecDeque<(StateKey, Hash, Option<Box<StateEntry>>)>,
     receipts: VecDeque<(Query, Proven)>,
     /// The latest receipt query that failed, and the time until which it is not repeated.
-    failed: Option<(Query, Failure, Time)>,
+    failed: Option<(Query, RequestError, Time)>,
     /// The subscribed keys and table.
     subscription: (Vec<StateKey>, Option<TableId>),
     /// Whether the server keeps the subscription up to date.
@@ -85,7 +85,7 @@ impl Bridge {
     pub(crate) fn prove(
         &self,
         query: Query,
-    ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
+    ) -> impl Future<Output = Result<Proven, RequestError>> + use<> {
         let (bridge, slot) = (self.clone(), Slot::default());
         let mut shared = self.0.borrow_mut();
         let failed = shared.failed.as_ref().filter(|it| it.0 == query && shared.now < it.2);
@@ -99,7 +99,7 @@ impl Bridge {
             if let Some(known) = known.take() {
                 return Poll::Ready(known);
             }
-            let answer = slot.take().map(|answer| answer.map_err(Failure::from));
+            let answer = slot.take().map(|answer| answer.map_err(RequestError::from));
             match &answer {
                 Some(Ok(proven)) => shared.cache(query, proven),
                 Some(Err(failure)) if matches!(query, Query::Receipt { .. }) => {

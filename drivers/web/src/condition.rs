@@ -3,8 +3,8 @@
 use alloc::string::{String, ToString as _};
 
 use bitcraps_api::{StatusView, TrustView};
-use bitcraps_protocol::node::{HaltCause, Status};
-use serde::{Serialize, Serializer};
+use bitcraps_protocol::node::{HaltCause, LightNode};
+use serde::Serialize;
 
 use crate::setup::Start;
 
@@ -26,9 +26,20 @@ pub struct Condition {
 #[expect(clippy::large_enum_variant, reason = "only one value exists")]
 pub enum Known {
     /// The light node's status.
-    Node(#[serde(serialize_with = "with_derived_keys")] StatusView),
+    Node(Following),
     /// The status before the genesis has arrived.
     Newcomer(Newcomer),
+}
+
+/// The status of the light node, with the further keys of `GET /v1/status` that a page has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Following {
+    #[serde(flatten)]
+    status: StatusView,
+    trust: Option<TrustView>,
+    halt_cause: Option<&'static str>,
+    /// Whether the node has halted because the game was restored from a backup.
+    restored: bool,
 }
 
 /// The subset of [`StatusView`] that is reported before the genesis has arrived.
@@ -48,9 +59,17 @@ pub struct Newcomer {
 }
 
 impl Condition {
-    pub(crate) fn of_node(status: &Status, deceived: bool) -> Self {
-        let known = Known::Node(bitcraps_api::status(status));
-        Self { online: !status.peers.is_empty(), deceived, known }
+    pub(crate) fn of_node(node: &LightNode, deceived: bool) -> Self {
+        let core = node.status();
+        let status = bitcraps_api::status(&core);
+        let cause = node.halted().map(|halt| halt.cause);
+        let known = Known::Node(Following {
+            trust: status.trust(),
+            status,
+            halt_cause: cause.map(HaltCause::name),
+            restored: cause == Some(HaltCause::GameRestored),
+        });
+        Self { online: !core.peers.is_empty(), deceived, known }
     }
 
     pub(crate) fn of_newcomer(start: &Start, waiting_for: &str) -> Self {
@@ -70,18 +89,4 @@ impl Condition {
         });
         Self { online: false, deceived: false, known }
     }
-}
-
-/// Serializes the status with the key `trust`, as in `GET /v1/status`, and with `restored`: whether
-/// the node has halted because the game was restored from a backup.
-fn with_derived_keys<S: Serializer>(status: &StatusView, serializer: S) -> Result<S::Ok, S::Error> {
-    #[derive(Serialize)]
-    struct Extended<'a> {
-        #[serde(flatten)]
-        status: &'a StatusView,
-        trust: Option<TrustView>,
-        restored: bool,
-    }
-    let restored = status.halted.as_deref().map(HaltCause::of) == Some(HaltCause::GameRestored);
-    Extended { status, trust: status.trust(), restored }.serialize(serializer)
 }

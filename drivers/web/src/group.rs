@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use bitcraps_api::group::{ClaimReport, Claimant, MAX_REFUSALS, Step};
 use bitcraps_api::ticket::{GroupPass, GroupTicket};
-use bitcraps_api::{Code, Failure, Outcome, proved};
+use bitcraps_api::{CauseCode, Code, Outcome, RequestError, proofs};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
@@ -53,13 +53,19 @@ impl GroupClaim {
     }
 
     /// Returns the invitation's terms without claiming it.
-    pub(crate) async fn offer(&self, bridge: &Bridge) -> Result<Offer, Failure> {
-        let (header, game) = proved::game_entry(|it| bridge.prove(it), self.host).await?;
+    pub(crate) async fn offer(&self, bridge: &Bridge) -> Result<Offer, RequestError> {
+        let (header, game) = proofs::game_entry(|it| bridge.prove(it), self.host).await?;
         let mut claimant = self.claimant.borrow().clone();
         let claim = match claimant.step(&header, game.as_ref()) {
             Step::Report(state) => Some(claimant.report(state)),
             Step::Claim => None,
-            Step::Retry => return Err(Failure::new(Code::Busy, "the proof is outdated; retry")),
+            Step::Retry => {
+                return Err(RequestError::new(
+                    Code::Busy,
+                    CauseCode::OUTDATED_REQUEST,
+                    "the proof is outdated; retry",
+                ));
+            }
         };
         let terms = game.as_ref().and_then(|game| game.invitation.as_ref()).map(|it| it.terms);
         Ok(Offer {
@@ -72,10 +78,10 @@ impl GroupClaim {
     }
 
     /// Submits the claim if necessary, and returns its current state.
-    pub(crate) async fn advance(&self, bridge: &Bridge) -> Result<ClaimReport, Failure> {
+    pub(crate) async fn advance(&self, bridge: &Bridge) -> Result<ClaimReport, RequestError> {
         let mut refusals = 0;
         loop {
-            let step = match proved::game_entry(|it| bridge.prove(it), self.host).await {
+            let step = match proofs::game_entry(|it| bridge.prove(it), self.host).await {
                 Ok((header, game)) => self.claimant.borrow_mut().step(&header, game.as_ref()),
                 Err(failure) if failure.code == Code::Busy => Step::Retry,
                 Err(failure) => return Err(failure),
@@ -95,7 +101,7 @@ impl GroupClaim {
         }
     }
 
-    async fn submit(&self, bridge: &Bridge) -> Result<(), Failure> {
+    async fn submit(&self, bridge: &Bridge) -> Result<(), RequestError> {
         let id = bridge.submit(Command::Operate(self.operation.clone()), None).await?;
         if let Outcome::Final { height, .. } = bridge.settled(id).await {
             self.claimant.borrow_mut().finalized(height);
@@ -110,10 +116,10 @@ pub(crate) async fn membership(
     bridge: &Bridge,
     table: TableId,
     player: PeerId,
-) -> Result<Option<Membership>, Failure> {
+) -> Result<Option<Membership>, RequestError> {
     let prove = |query| bridge.prove(query);
-    let host = proved::table_entry(prove, table).await?.1.owner;
-    let game = proved::game_entry(prove, host).await?.1;
+    let host = proofs::table_entry(prove, table).await?.1.owner;
+    let game = proofs::game_entry(prove, host).await?.1;
     Ok(game.filter(|game| game.table == table && host != player).and_then(|game| {
         let member = game.members.get(&player)?;
         let (bought, wants_rebuy) = (member.bought_overall.0, member.wants_rebuy);
@@ -122,9 +128,9 @@ pub(crate) async fn membership(
 }
 
 /// Whether `ticket` is a group ticket that admits new players.
-pub(crate) async fn is_link_open(bridge: &Bridge, ticket: &str) -> Result<bool, Failure> {
+pub(crate) async fn is_link_open(bridge: &Bridge, ticket: &str) -> Result<bool, RequestError> {
     let Ok(GroupTicket { pass, .. }) = ticket.parse() else { return Ok(false) };
-    let (header, game) = proved::game_entry(|it| bridge.prove(it), pass.host).await?;
+    let (header, game) = proofs::game_entry(|it| bridge.prove(it), pass.host).await?;
     let stranger = PeerId([0; 32]);
     Ok(Claimant::new(&pass, stranger).step(&header, game.as_ref()) == Step::Claim)
 }

@@ -15,7 +15,7 @@ use bitcraps_protocol::session::LocalIdentity;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-use crate::boundary::Output;
+use crate::boundary::PageOutput;
 
 /// The failure of a page that cannot read a private network's messages.
 pub(crate) const NO_KEY: &str = "the network is private, and this page has no key for it or an \
@@ -35,7 +35,7 @@ pub(crate) struct Joining {
 
 #[derive(Debug)]
 pub(crate) enum Next {
-    Do(Output),
+    Do(PageOutput),
     Met(LinkId, PeerId),
     Joined(Genesis),
 }
@@ -76,10 +76,12 @@ impl Joining {
         use mesh::Output as From;
         while let Some(output) = self.mesh.poll() {
             match output {
-                From::Send { link, frame } => return Some(Next::Do(Output::Send { link, frame })),
+                From::Send { link, frame } => {
+                    return Some(Next::Do(PageOutput::Send { link, frame }));
+                }
                 From::Close { link, reason } => {
                     let reason: String = alloc::format!("{reason:?}");
-                    return Some(Next::Do(Output::Close { link, reason }));
+                    return Some(Next::Do(PageOutput::Close { link, reason }));
                 }
                 From::PeerUp { link, peer } => {
                     let key = self.key.clone();

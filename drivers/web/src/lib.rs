@@ -3,9 +3,9 @@
 //! chain, verifies proofs of balances and tables, claims a ticket's chips, signs bets and verifies
 //! receipts.
 //!
-//! [`Page`] is a state machine like those of the core: events go in, [`Output`]s come out, and time is
-//! a parameter. The page's script (`page/node`) moves frames between it and its WebSockets, and
-//! persists its state. Requests and responses use the JSON of a node's local API.
+//! [`Page`] is a state machine like those of the core: events go in, [`PageOutput`]s come out, and
+//! time is a parameter. The page's script (`page/node`) moves frames between it and its WebSockets,
+//! and persists its state. Requests and responses use the JSON of a node's local API.
 //!
 //! ```text
 //!  page/node/ ────► abi.rs (wasm32 only) ──► Page ──► Stage: Mining ─► Joining ─► Following
@@ -40,11 +40,11 @@ mod watch;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};
-pub use boundary::{Happened, Output};
+pub use boundary::{Happened, PageOutput};
 #[doc(hidden)]
 pub use compat::*;
 pub use condition::Condition;
-pub use page::{Page, seed_of};
+pub use page::{Page, parse_phrase};
 pub use request::PageRequest;
 pub use setup::{Server, Setup};
-pub use tool::run_tool;
+pub use tool::call_tool;

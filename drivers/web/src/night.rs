@@ -3,14 +3,13 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_api::{Code, Failure, proved};
+use bitcraps_api::{CauseCode, Code, RequestError, proofs};
 use bitcraps_protocol::chain::game::{Game, Period, Standing};
 use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::bridge::Bridge;
-use crate::request::RequestError;
 
 /// The request for a night. It cannot be a [`PageRequest`](crate::PageRequest), which is
 /// exhaustive.
@@ -52,22 +51,27 @@ impl NightRequest {
     /// Responds with `null` if the host has no game. A followed game needs no network traffic.
     pub(crate) async fn answer(self, bridge: Bridge) -> Result<Value, RequestError> {
         let Self::Night { host } = self;
-        let night = Night::fetch(&bridge, bitcraps_api::peer(&host)?).await?;
+        let night = Night::fetch(&bridge, bitcraps_api::parse_peer(&host)?).await?;
         // `Value` has no integers beyond 64 bits, which net winnings may reach.
-        serde_json::to_value(night)
-            .map_err(|_| Failure::new(Code::Failed, "the winnings are too large to show").into())
+        serde_json::to_value(night).map_err(|_| {
+            RequestError::new(
+                Code::Failed,
+                CauseCode::INTERNAL_ERROR,
+                "the winnings are too large to show",
+            )
+        })
     }
 }
 
 impl Night {
-    async fn fetch(bridge: &Bridge, host: PeerId) -> Result<Option<Self>, Failure> {
+    async fn fetch(bridge: &Bridge, host: PeerId) -> Result<Option<Self>, RequestError> {
         let prove = |query| bridge.prove(query);
         let mut closed = None;
         // The game is read again after its table has proved closed, to include the last roll.
         loop {
-            let Some(game) = proved::game_entry(prove, host).await?.1 else { return Ok(None) };
+            let Some(game) = proofs::game_entry(prove, host).await?.1 else { return Ok(None) };
             let is_open = closed != Some(game.table);
-            if is_open && let Err(failure) = proved::table_entry(prove, game.table).await {
+            if is_open && let Err(failure) = proofs::table_entry(prove, game.table).await {
                 if failure.code != Code::NotFound {
                     return Err(failure);
                 }

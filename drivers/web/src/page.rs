@@ -15,9 +15,7 @@ use core::time::Duration;
 
 use bitcraps_api::gateway::PAGE_TRANSPORT;
 use bitcraps_api::ticket::Ticket;
-use bitcraps_api::{
-    Cause, Code, EventView, Failure, TrustedVerdict, VerdictView, check, hex, phrase,
-};
+use bitcraps_api::{CauseCode, Code, EventView, RequestError, TrustedVerdict, hex, phrase};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::{
@@ -28,19 +26,18 @@ use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{
     LightNode, LightOutput, LightSetup, QueryError, RequestId, SubmissionId, SubmitError,
 };
-use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use crate::boundary::{Happened, Output};
+use crate::boundary::{Happened, PageOutput};
 use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
 use crate::group::GroupClaim;
 use crate::joining::{Joining, NO_KEY, Next};
-use crate::request::{PageRequest, RequestContext, RequestError};
+use crate::request::{PageRequest, RequestContext};
 use crate::routes::directory;
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
@@ -76,8 +73,6 @@ pub struct Page {
     wants_pushes: bool,
     bridge: Bridge,
     tasks: Vec<(u32, Task<Result<Value, RequestError>>)>,
-    /// The causes of the refusals in `outputs`, by request number.
-    causes: BTreeMap<u32, Cause>,
     watched: Option<(TableId, Task<()>)>,
     /// The earliest time at which headers are stored again.
     headers_due_at: Time,
@@ -86,7 +81,7 @@ pub struct Page {
     requests: BTreeMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
     submissions:
         BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, SubmitError>>>,
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<PageOutput>,
 }
 
 type Task<T> = Pin<Box<dyn Future<Output = T>>>;
@@ -100,7 +95,7 @@ enum Stage {
 
 impl Page {
     /// Creates the node of a newly opened page.
-    pub fn new(setup: Setup, now: Time) -> Result<Self, Failure> {
+    pub fn start(setup: Setup, now: Time) -> Result<Self, RequestError> {
         let start = setup.check()?;
         let address = start.address();
         let genesis = OnceCell::new();
@@ -122,7 +117,6 @@ impl Page {
             wants_pushes: true,
             bridge: Bridge::default(),
             tasks: Vec::new(),
-            causes: BTreeMap::new(),
             watched: None,
             headers_due_at: now,
             unsaved_headers: None,
@@ -199,8 +193,13 @@ impl Page {
         self.run_until_idle();
     }
 
-    /// Starts a request. Its [`Output::Answer`] carries `number`.
-    pub fn ask(&mut self, now: Time, number: u32, request: PageRequest) -> Result<(), Failure> {
+    /// Starts a request. Its [`PageOutput::Answer`] carries `number`.
+    pub fn request(
+        &mut self,
+        now: Time,
+        number: u32,
+        request: PageRequest,
+    ) -> Result<(), RequestError> {
         self.now = now;
         request.check()?;
         let context = RequestContext {
@@ -213,14 +212,14 @@ impl Page {
         self.start_request(number, Box::pin(context.answer(request)))
     }
 
-    /// Like [`ask`](Self::ask), for a game's night.
+    /// Like [`request`](Self::request), for a game's night.
     #[cfg(any(test, target_arch = "wasm32"))]
     pub(crate) fn ask_night(
         &mut self,
         now: Time,
         number: u32,
         request: crate::night::NightRequest,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         self.now = now;
         self.start_request(number, Box::pin(request.answer(self.bridge.clone())))
     }
@@ -229,9 +228,13 @@ impl Page {
         &mut self,
         number: u32,
         task: Task<Result<Value, RequestError>>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         if self.tasks.len() >= MAX_PENDING_REQUESTS {
-            return Err(Failure::new(Code::Busy, "too many pending requests"));
+            return Err(RequestError::new(
+                Code::Busy,
+                CauseCode::TOO_MANY_REQUESTS,
+                "too many pending requests",
+            ));
         }
         self.tasks.push((number, task));
         self.run_until_idle();
@@ -253,20 +256,12 @@ impl Page {
     }
 
     /// Returns the next action for the page's script.
-    pub fn poll(&mut self) -> Option<Output> {
-        self.poll_with_cause().map(|(output, _)| output)
-    }
-
-    /// Like [`poll`](Self::poll), with the cause if the output is the answer to a refused request.
-    pub fn poll_with_cause(&mut self) -> Option<(Output, Option<Cause>)> {
+    pub fn poll_output(&mut self) -> Option<PageOutput> {
         let output = self.outputs.pop_front()?;
-        let mut cause = None;
-        if let Output::Close { link, .. } = &output {
+        if let PageOutput::Close { link, .. } = &output {
             self.links.remove(link);
-        } else if let Output::Answer { question: request, .. } = &output {
-            cause = self.causes.remove(request);
         }
-        Some((output, cause))
+        Some(output)
     }
 
     /// Returns the time at which to handle the next [`Happened::Tick`].
@@ -292,7 +287,7 @@ impl Page {
                 let waiting_for = joining.failed.unwrap_or("no node has answered yet");
                 Condition::of_newcomer(&self.start, waiting_for)
             }
-            Stage::Following(node) => Condition::of_node(&node.status(), self.is_deceived),
+            Stage::Following(node) => Condition::of_node(node, self.is_deceived),
         }
     }
 
@@ -328,17 +323,16 @@ impl Page {
     }
 
     /// Verifies a receipt file against the network's genesis.
-    pub fn check(&self, receipt: &[u8]) -> Result<VerdictView, Failure> {
+    pub fn verify(&self, receipt: &[u8]) -> Result<TrustedVerdict, RequestError> {
         let genesis = self.genesis.get();
         let genesis = genesis.ok_or_else(|| {
-            Failure::new(Code::Busy, "the network's genesis has not arrived yet; try again")
+            RequestError::new(
+                Code::Busy,
+                CauseCode::CATCHING_UP,
+                "the network's genesis has not arrived yet; try again",
+            )
         })?;
-        Ok(check(receipt, Trust::Genesis(genesis), &Asked::default()))
-    }
-
-    /// Like [`check`](Self::check), with the trust assumptions of the roll.
-    pub fn check_with_trust(&self, receipt: &[u8]) -> Result<TrustedVerdict, Failure> {
-        Ok(TrustedVerdict::new(self.check(receipt)?, self.genesis.get()))
+        Ok(TrustedVerdict::explain(receipt, genesis))
     }
 
     /// Returns the recovery phrase of the page's key.
@@ -401,10 +395,10 @@ impl Page {
             }
         }
         while let Some(event) = self.bridge.event() {
-            self.outputs.push_back(Output::Event(event));
+            self.outputs.push_back(PageOutput::Event(event));
         }
         if self.bridge.has_changed() {
-            self.outputs.push_back(Output::Changed);
+            self.outputs.push_back(PageOutput::Changed);
         }
     }
 
@@ -418,11 +412,7 @@ impl Page {
         self.tasks.retain_mut(|(request, task)| match task.as_mut().poll(&mut context) {
             Poll::Pending => true,
             Poll::Ready(answer) => {
-                let answer = answer.map_err(|RequestError { failure, cause }| {
-                    self.causes.extend(cause.map(|cause| (*request, cause)));
-                    failure
-                });
-                outputs.push_back(Output::Answer { question: *request, answer });
+                outputs.push_back(PageOutput::Answer { question: *request, answer });
                 false
             }
         });
@@ -490,7 +480,7 @@ impl Page {
         self.keep("genesis", json!(hex(&genesis.encode())));
         self.genesis.set(genesis.clone()).expect("there was none");
         self.start.genesis = Some(genesis);
-        let close = |&link| Output::Close { link, reason: "the genesis is there".into() };
+        let close = |&link| PageOutput::Close { link, reason: "the genesis is there".into() };
         self.outputs.extend(self.links.keys().map(close));
         if self.has_proof_of_work() {
             self.start_node();
@@ -529,9 +519,11 @@ impl Page {
 
     fn on_action(&mut self, action: Action) -> bool {
         match action {
-            Action::Send { link, frame } => self.outputs.push_back(Output::Send { link, frame }),
+            Action::Send { link, frame } => {
+                self.outputs.push_back(PageOutput::Send { link, frame })
+            }
             Action::Close { link, reason } => {
-                self.outputs.push_back(Output::Close { link, reason: format!("{reason:?}") });
+                self.outputs.push_back(PageOutput::Close { link, reason: format!("{reason:?}") });
                 self.bridge.changed();
             }
             // The page's script chooses the links.
@@ -559,7 +551,7 @@ impl Page {
                 let is_watched = matches!((&event, &self.watched),
                     (EventView::Settled { table, .. }, Some((id, _))) if *table == id.0);
                 if !is_watched {
-                    self.outputs.push_back(Output::Event(event));
+                    self.outputs.push_back(PageOutput::Event(event));
                 }
                 // A new block alone is no change to a followed table, which `watch` checks.
                 if self.watched.is_none() || !matches!(notice, Notice::Finalized { .. }) {
@@ -573,7 +565,7 @@ impl Page {
     }
 
     fn keep(&mut self, name: &'static str, value: Value) {
-        self.outputs.push_back(Output::Keep { name, value });
+        self.outputs.push_back(PageOutput::Keep { name, value });
     }
 }
 
@@ -602,7 +594,7 @@ const fn is_forgery(fault: Fault) -> bool {
 }
 
 /// Decodes a recovery phrase to a hex seed.
-pub fn seed_of(words: &str) -> Result<String, Failure> {
+pub fn parse_phrase(words: &str) -> Result<String, RequestError> {
     match phrase::seed(words) {
         Ok(seed) => Ok(hex(&*seed)),
         Err(wrong) => Err(bad(&format!("these are not the 24 words of a key: {wrong}"))),

@@ -9,15 +9,14 @@ use core::time::Duration;
 
 use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{
-    Cause, ChatRequest, Code, Failure, OddsView, OperationRequest, Outcome, PlayedView,
-    TransactionView, TrustedVerdict, check, proved,
+    CauseCode, ChatRequest, Code, OddsView, OperationRequest, Outcome, PlayedView, RequestError,
+    TransactionView, TrustedVerdict, proofs,
 };
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Address;
-use bitcraps_protocol::node::SubmitError;
-use bitcraps_protocol::receipt::{Asked, Proven, Receipt, Trust};
+use bitcraps_protocol::receipt::{Proven, Receipt};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -139,28 +138,6 @@ struct CheckedReceipt {
     receipt: String,
 }
 
-/// A failed request, with the cause if the node or the chain refused it.
-pub(crate) struct RequestError {
-    pub(crate) failure: Failure,
-    pub(crate) cause: Option<Cause>,
-}
-
-impl From<Failure> for RequestError {
-    fn from(failure: Failure) -> Self {
-        Self { failure, cause: None }
-    }
-}
-
-impl From<SubmitError> for RequestError {
-    fn from(why: SubmitError) -> Self {
-        let cause = match &why {
-            SubmitError::Refused(refusal) => Some(refusal.into()),
-            SubmitError::Unproven(_) | SubmitError::Unnamed | SubmitError::Silence => None,
-        };
-        Self { failure: why.into(), cause }
-    }
-}
-
 #[derive(Clone)]
 pub(crate) struct RequestContext {
     pub(crate) bridge: Bridge,
@@ -172,11 +149,11 @@ pub(crate) struct RequestContext {
 
 impl PageRequest {
     /// Validates a request without network access.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), RequestError> {
         match self {
             // Odds without their flat bet can only be resolved against the table.
             Self::Submit { operation } if operation.unnamed_odds().is_none() => {
-                operation.clone().operation().map(drop)
+                operation.clone().into_operation().map(drop)
             }
             Self::Say { table, text } => chat_command(*table, text.clone()).map(drop),
             Self::Submit { .. }
@@ -201,8 +178,8 @@ impl PageRequest {
     }
 }
 
-fn chat_command(table: u32, text: String) -> Result<Command, Failure> {
-    let (room, words) = ChatRequest::at(table, text).said()?;
+fn chat_command(table: u32, text: String) -> Result<Command, RequestError> {
+    let (room, words) = ChatRequest::at(table, text).into_message()?;
     Ok(Command::Say { room, words })
 }
 
@@ -212,10 +189,10 @@ impl RequestContext {
         let prove = |query| bridge.prove(query);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
         match request {
-            PageRequest::Tables => json(&proved::hosted_tables(prove, dealt).await?),
-            PageRequest::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
+            PageRequest::Tables => json(&proofs::hosted_tables(prove, dealt).await?),
+            PageRequest::Table { id } => json(&proofs::table(prove, TableId(id), dealt).await?),
             PageRequest::Seat { id } => {
-                let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;
+                let (sight, last) = proofs::seat(prove, TableId(id), own, dealt).await?;
                 json(&sight.with_clock(self.bridge.unix_ms()).view(last))
             }
             PageRequest::Scene { id } => {
@@ -226,20 +203,24 @@ impl RequestContext {
                 json(&Roll::of(&receipt, &proven, own))
             }
             PageRequest::Standings { id, with_accounts } => {
-                let game = proved::standings(prove, TableId(id), with_accounts).await?;
+                let game = proofs::standings(prove, TableId(id), with_accounts).await?;
                 // `Value` has no integers beyond 64 bits, which net winnings may reach.
                 serde_json::to_value(game).map_err(|_| {
-                    Failure::new(Code::Failed, "the winnings are too large to show").into()
+                    RequestError::new(
+                        Code::Failed,
+                        CauseCode::INTERNAL_ERROR,
+                        "the winnings are too large to show",
+                    )
                 })
             }
-            PageRequest::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
+            PageRequest::Lobby { before } => json(&proofs::table_page(prove, before, dealt).await?),
             PageRequest::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
             PageRequest::Validators => {
-                let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
+                let genesis = self.genesis.get().ok_or_else(RequestError::halted)?;
                 json(&scene::validators(bridge, genesis).await?)
             }
             PageRequest::Odds { id, bet: only } => {
-                let (_, entry) = proved::table_entry(prove, TableId(id)).await?;
+                let (_, entry) = proofs::table_entry(prove, TableId(id)).await?;
                 let mut odds: Vec<OddsView> = Vec::new();
                 for bet in Bet::all().filter(|bet| only.is_none_or(|only| only == *bet)) {
                     odds.extend(OddsView::of(bet, entry.table.rules()));
@@ -248,18 +229,19 @@ impl RequestContext {
                 }
                 json(&odds)
             }
-            PageRequest::Account { id } => json(&proved::account(prove, &id).await?),
-            PageRequest::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
+            PageRequest::Account { id } => json(&proofs::account(prove, &id).await?),
+            PageRequest::Name { id } => {
+                json(&proofs::name(prove, bitcraps_api::parse_peer(&id)?).await?)
+            }
             PageRequest::Receipt { table, round } => {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.0.encode();
-                let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
-                let verdict = check(&bytes, Trust::Genesis(genesis), &Asked::default());
-                let verdict = TrustedVerdict::new(verdict, Some(genesis));
+                let genesis = self.genesis.get().ok_or_else(RequestError::halted)?;
+                let verdict = TrustedVerdict::explain(&bytes, genesis);
                 json(&CheckedReceipt { verdict, receipt: bitcraps_api::hex(&bytes) })
             }
             PageRequest::Submit { operation } => self.submit(operation).await,
             PageRequest::Say { table, text } => {
-                proved::may_speak(&proved::table_entry(prove, TableId(table)).await?.1, own)?;
+                proofs::may_speak(&proofs::table_entry(prove, TableId(table)).await?.1, own)?;
                 let id = bridge.submit(chat_command(table, text)?, None).await?;
                 json(&id.to_string())
             }
@@ -279,7 +261,7 @@ impl RequestContext {
                 }
                 let network = self.genesis.get().map(Genesis::network);
                 let network = network.or(self.ticket.as_ref().map(|ticket| ticket.network));
-                let network = network.ok_or_else(Failure::halted)?;
+                let network = network.ok_or_else(RequestError::halted)?;
                 let chips = self.ticket.and_then(|ticket| ticket.voucher);
                 json(&voucher::claim(bridge, chips, network, &self.address).await?)
             }
@@ -292,10 +274,10 @@ impl RequestContext {
         &self,
         table: TableId,
         round: Round,
-    ) -> Result<(Box<Receipt>, Box<Proven>), Failure> {
+    ) -> Result<(Box<Receipt>, Box<Proven>), RequestError> {
         let mut attempts = 0;
         loop {
-            let found = proved::receipt(|it| self.bridge.prove(it), table, round, None).await;
+            let found = proofs::receipt(|it| self.bridge.prove(it), table, round, None).await;
             match found {
                 Ok(found) => return Ok(found),
                 Err(failure) if failure.code != Code::Busy || attempts == RECEIPT_RETRIES => {
@@ -312,29 +294,27 @@ impl RequestContext {
         let prove = |query| bridge.prove(query);
         let operation = match operation.unnamed_odds() {
             Some(id) => {
-                let (_, entry) = proved::table_entry(prove, id).await?;
-                operation.with_odds_named(&entry.table, Player(own.0))?
+                let (_, entry) = proofs::table_entry(prove, id).await?;
+                operation.resolve_odds(&entry.table, Player(own.0))?
             }
             None => operation,
         };
         let roll = operation.roll();
-        let id = bridge.submit(Command::Operate(operation.operation()?), roll).await?;
+        let id = bridge.submit(Command::Operate(operation.into_operation()?), roll).await?;
         let outcome = bridge.settled(id).await;
         bridge.changed();
         let rolled = match (&outcome, roll) {
             (Outcome::Final { .. }, Some((table, round))) => {
                 match self.receipt(table, round).await {
-                    Ok(_) => proved::rolled(prove, table, round, own).await.ok(),
+                    Ok(_) => proofs::rolled(prove, table, round, own).await.ok(),
                     Err(_) => None,
                 }
             }
             _ => None,
         };
-        let mut played = json(&PlayedView::new(TransactionView::of(id, outcome, ""), rolled))?;
-        if let Some(cause) = bridge.cause(id) {
-            played["cause"] = json(&cause)?;
-        }
-        Ok(played)
+        let mut played = PlayedView::new(TransactionView::of(id, outcome, ""), rolled);
+        played.cause = bridge.cause(id);
+        json(&played)
     }
 }
 

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use bitcraps_api::gateway::{Gateway, NodeKeys, PageEndpoint, RelayKey, Routes};
 use bitcraps_api::ticket::RoutedTicket;
-use bitcraps_api::{Failure, hex};
+use bitcraps_api::{RequestError, hex};
 use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::{Hash, List};
@@ -35,7 +35,7 @@ pub(crate) fn describe(RoutedTicket { invitation, routes, .. }: &RoutedTicket) -
 }
 
 /// Builds a ticket's routes from gateway URLs, and from pairs of a link key and a page key.
-pub(crate) fn routes(gateways: &[String], keys: &[[u8; 32]]) -> Result<Routes, Failure> {
+pub(crate) fn routes(gateways: &[String], keys: &[[u8; 32]]) -> Result<Routes, RequestError> {
     let gateways = gateways.iter().map(|it| it.parse().ok()).collect::<Option<Vec<Gateway>>>();
     let node = |[link, page_key]: &[[u8; 32]; 2]| NodeKeys {
         link: RelayKey(*link),

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_api::seat::{Sight, last_round, next};
-use bitcraps_api::{Code, Failure, HostedTable, PlayerView, proved, unhex};
+use bitcraps_api::{HostedTable, PlayerView, RequestError, proofs, unhex};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::{Dice, Phase, Player, RollResult, Round, Table};
@@ -60,12 +60,12 @@ impl Scene {
         id: TableId,
         player: PeerId,
         insecure_dealer: bool,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, RequestError> {
         let prove = |query| bridge.prove(query);
-        let (header, entry) = proved::table_entry(prove, id).await?;
-        let account = proved::balance(prove, player).await?.1.unwrap_or_default();
+        let (header, entry) = proofs::table_entry(prove, id).await?;
+        let account = proofs::balance(prove, player).await?.1.unwrap_or_default();
         let receipt = match last_round(&entry) {
-            Some(round) => proved::receipt(prove, id, round, None).await.ok(),
+            Some(round) => proofs::receipt(prove, id, round, None).await.ok(),
             None => None,
         };
         let roll = receipt.map(|(receipt, proven)| Roll::of(&receipt, &proven, player));
@@ -105,9 +105,9 @@ impl Roll {
 
 impl Signers {
     /// Reads a hex-encoded receipt, without verifying it.
-    pub(crate) fn of(receipt: &str, insecure_dealer: bool) -> Result<Self, Failure> {
+    pub(crate) fn of(receipt: &str, insecure_dealer: bool) -> Result<Self, RequestError> {
         let Some(receipt) = unhex(receipt).and_then(|bytes| Receipt::decode(&bytes).ok()) else {
-            return Err(Failure::new(Code::BadRequest, "this is not a receipt"));
+            return Err(RequestError::invalid("this is not a receipt"));
         };
         Ok(Self {
             validators: receipt.validators.iter().map(PeerId::to_string).collect(),
@@ -118,7 +118,10 @@ impl Signers {
 }
 
 /// Fetches the keys of the current validators, in index order.
-pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec<String>, Failure> {
+pub(crate) async fn validators(
+    bridge: &Bridge,
+    genesis: &Genesis,
+) -> Result<Vec<String>, RequestError> {
     let proven = bridge.prove(Query::Entry(StateKey::Council)).await?;
     // Under rules 1 there is no reconfiguration, and the validators never change.
     let mut cards = &genesis.validators[..];

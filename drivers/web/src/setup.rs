@@ -6,7 +6,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_api::ticket::{GroupPass, RoutedTicket, Ticket};
-use bitcraps_api::{Code, Failure, unhex};
+use bitcraps_api::{RequestError, unhex};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
@@ -72,7 +72,7 @@ pub(crate) struct Start {
 }
 
 impl Setup {
-    pub(crate) fn check(self) -> Result<Start, Failure> {
+    pub(crate) fn check(self) -> Result<Start, RequestError> {
         let routed = self.ticket.as_deref().map(read_ticket).transpose()?;
         let (invitation, pass) = routed.map(|it| (it.invitation, it.pass)).unzip();
         let milestone = invitation.as_ref().and_then(|it| it.milestone);
@@ -138,14 +138,14 @@ impl Start {
     }
 }
 
-pub(crate) fn read_ticket(text: &str) -> Result<RoutedTicket, Failure> {
+pub(crate) fn read_ticket(text: &str) -> Result<RoutedTicket, RequestError> {
     text.parse().map_err(|error| bad(&format!("the ticket {error}")))
 }
 
-fn bytes32(digits: &str) -> Result<[u8; 32], Failure> {
+fn bytes32(digits: &str) -> Result<[u8; 32], RequestError> {
     unhex(digits).and_then(|bytes| bytes.try_into().ok()).ok_or_else(|| bad("a seed has 32 bytes"))
 }
 
-pub(crate) fn bad(message: &str) -> Failure {
-    Failure::new(Code::BadRequest, message)
+pub(crate) fn bad(message: &str) -> RequestError {
+    RequestError::invalid(message)
 }

@@ -1,12 +1,13 @@
 //! Tests a page against a single validator, on simulated time.
 
+mod explain;
 mod group;
 mod push;
 mod scene;
 
 use std::collections::VecDeque;
 
-use bitcraps_api::Failure;
+use bitcraps_api::RequestError;
 use bitcraps_api::ticket::{Invitation, Ticket, Voucher};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::{Genesis, Operation, TableId};
@@ -21,7 +22,7 @@ use bitcraps_protocol::wire::{Hash, List, Text};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use crate::{Happened, Output, Page, PageRequest, Setup, seed_of};
+use crate::{Happened, Page, PageOutput, PageRequest, Setup, parse_phrase};
 
 const CHIPS: u64 = 100;
 /// The number of events after which a test times out: a few minutes of simulated time.
@@ -39,7 +40,7 @@ struct PageFixture {
     events: VecDeque<To>,
     link: Option<LinkId>,
     links: u64,
-    answers: Vec<(u32, Result<Value, Failure>)>,
+    answers: Vec<(u32, Result<Value, RequestError>)>,
     reported: Vec<Value>,
     kept: Vec<(&'static str, Value)>,
     requests: u32,
@@ -90,7 +91,7 @@ impl PageFixture {
         let mut net = Network::new(genesis(), 1).with_transport();
         net.start(0);
         net.wait_until(MINUTE, |net| net.node(0).status().dice.version.is_some());
-        let page = Page::new(setup(&ticket(&net.genesis)), net.now).unwrap();
+        let page = Page::start(setup(&ticket(&net.genesis)), net.now).unwrap();
         let clock = To::Page(Happened::Clock { unix_ms: net.unix_ms() });
         let mut fixture = Self {
             net,
@@ -148,24 +149,26 @@ impl PageFixture {
         if self.link.is_none() && self.page.wants_link() {
             self.connect();
         }
-        while let Some(output) = self.page.poll() {
+        while let Some(output) = self.page.poll_output() {
             match output {
-                Output::Send { link, frame } => {
+                PageOutput::Send { link, frame } => {
                     assert_eq!(Some(link), self.link);
                     self.traffic += frame.len();
                     self.events.push_back(To::Page(Happened::Sent { link }));
                     self.events.push_back(To::Node(Event::Received { link, frame }));
                 }
-                Output::Close { link, .. } => {
+                PageOutput::Close { link, .. } => {
                     self.link = None;
                     self.events.push_back(To::Node(Event::LinkDown { link }));
                 }
-                Output::Answer { question: request, answer } => {
+                PageOutput::Answer { question: request, answer } => {
                     self.answers.push((request, answer))
                 }
-                Output::Event(event) => self.reported.push(serde_json::to_value(event).unwrap()),
-                Output::Changed => self.changes += 1,
-                Output::Keep { name, value } => self.kept.push((name, value)),
+                PageOutput::Event(event) => {
+                    self.reported.push(serde_json::to_value(event).unwrap())
+                }
+                PageOutput::Changed => self.changes += 1,
+                PageOutput::Keep { name, value } => self.kept.push((name, value)),
             }
         }
         while let Some((_, action)) = self.net.poll_transport() {
@@ -188,15 +191,15 @@ impl PageFixture {
         self.events.extend([To::Node(up), To::Page(Happened::Up { link })]);
     }
 
-    fn ask(&mut self, request: Value) -> Result<Value, Failure> {
+    fn ask(&mut self, request: Value) -> Result<Value, RequestError> {
         let request: PageRequest = serde_json::from_value(request).unwrap();
         self.requests += 1;
         let number = self.requests;
-        self.page.ask(self.net.now, number, request)?;
+        self.page.request(self.net.now, number, request)?;
         self.answer(number)
     }
 
-    fn answer(&mut self, number: u32) -> Result<Value, Failure> {
+    fn answer(&mut self, number: u32) -> Result<Value, RequestError> {
         self.run_until(|fixture| fixture.answers.iter().any(|(of, _)| *of == number));
         let at = self.answers.iter().position(|(of, _)| *of == number).unwrap();
         self.answers.remove(at).1
@@ -239,9 +242,9 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     assert_eq!(checked["verdict"]["holds"], true, "{checked}");
     assert_eq!(&checked["verdict"]["shows"]["dice"], dice);
     let mut receipt = bitcraps_api::unhex(checked["receipt"].as_str().unwrap()).unwrap();
-    assert!(fixture.page.check(&receipt).unwrap().holds);
+    assert!(fixture.page.verify(&receipt).unwrap().verdict.holds);
     *receipt.last_mut().unwrap() ^= 1;
-    assert!(!fixture.page.check(&receipt).unwrap().holds);
+    assert!(!fixture.page.verify(&receipt).unwrap().verdict.holds);
 
     fixture.ask(json!({"ask": "say", "table": 1, "text": "nice <b>roll</b>"})).unwrap();
     assert_eq!(fixture.page.lines(TableId(1))[0]["text"], "nice <b>roll</b>");
@@ -263,7 +266,7 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     let old = fixture.link.take().unwrap();
     fixture.net.deliver(0, Event::LinkDown { link: old });
     fixture.events.clear();
-    fixture.page = Page::new(setup, fixture.net.now).unwrap();
+    fixture.page = Page::start(setup, fixture.net.now).unwrap();
     let condition = serde_json::to_value(fixture.page.condition()).unwrap();
     assert!(condition["height"].as_u64().unwrap() > 0, "{condition}");
     assert_eq!(fixture.ask(json!({"ask": "claim"})).unwrap(), json!({"state": "taken_before"}));
@@ -279,7 +282,7 @@ fn finalized_transaction_invalidates_cached_proofs() {
         let bet = serde_json::from_value(json!({"ask": "submit", "operation": operation})).unwrap();
         fixture.requests += 1;
         let number = fixture.requests;
-        fixture.page.ask(fixture.net.now, number, bet).unwrap();
+        fixture.page.request(fixture.net.now, number, bet).unwrap();
         while !fixture.answers.iter().any(|(of, _)| *of == number) {
             fixture.seat();
             fixture.step();
@@ -293,7 +296,7 @@ fn invalid_requests_are_refused_locally() {
     let mut fixture = PageFixture::new();
     let mut refused = |request: Value| {
         let request: PageRequest = serde_json::from_value(request).unwrap();
-        fixture.page.ask(fixture.net.now, 1, request).unwrap_err().message
+        fixture.page.request(fixture.net.now, 1, request).unwrap_err().message
     };
     let bet = json!({"type": "bet", "table": 1, "round": 1, "bet": "place", "amount": 10});
     let message = refused(json!({"ask": "submit", "operation": bet}));
@@ -307,14 +310,14 @@ fn invalid_requests_are_refused_locally() {
 fn recovery_phrase_round_trips_and_foreign_ticket_is_refused() {
     let genesis = genesis();
     let ticket = ticket(&genesis);
-    let page = Page::new(setup(&ticket), Time::ZERO).unwrap();
-    assert_eq!(seed_of(&page.words().to_uppercase()), Ok("05".repeat(32)));
-    assert!(seed_of("craps").unwrap_err().message.contains("1 of 24 words"));
+    let page = Page::start(setup(&ticket), Time::ZERO).unwrap();
+    assert_eq!(parse_phrase(&page.words().to_uppercase()), Ok("05".repeat(32)));
+    assert!(parse_phrase("craps").unwrap_err().message.contains("1 of 24 words"));
 
     let server =
         crate::Server { network: "ab".repeat(32), name: "cellar".into(), work_bits: WORK_BITS };
     let elsewhere = Setup { server: Some(server), ..setup(&ticket) };
-    let why = Page::new(elsewhere, Time::ZERO).err().unwrap().message;
+    let why = Page::start(elsewhere, Time::ZERO).err().unwrap().message;
     assert!(why.contains("\"kitchen\"") && why.contains("out of date"), "{why}");
 }
 

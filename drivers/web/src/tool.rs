@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
 use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
-use bitcraps_api::{Failure, hex, phrase, unhex};
+use bitcraps_api::{RequestError, hex, phrase, unhex};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{List, Text};
@@ -52,7 +52,7 @@ enum Tool {
 }
 
 /// Runs the stateless function that the JSON in `call` describes.
-pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
+pub fn call_tool(call: &[u8]) -> Result<Value, RequestError> {
     Ok(match serde_json::from_slice(call).map_err(|error| bad(&error.to_string()))? {
         Tool::Deposit { seed, is_wanted, challenge, to, entropy } => {
             let (challenge, seed) = (bytes(&challenge)?, bytes::<32>(&seed)?.into());
@@ -91,12 +91,12 @@ pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
     })
 }
 
-fn bytes<const N: usize>(digits: &str) -> Result<[u8; N], Failure> {
+fn bytes<const N: usize>(digits: &str) -> Result<[u8; N], RequestError> {
     let bytes = unhex(digits).and_then(|bytes| bytes.try_into().ok());
     bytes.ok_or_else(|| bad("the key is incomplete or damaged"))
 }
 
-fn qr_rows(text: &str) -> Result<Vec<String>, Failure> {
+fn qr_rows(text: &str) -> Result<Vec<String>, RequestError> {
     let (mut work, mut out) =
         (vec![0; Version::MAX.buffer_len()], vec![0; Version::MAX.buffer_len()]);
     let (level, min, max) = (QrCodeEcc::Low, Version::MIN, Version::MAX);
@@ -123,8 +123,8 @@ fn ticket(server: Server, keys: &str) -> Option<Ticket> {
 mod tests {
     use super::*;
 
-    fn run(call: Value) -> Result<Value, Failure> {
-        run_tool(call.to_string().as_bytes())
+    fn run(call: Value) -> Result<Value, RequestError> {
+        call_tool(call.to_string().as_bytes())
     }
 
     #[test]

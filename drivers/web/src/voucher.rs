@@ -4,7 +4,7 @@ use core::cell::Cell;
 use core::time::Duration;
 
 use bitcraps_api::ticket::Voucher;
-use bitcraps_api::{Code, Failure, Outcome, proved};
+use bitcraps_api::{Code, Outcome, RequestError, proofs};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Address, NetworkId};
 use serde::Serialize;
@@ -31,11 +31,11 @@ pub(crate) async fn claim(
     voucher: Option<Voucher>,
     network: NetworkId,
     to: &Cell<Address>,
-) -> Result<Claim, Failure> {
+) -> Result<Claim, RequestError> {
     let Some(voucher) = voucher else { return Ok(Claim::None) };
     let prove = |query| bridge.prove(query);
     loop {
-        let (height, account) = match proved::balance(prove, voucher.address().peer).await {
+        let (height, account) = match proofs::balance(prove, voucher.address().peer).await {
             Ok((header, Some(account))) => (header.height, account),
             Err(failure) if failure.code != Code::Busy => return Err(failure),
             // The payment to it may not be final yet, or there is no link.
@@ -51,7 +51,7 @@ pub(crate) async fn claim(
         match bridge
             .submit(Command::Submit(payment.signed().clone()), None)
             .await
-            .map_err(Failure::from)
+            .map_err(RequestError::from)
         {
             Ok(id) => {
                 if let Outcome::Final { .. } = bridge.settled(id).await {

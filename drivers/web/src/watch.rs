@@ -7,7 +7,7 @@ use core::mem::replace;
 use core::time::Duration;
 
 use bitcraps_api::seat::{last_round, next};
-use bitcraps_api::{Code, EventView, proved};
+use bitcraps_api::{Code, EventView, proofs};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
@@ -100,7 +100,7 @@ impl Watch {
     }
 
     async fn read_table(&mut self) -> bool {
-        let found = proved::table_entry(|it| self.bridge.prove(it), self.id).await;
+        let found = proofs::table_entry(|it| self.bridge.prove(it), self.id).await;
         match found {
             Ok((header, entry)) => self.on_table(&header, entry),
             Err(failure) if failure.code == Code::NotFound => self.on_closed().await,
@@ -132,7 +132,7 @@ impl Watch {
         let prove = |query| self.bridge.prove(query);
         // More queries in a row would exceed the link's budget.
         for round in (known.table.round().0..).map(Round).take(Table::HISTORY) {
-            let Ok((_, proven)) = proved::receipt(prove, self.id, round, None).await else { break };
+            let Ok((_, proven)) = proofs::receipt(prove, self.id, round, None).await else { break };
             self.emit_roll(round, proven.settlement.dice);
         }
         self.unproved = None;
@@ -141,7 +141,7 @@ impl Watch {
 
     async fn read_receipt(&mut self) -> bool {
         let Some(round) = self.unproved else { return false };
-        let found = proved::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
+        let found = proofs::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
         self.unproved.take_if(|_| found.is_ok()).is_some()
     }
 
@@ -150,11 +150,11 @@ impl Watch {
             return false;
         }
         let prove = |query| self.bridge.prove(query);
-        let Ok((_, account)) = proved::balance(prove, self.player).await else { return false };
+        let Ok((_, account)) = proofs::balance(prove, self.player).await else { return false };
         self.account_at = self.bridge.now() + ACCOUNT_POLL_INTERVAL;
         let mut has_changed = replace(&mut self.account, account) != account;
         if let Some(owner) = self.owner
-            && let Ok((_, game)) = proved::game_entry(prove, owner).await
+            && let Ok((_, game)) = proofs::game_entry(prove, owner).await
         {
             has_changed |= self.game != game;
             self.game = game;

@@ -151,6 +151,34 @@ test('a page that cannot request the terms follows the host’s notices', () => 
   });
 });
 
+for (const [source, terms] of Object.entries({ terms: { breaks_off: true }, 'notices alone': undefined }))
+  test(`a page offers no break while breaks are off, and says why, from ${source}`, () => {
+    const answers = hosted(scene('point', { hosting: {} }), terms ?? {});
+    return screens.open(terms ? answers : { ...answers, terms }, { size }, async (page) => {
+      const say = (/** @type {string} */ text, from = HOST) =>
+        page.evaluate(([text, from]) => /** @type {any} */ (window).node.say(1, text, from), [text, from]);
+      const offers = async () => {
+        await page.locator('#menu').click();
+        await page.locator('#menu-sheet[open]').waitFor();
+        const count = await page.getByRole('button', { name: 'Ask for a break' }).count();
+        await page.keyboard.press('Escape');
+        await page.locator('#menu-sheet[open]').waitFor({ state: 'detached' });
+        return count;
+      };
+      if (!terms) await announce(page, '120 rolls, through roll 120');
+      if (!terms) await say('[breaks] the host has turned breaks off');
+      await page.locator('#goal').waitFor();
+      await say('[breaks] the host has turned breaks on', MAYA);
+      assert.equal(await offers(), 0);
+      await say('/break', MAYA);
+      await say('[breaks] the host has turned breaks off');
+      await page.locator('#toast', { hasText: 'The host has turned breaks off.' }).waitFor();
+      await say('[breaks] the host has turned breaks on');
+      assert.equal(await offers(), 1);
+      assert.equal(await page.locator('#chat').getAttribute('aria-label'), 'Chat');
+    });
+  });
+
 test('a notice counts although it arrives before the night is proved', () =>
   screens.open(scene('point', { hosting: {} }), { size }, async (page) => {
     await announce(page, '20 rolls, through roll 20');

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { termsOf } from '../page/night/state.js';
+import { BREAKS, STOPPED, termsOf } from '../page/night/state.js';
 
 const golden = JSON.parse(readFileSync(new URL('../../api/src/night-notices.json', import.meta.url), 'utf8'));
 const record = { night: { table: 1, started_ms: 1000 } };
@@ -15,5 +15,7 @@ test('notices match the golden file', () => {
     const terms = termsOf(notice, record);
     assert.deepEqual({ notice, goal: terms?.goal, hold: terms?.hold }, { notice, goal, hold });
   }
-  for (const notice of [golden.stopped, ...golden.not_plans]) assert.equal(termsOf(notice, record), null, notice);
+  const others = [golden.stopped, golden.breaks_off, golden.breaks_on];
+  assert.deepEqual([STOPPED, `${BREAKS}off`, `${BREAKS}on`], others);
+  for (const notice of [...others, ...golden.not_plans]) assert.equal(termsOf(notice, record), null, notice);
 });

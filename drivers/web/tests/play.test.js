@@ -371,7 +371,8 @@ test('the guide ends for a player of other bets, and a don’t player is told wh
 test('a shooter without chips is offered a re-buy, and not a bet', () => {
   const closed = (/** @type {number} */ need, /** @type {number} */ balance) => {
     const why = `this needs ${need} chips, but the account has ${balance}`;
-    const seat = { balance, choices: [], closed: [{ why, cause: { code: 'insufficient_funds' }, bets: ['come'] }] };
+    const cause = { code: 'insufficient_funds', value: String(need) };
+    const seat = { balance, choices: [], closed: [{ why, cause, bets: ['come'] }] };
     return scene('point', {
       shooter: 0,
       players: [{ name: 'Maya' }, { name: 'Anna', bets: { pass: 5 } }],

@@ -11,9 +11,9 @@ import { launch } from './browser.js';
 import { Network } from './network.js';
 
 test('the node has every code that the page words', async () => {
-  const source = await readFile(new URL('../../api/src/cause.rs', import.meta.url), 'utf8');
+  const source = await readFile(new URL('../../api/src/cause/codes.rs', import.meta.url), 'utf8');
   assert.deepEqual(
-    Object.keys(words.refusals).filter((code) => !source.includes(`("${code}"`)),
+    Object.keys(words.refusals).filter((code) => !source.includes(`"${code}"`)),
     [],
   );
 });

@@ -7,6 +7,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bitcraps_protocol::chain::game::GameOperation;
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{
     Change, JOINING, Operation, PROPOSAL_MS, Proposal, Reconfiguration, State, ValidatorCard, rules,
 };
@@ -17,7 +18,7 @@ use bitcraps_protocol::wire::List;
 use serde::{Deserialize, Serialize};
 
 use super::{Names, list};
-use crate::{Code, Failure};
+use crate::{Cause, CauseCode, Code, RequestError};
 
 /// A player who has applied to become a validator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,27 +119,33 @@ impl<'a> Applications<'a> {
     }
 
     /// Checks that this node can apply.
-    pub fn may_apply(&self) -> Result<(), Failure> {
+    pub fn check_eligible(&self) -> Result<(), RequestError> {
         // Checked first: a new node has the genesis rules until it has caught up with its chips.
         if self.state.account(&self.own).is_none_or(|account| account.balance.0 == 0) {
-            return Err(refused("an applicant needs at least one chip: ask a player to send one"));
+            return Err(refused(
+                &GameRejection::NoChips,
+                "an applicant needs at least one chip: ask a player to send one",
+            ));
         }
         if self.reconfiguration()?.has(&self.own) {
-            return Err(refused("this node is already a validator"));
+            return Err(refused(
+                &GameRejection::AlreadyValidator,
+                "this node is already a validator",
+            ));
         }
         Ok(())
     }
 
     /// Returns the goal of confirming the applicants `who`. There is no way to confirm all of them,
     /// because anybody could apply at the last moment.
-    pub fn confirm(&self, who: &[String]) -> Result<Goal, Failure> {
+    pub fn plan_confirmation(&self, who: &[String]) -> Result<Goal, RequestError> {
         if who.is_empty() {
-            return Err(Failure::new(Code::BadRequest, "name at least one applicant"));
+            return Err(RequestError::invalid("name at least one applicant"));
         }
         if self.own_reconfiguration()?.preparing.is_some() {
             let message = "another change is being prepared: confirm once it has taken effect. If a new \
                            validator's node is offline, cancel it with \"bitcraps network change\"";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::ALREADY_PREPARING, message));
         }
         let mut peers = BTreeSet::new();
         for who in who {
@@ -156,6 +163,7 @@ impl<'a> Applications<'a> {
         if let Some((_, own)) = own.filter(|_| !is_proposed) {
             if !only_adds(&own.change) {
                 return Err(refused(
+                    CauseCode::PROPOSAL_EXISTS,
                     "confirming would replace your proposal of another change; withdraw it first: \
                      bitcraps network withdraw",
                 ));
@@ -168,7 +176,7 @@ impl<'a> Applications<'a> {
     }
 
     /// Returns the goal of declining the applicant `who`.
-    pub fn decline(&self, who: &str) -> Result<Goal, Failure> {
+    pub fn plan_decline(&self, who: &str) -> Result<Goal, RequestError> {
         self.own_reconfiguration()?;
         // An applicant who has removed its application can still approve a proposal that adds it.
         let approved = self.open().filter(|(_, it)| it.approvals.contains(&self.own));
@@ -177,17 +185,20 @@ impl<'a> Applications<'a> {
         peers.sort();
         peers.dedup();
         let joiner = Names::of(self.state).find_exactly(who, &peers).ok();
-        self.remove(joiner.filter(|it| peers.contains(it)).map_or_else(|| self.find(who), Ok)?)
+        self.plan_removal(
+            joiner.filter(|it| peers.contains(it)).map_or_else(|| self.find(who), Ok)?,
+        )
     }
 
     /// Returns the goal of removing the application of `peer`.
-    pub fn remove(&self, peer: PeerId) -> Result<Goal, Failure> {
+    pub fn plan_removal(&self, peer: PeerId) -> Result<Goal, RequestError> {
         if self.state.reconfiguration().is_some_and(|it| it.has(&peer)) || self.is_joining(&peer) {
-            return Err(refused(&format!(
+            let message = format!(
                 "too late: the change has been approved. Until it takes effect, the validators can \
                  cancel it with \"bitcraps network change\"; afterwards, add \"--remove {}\"",
                 peer.short()
-            )));
+            );
+            return Err(refused(CauseCode::ALREADY_APPROVED, &message));
         }
         Ok(Goal::Remove(peer))
     }
@@ -293,54 +304,77 @@ impl<'a> Applications<'a> {
     }
 
     /// Returns the withdrawal of this node's approval of a proposal, or of its own proposal.
-    pub fn withdrawal(&self, proposer: Option<&str>) -> Result<Operation, Failure> {
+    pub fn plan_withdrawal(&self, proposer: Option<&str>) -> Result<Operation, RequestError> {
         self.reconfiguration()?;
         let is_own =
             |by: &PeerId, it: &Proposal| *by == self.own || it.approvals.contains(&self.own);
         let own: Vec<_> = self.state.proposals().filter(|(by, it)| is_own(by, it)).collect();
         let proposers: Vec<PeerId> = own.iter().map(|(by, _)| *by).collect();
-        let none = || Failure::new(Code::NotFound, "this node has not approved such a proposal");
+        let none = || {
+            RequestError::new(
+                Code::NotFound,
+                CauseCode::NO_SUCH_PROPOSAL,
+                "this node has not approved such a proposal",
+            )
+        };
         let selected = match (proposer, &proposers[..]) {
             (_, []) => return Err(none()),
             (Some(who), _) => Names::of(self.state).find(who, &proposers)?,
             (None, [one]) => *one,
             (None, _) => {
                 let message = "this node has approved several proposals: name the proposer";
-                return Err(Failure::new(Code::BadRequest, message));
+                return Err(RequestError::new(
+                    Code::BadRequest,
+                    CauseCode::AMBIGUOUS_PROPOSAL,
+                    message,
+                ));
             }
         };
         let (_, proposal) = own.iter().find(|(by, _)| *by == selected).ok_or_else(none)?;
         Ok(Operation::WithdrawApproval { proposer: selected, change: proposal.change.hash() })
     }
 
-    fn reconfiguration(&self) -> Result<&'a Reconfiguration, Failure> {
+    fn reconfiguration(&self) -> Result<&'a Reconfiguration, RequestError> {
         self.state.reconfiguration().filter(|it| it.rules >= rules::HOSTED).ok_or_else(|| {
-            refused(&format!(
+            let message = format!(
                 "this needs rules {}, and the network has rules {}: its validators must first run \
                  \"bitcraps network upgrade\"",
                 rules::HOSTED,
                 self.state.rules()
-            ))
+            );
+            refused(CauseCode::OLD_RULES, &message)
         })
     }
 
-    fn own_reconfiguration(&self) -> Result<&'a Reconfiguration, Failure> {
+    fn own_reconfiguration(&self) -> Result<&'a Reconfiguration, RequestError> {
         let reconfiguration = Some(self.reconfiguration()?).filter(|it| it.has(&self.own));
-        reconfiguration
-            .ok_or_else(|| refused("only a validator can confirm or decline an applicant"))
+        reconfiguration.ok_or_else(|| {
+            refused(
+                CauseCode::NOT_A_VALIDATOR,
+                "only a validator can confirm or decline an applicant",
+            )
+        })
     }
 
-    fn peers(&self) -> Result<Vec<PeerId>, Failure> {
+    fn peers(&self) -> Result<Vec<PeerId>, RequestError> {
         let peers: Vec<PeerId> = self.cards().map(|card| card.address.peer).collect();
         let message = "nobody has applied; a player applies with \"bitcraps join LINK --validate\"";
-        if peers.is_empty() { Err(Failure::new(Code::NotFound, message)) } else { Ok(peers) }
+        if peers.is_empty() {
+            Err(RequestError::new(Code::NotFound, &GameRejection::NoApplication, message))
+        } else {
+            Ok(peers)
+        }
     }
 
-    fn find(&self, who: &str) -> Result<PeerId, Failure> {
+    fn find(&self, who: &str) -> Result<PeerId, RequestError> {
         let peer = Names::of(self.state).find_exactly(who, &self.peers()?)?;
         let message =
             || format!("{} has not applied, or the application has expired", peer.short());
-        if self.has(&peer) { Ok(peer) } else { Err(Failure::new(Code::NotFound, message())) }
+        if self.has(&peer) {
+            Ok(peer)
+        } else {
+            Err(RequestError::new(Code::NotFound, &GameRejection::NoApplication, message()))
+        }
     }
 
     /// Returns the proposals that have not expired.
@@ -380,6 +414,6 @@ fn only_adds(change: &Change) -> bool {
     change.leave.is_empty() && change.rules.is_none()
 }
 
-fn refused(message: &str) -> Failure {
-    Failure::new(Code::Refused, message)
+fn refused(cause: impl Into<Cause>, message: &str) -> RequestError {
+    RequestError::new(Code::Refused, cause, message)
 }

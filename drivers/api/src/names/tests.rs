@@ -6,7 +6,7 @@ use super::*;
 
 /// Returns a key that starts with these hex digits.
 fn key(digits: &str) -> PeerId {
-    peer(&format!("{digits:0<64}")).unwrap()
+    parse_peer(&format!("{digits:0<64}")).unwrap()
 }
 
 fn directory(accounts: &[(&str, &str)]) -> Directory {
@@ -63,9 +63,12 @@ fn look_alikes_both_get_a_suffix_and_neither_gets_the_name() {
         assert_eq!(labels(&accounts), expected);
         let (directory, [first, second]) = (directory(&accounts), expected);
         let message = format!("{name:?} matches several players: use {first} or {second}");
-        assert_eq!(directory.resolve(name), Err(Failure::new(Code::BadRequest, message)));
-        assert_eq!(directory.resolve(&first), Ok(key("a")));
-        assert_eq!(directory.resolve(&second), Ok(key("b")));
+        assert_eq!(
+            directory.find(name),
+            Err(RequestError::new(Code::BadRequest, CauseCode::AMBIGUOUS_PLAYER, message))
+        );
+        assert_eq!(directory.find(&first), Ok(key("a")));
+        assert_eq!(directory.find(&second), Ok(key("b")));
     }
 }
 
@@ -87,8 +90,8 @@ fn reserved_and_deceptive_names_resolve_only_with_their_suffix() {
     ] {
         let (directory, label) = (directory(&[("a", name)]), format!("{shown}#a000"));
         assert_eq!(directory.label(&key("a")), label);
-        assert_eq!(directory.resolve(name).map_err(|it| it.code), Err(Code::BadRequest), "{name}");
-        assert_eq!(directory.resolve(&label), Ok(key("a")), "{name}");
+        assert_eq!(directory.find(name).map_err(|it| it.code), Err(Code::BadRequest), "{name}");
+        assert_eq!(directory.find(&label), Ok(key("a")), "{name}");
     }
 }
 
@@ -103,20 +106,20 @@ fn invisible_names_count_as_none() {
 fn digits_grow_until_they_are_unique() {
     let accounts = [("1234567891", "anna"), ("1234567892", "anna"), ("12345f", "anna")];
     assert_eq!(labels(&accounts), ["anna#1234567891", "anna#1234567892", "anna#12345f"]);
-    assert!(directory(&accounts).resolve("anna#1234").is_err());
+    assert!(directory(&accounts).find("anna#1234").is_err());
     let accounts = [("1234567891", ""), ("1234567892", "bert")];
     assert_eq!(labels(&accounts), ["1234567891", "bert"]);
-    assert!(directory(&accounts).resolve("12345678").is_err());
-    assert_eq!(directory(&accounts).resolve("1234567891"), Ok(key("1234567891")));
+    assert!(directory(&accounts).find("12345678").is_err());
+    assert_eq!(directory(&accounts).find("1234567891"), Ok(key("1234567891")));
 }
 
 #[test]
 fn names_resolve_as_typed_but_near_misses_are_only_suggested() {
     let directory = directory(&[("a", "Zoë Ann"), ("b", "Nell"), ("c", "bertha")]);
     for typed in ["Zoë Ann", " zoe\u{308}  ANN ", "ZOË ANN#A000"] {
-        assert_eq!(directory.resolve(typed), Ok(key("a")), "{typed}");
+        assert_eq!(directory.find(typed), Ok(key("a")), "{typed}");
     }
-    let error = |typed| directory.resolve(typed).unwrap_err().message;
+    let error = |typed| directory.find(typed).unwrap_err().message;
     assert_eq!(error("Neil"), "no player is called \"Neil\"; did you mean Nell?");
     assert_eq!(error("berta"), "no player is called \"berta\"; did you mean bertha?");
     assert_eq!(error("Nell#c000"), "no player is called \"Nell#c000\"; did you mean Nell?");
@@ -127,7 +130,7 @@ fn names_resolve_as_typed_but_near_misses_are_only_suggested() {
 fn damaged_addresses_and_keys_keep_their_errors() {
     let directory = directory(&[("a", "craps1abc")]);
     for typed in ["", "craps1abc", &key("a").to_string()[..63]] {
-        assert_eq!(directory.resolve(typed), Err(peer(typed).unwrap_err()));
+        assert_eq!(directory.find(typed), Err(parse_peer(typed).unwrap_err()));
     }
 }
 

@@ -5,7 +5,7 @@ use bitcraps_store::history::{Activity, ActivityKind};
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
-use super::{Failure, ask};
+use super::{RequestError, ask};
 use crate::runtime::Handle;
 
 /// The number of events after which a response ends with the current block.
@@ -55,8 +55,8 @@ pub struct ActivityEvent {
 }
 
 /// Handles `GET /v1/activity`.
-pub(super) async fn find(handle: &Handle, after: u64) -> Result<ActivityView, Failure> {
-    let history = handle.history().ok_or_else(Failure::halted)?;
+pub(super) async fn find(handle: &Handle, after: u64) -> Result<ActivityView, RequestError> {
+    let history = handle.history().ok_or_else(RequestError::halted)?;
     let newest = ask::query(handle, |node| node.header().height.0).await?;
     history.catch_up(newest).await;
     spawn_blocking(move || {

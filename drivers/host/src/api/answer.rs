@@ -8,14 +8,15 @@ use serde::{Deserialize, Serialize};
 
 use super::hand_file::HandFile;
 use super::stream::EventStream;
-use super::{Code, Failure};
+use super::{Code, RequestError};
 
 /// The body of an error response.
 #[derive(Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct FailureBody {
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "FailureBody"))]
+#[non_exhaustive]
+pub struct ErrorBody {
     /// The error.
-    pub error: Failure,
+    pub error: RequestError,
 }
 
 /// The response to a request, for a driver to send.
@@ -50,6 +51,12 @@ pub enum Lines {
     Hands(Box<HandFile>),
 }
 
+impl From<RequestError> for ErrorBody {
+    fn from(error: RequestError) -> Self {
+        Self { error }
+    }
+}
+
 impl Answer {
     /// Creates a JSON response with status 200.
     pub fn of(value: &impl Serialize) -> Self {
@@ -59,7 +66,7 @@ impl Answer {
     /// Returns the value of the `Retry-After` header, if this is a temporary error.
     pub fn retry_after(&self) -> Option<Duration> {
         let (400.., Body::Json(json)) = (self.status, &self.body) else { return None };
-        serde_json::from_slice::<FailureBody>(json).ok()?.error.retry_after()
+        serde_json::from_slice::<ErrorBody>(json).ok()?.error.retry_after()
     }
 
     pub(super) const fn json(status: u16, json: Bytes) -> Self {
@@ -110,8 +117,8 @@ impl Lines {
     }
 }
 
-impl From<Failure> for Answer {
-    fn from(error: Failure) -> Self {
+impl From<RequestError> for Answer {
+    fn from(error: RequestError) -> Self {
         let status = match error.code {
             Code::BadRequest => 400,
             Code::Unauthorized => 401,
@@ -124,7 +131,7 @@ impl From<Failure> for Answer {
             Code::Refused | Code::Failed => 409,
             Code::Busy | Code::Halted | Code::Unreachable => 503,
         };
-        Self::json(status, json(&FailureBody { error }))
+        Self::json(status, json(&ErrorBody { error }))
     }
 }
 

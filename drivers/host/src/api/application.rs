@@ -104,7 +104,7 @@ impl Application {
                 applications.consent()
             }
             Phase::New => {
-                applications.may_apply().ok()?;
+                applications.check_eligible().ok()?;
                 applications.next(&Goal::Apply(Box::new(card)))
             }
             Phase::Listed(_) if applications.has(&own) => applications.consent(),
@@ -158,8 +158,11 @@ impl Application {
             (Stage::Applied, applications.progress())
         } else if let Phase::Listed(_) = self.phase {
             (Stage::Waiting, "checking your application to validate".into())
-        } else if let Some(why) =
-            applications.may_apply().err().map(|it| it.message).or_else(|| self.refusal.clone())
+        } else if let Some(why) = applications
+            .check_eligible()
+            .err()
+            .map(|it| it.message)
+            .or_else(|| self.refusal.clone())
         {
             let state = format!(
                 "cannot apply to validate yet: {why}. The node keeps trying; to give up: bitcraps \

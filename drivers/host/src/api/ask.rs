@@ -7,14 +7,14 @@ use bitcraps_protocol::node::{LightNode, Node, SubmitError};
 use bytes::Bytes;
 use futures_channel::oneshot;
 
-use super::{Code, Failure};
+use super::{CauseCode, Code, RequestError};
 use crate::runtime::Handle;
 
 /// Calls `query` with the node and returns the result.
 pub(crate) async fn query<T: Send + 'static>(
     handle: &Handle,
     query: impl FnOnce(&Node) -> T + Send + 'static,
-) -> Result<T, Failure> {
+) -> Result<T, RequestError> {
     let (reply, result) = callback();
     handle.query(move |node| reply(query(node)));
     result.await
@@ -24,32 +24,37 @@ pub(crate) async fn query<T: Send + 'static>(
 pub(super) async fn query_light<T: Send + 'static>(
     handle: &Handle,
     query: impl FnOnce(&LightNode) -> T + Send + 'static,
-) -> Result<T, Failure> {
+) -> Result<T, RequestError> {
     let (reply, result) = callback();
     handle.query_light(move |node| reply(query(node)));
     result.await
 }
 
 /// Reads records of final blocks from the height `from` on.
-pub(crate) async fn blocks(handle: &Handle, from: Height) -> Result<Vec<(Height, Bytes)>, Failure> {
+pub(crate) async fn blocks(
+    handle: &Handle,
+    from: Height,
+) -> Result<Vec<(Height, Bytes)>, RequestError> {
     let (reply, result) = callback();
     handle.blocks(from, reply);
-    result.await?.map_err(|reason| Failure::new(Code::Failed, reason))
+    result
+        .await?
+        .map_err(|reason| RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, reason))
 }
 
 /// Requests a proof from a light node's neighbours.
 pub(crate) fn prove(
     handle: &Handle,
     query: Query,
-) -> impl Future<Output = Result<Proven, Failure>> + use<> {
+) -> impl Future<Output = Result<Proven, RequestError>> + use<> {
     let (reply, result) = callback();
     // Sent before the future is polled, so that several requests can be in flight.
     handle.prove(query, reply);
-    async { result.await?.map_err(Failure::from) }
+    async { result.await?.map_err(RequestError::from) }
 }
 
 /// Submits a command. A light node responds once a neighbour has accepted it.
-pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandId, Failure> {
+pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandId, RequestError> {
     Ok(try_submit(handle, command).await?)
 }
 
@@ -68,8 +73,10 @@ pub(super) async fn try_submit(
 }
 
 /// Returns a callback and a future of its argument, which fails if the callback is dropped.
-fn callback<T>() -> (impl FnOnce(T), impl Future<Output = Result<T, Failure>>) {
+fn callback<T>() -> (impl FnOnce(T), impl Future<Output = Result<T, RequestError>>) {
     let (sender, receiver) = oneshot::channel();
     // Sending fails only if the request was cancelled.
-    (move |value| drop(sender.send(value)), async { receiver.await.map_err(|_| Failure::halted()) })
+    (move |value| drop(sender.send(value)), async {
+        receiver.await.map_err(|_| RequestError::halted())
+    })
 }

@@ -5,7 +5,7 @@ use std::thread;
 
 use futures_channel::oneshot;
 
-use super::{Code, Failure};
+use super::{CauseCode, Code, RequestError};
 
 /// The maximum number of threads, including those of cancelled requests. Further requests are
 /// refused.
@@ -32,9 +32,15 @@ impl Drop for Permit {
 
 /// Runs `work` on a thread of its own and returns its result.
 pub(super) async fn spawn_blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-) -> Result<T, Failure> {
-    let busy = || Failure::new(Code::Busy, "too many concurrent requests; try again");
+    work: impl FnOnce() -> Result<T, RequestError> + Send + 'static,
+) -> Result<T, RequestError> {
+    let busy = || {
+        RequestError::new(
+            Code::Busy,
+            CauseCode::TOO_MANY_REQUESTS,
+            "too many concurrent requests; try again",
+        )
+    };
     let permit = Permit::take().ok_or_else(busy)?;
     let (sender, done) = oneshot::channel();
     let thread = thread::Builder::new().name("bitcraps-answer".to_owned());
@@ -44,6 +50,11 @@ pub(super) async fn spawn_blocking<T: Send + 'static>(
         drop(permit);
     });
     spawned.map_err(|_| busy())?;
-    done.await
-        .map_err(|_| Failure::new(Code::Failed, "internal error: the request handler panicked"))?
+    done.await.map_err(|_| {
+        RequestError::new(
+            Code::Failed,
+            CauseCode::INTERNAL_ERROR,
+            "internal error: the request handler panicked",
+        )
+    })?
 }

@@ -9,7 +9,7 @@ use bitcraps_protocol::wire::{Hash, decode, encode};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Code, Failure, PAGE_BYTES, hex, unhex};
+use super::{CauseCode, Code, PAGE_BYTES, RequestError, hex, unhex};
 
 const HEADER_BYTES: usize = 1024;
 
@@ -72,15 +72,15 @@ pub fn blocks_frame(node: &Node) -> (Height, BlocksView) {
 }
 
 /// Fills a page from [`blocks_frame`] with the blocks in `records`. Can run on any thread.
-pub fn blocks(
+pub fn fill_blocks(
     (newest, mut page): (Height, BlocksView),
     records: Vec<(Height, Bytes)>,
-) -> Result<BlocksView, Failure> {
+) -> Result<BlocksView, RequestError> {
     let mut size = 0;
     for (height, bytes) in records {
         let Ok(Entry::Decided(decided)) = Entry::from_bytes(&bytes) else {
             let message = format!("the journal has no valid record of block {height}");
-            return Err(Failure::new(Code::Failed, message));
+            return Err(RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, message));
         };
         if size > PAGE_BYTES {
             break;

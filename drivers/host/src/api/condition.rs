@@ -26,6 +26,7 @@ pub fn condition(handle: &Handle) -> ConditionView {
     view.silent = silent.map(|it| AwayView::new(it.validator, it.peer, it.since_ms)).collect();
     view.gateways = handle.gateways().views();
     view.routes = routes;
+    view.halt_cause = handle.halted().map(|halt| halt.cause.name().into());
     view.life = Some(handle.life());
     view
 }

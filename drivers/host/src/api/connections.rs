@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 
 use futures_channel::oneshot;
 
+use super::request::Pace;
 use super::route::WAIT;
-use super::{Code, Failure, Route};
+use super::{ApiRequest, CauseCode, Code, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// How long a connection may be idle without risk of eviction.
@@ -96,29 +97,20 @@ impl Connection {
     /// # Errors
     ///
     /// If the request is for a stream and too many are open.
-    pub fn begin(&self, route: &Route) -> Result<ActiveRequest, Failure> {
+    pub fn start(&self, request: &ApiRequest) -> Result<ActiveRequest, RequestError> {
         let mut state = lock(&self.all.0);
         let has_room =
             |wanted| state.open.values().filter(|(it, _)| *it == wanted).count() < state.share;
-        let streams =
-            matches!(route, Route::Events | Route::Follow(_) | Route::Life | Route::Hands(_));
-        let may_wait = matches!(
-            route,
-            Route::Submit
-                | Route::Transaction { wait: true, .. }
-                | Route::Cancel
-                | Route::Invite
-                | Route::InviteGroup
-                | Route::Change
-        );
+        let pace = request.policy().pace;
+        let streams = pace == Pace::Streams;
         if streams && !has_room(Activity::Streaming) {
             let message =
                 format!("too many streams are open ({}): close one and retry", state.share);
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::TOO_MANY_REQUESTS, message));
         }
         let activity = if streams {
             Activity::Streaming
-        } else if may_wait && has_room(Activity::Waiting) {
+        } else if pace == Pace::Waits && has_room(Activity::Waiting) {
             Activity::Waiting
         } else {
             Activity::Short
@@ -151,25 +143,26 @@ impl Drop for ActiveRequest {
 #[cfg(all(test, not(feature = "loom")))]
 mod tests {
     use super::*;
+    use crate::api::Follow;
 
     #[test]
     fn streams_and_waits_are_limited_to_their_shares() {
         let all = Connections::new(1);
         let [a, b, c] = [(); 3].map(|()| all.try_admit(Instant::now()).unwrap().0);
-        let stream = a.begin(&Route::Events).unwrap();
-        assert_eq!(b.begin(&Route::Life).err().map(|it| it.code), Some(Code::Busy));
-        let wait = b.begin(&Route::Submit).unwrap();
+        let stream = a.start(&ApiRequest::Events(Follow::default())).unwrap();
+        assert_eq!(b.start(&ApiRequest::Life).err().map(|it| it.code), Some(Code::Busy));
+        let wait = b.start(&ApiRequest::Submit).unwrap();
         assert_eq!(wait.wait_limit(), WAIT);
-        assert_eq!(c.begin(&Route::Submit).unwrap().wait_limit(), SHORT_WAIT);
+        assert_eq!(c.start(&ApiRequest::Submit).unwrap().wait_limit(), SHORT_WAIT);
         drop(stream);
-        assert!(c.begin(&Route::Life).is_ok());
+        assert!(c.start(&ApiRequest::Life).is_ok());
     }
 
     #[test]
     fn a_full_listener_evicts_only_the_longest_idle_connection() {
         let (all, now) = (Connections::new(1), Instant::now());
         let mut open = [(); 3].map(|()| all.try_admit(now).unwrap());
-        let _stream = open[0].0.begin(&Route::Events).unwrap();
+        let _stream = open[0].0.start(&ApiRequest::Events(Follow::default())).unwrap();
         assert!(all.try_admit(now).is_none());
         assert!(all.try_admit(now + IDLE_GRACE).is_some());
         assert_eq!(

@@ -10,9 +10,10 @@ use bitcraps_api::event;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::Bytes;
+use serde::Serialize;
 
 use super::answer::json;
-use super::{Code, Failure};
+use super::{Cause, EventView, RequestError};
 use crate::sys::sync::{Mutex, lock};
 
 /// The maximum number of wakers stored between two events; far more than there can be readers.
@@ -159,10 +160,17 @@ impl Events {
     }
 
     /// Appends an event and wakes the readers.
-    pub(super) fn add(&self, notice: &Notice) {
+    pub(super) fn add(&self, notice: &Notice, cause: Option<Cause>) {
+        #[derive(Serialize)]
+        struct Line {
+            #[serde(flatten)]
+            event: EventView,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            cause: Option<Cause>,
+        }
         let mut buffer = lock(&self.buffer);
         let (before, after) = buffer.position.around(notice);
-        let json = json(&event(notice));
+        let json = json(&Line { event: event(notice), cause });
         buffer.bytes += json.len();
         buffer.position = after;
         let is_chat = matches!(
@@ -259,16 +267,15 @@ pub enum After {
     Block(u64),
 }
 
-impl FromStr for After {
-    type Err = Failure;
-
-    fn from_str(text: &str) -> Result<Self, Failure> {
+impl After {
+    /// Parses an event id or a block height.
+    pub fn parse(text: &str) -> Result<Self, RequestError> {
         if let Ok(height) = text.parse() {
             return Ok(Self::Block(height));
         }
         text.parse().map(Self::Event).map_err(|()| {
             let message = format!("after must be an event_id or a block height, not {text:?}");
-            Failure::new(Code::BadRequest, message)
+            RequestError::invalid(message)
         })
     }
 }
@@ -291,7 +298,7 @@ mod tests {
     #[test]
     fn event_id_round_trips_and_rejects_other_text() {
         let events = Events::new(NetworkId::default(), 17);
-        events.add(&finalized(18));
+        events.add(&finalized(18), None);
         let id = events.newest();
         assert_eq!(id.to_string().parse(), Ok(id));
         assert!(id.to_string().ends_with("-1-18-1"), "{id}");
@@ -305,7 +312,7 @@ mod tests {
         ] {
             assert!(bad.parse::<EventId>().is_err(), "{bad}");
         }
-        assert_eq!("18".parse(), Ok(After::Block(18)));
+        assert_eq!(After::parse("18"), Ok(After::Block(18)));
         assert!("18 ".parse::<After>().is_err());
     }
 
@@ -315,7 +322,7 @@ mod tests {
         let settled = Notice::Settled { table: TableId(1), round: Round(1), dice };
         let events = Events::new(NetworkId::default(), 17);
         let notices = [finalized(18), settled.clone(), settled, finalized(19), finalized(30)];
-        notices.iter().for_each(|notice| events.add(notice));
+        notices.iter().for_each(|notice| events.add(notice, None));
         let position = |height, emitted| ChainPosition { height, emitted };
         let places = (0..=5).map(|number| events.position_before(number));
         // Before the last one there is a gap, which a reader closes from the chain.

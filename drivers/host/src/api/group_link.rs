@@ -10,7 +10,7 @@ use bitcraps_protocol::chain::game::Invitation;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::data_dir::DataDir;
 
-use super::{Code, Failure, hex, unhex};
+use super::{CauseCode, Code, RequestError, hex, unhex};
 use crate::sys::sync::{Mutex, lock};
 
 /// The file's name. It has one hex-encoded secret per line.
@@ -45,7 +45,7 @@ impl GroupLink {
         host: PeerId,
         current: Option<&Invitation>,
         wants_new: bool,
-    ) -> Result<GroupPass, Failure> {
+    ) -> Result<GroupPass, RequestError> {
         let data_dir = lock(&self.data_dir);
         let text = data_dir.read(FILE).map_err(failed)?.unwrap_or_default();
         let is_current = |pass: &GroupPass| {
@@ -69,8 +69,12 @@ fn passes(host: PeerId, text: &str) -> impl Iterator<Item = GroupPass> {
     text.lines().filter_map(parse)
 }
 
-fn failed(error: impl std::fmt::Display) -> Failure {
-    Failure::new(Code::Failed, format!("cannot store the link's secret: {error}"))
+fn failed(error: impl std::fmt::Display) -> RequestError {
+    RequestError::new(
+        Code::Failed,
+        CauseCode::STORAGE_ERROR,
+        format!("cannot store the link's secret: {error}"),
+    )
 }
 
 #[cfg(test)]

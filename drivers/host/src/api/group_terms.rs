@@ -12,7 +12,7 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Code, Failure, GameInvitationView, GroupInvitationRequest};
+use super::{CauseCode, Code, GameInvitationView, GroupInvitationRequest, RequestError};
 use crate::sys::clock::unix_ms;
 
 /// The file's name. It has the line [`HEADER`], and then the terms as JSON.
@@ -74,8 +74,8 @@ pub(super) struct RenewalGuard<'a>(&'a AtomicBool);
 
 impl GroupRenewal {
     /// Parses the body of a request.
-    pub(super) fn parse(body: &[u8]) -> Result<Self, Failure> {
-        let bad = |cause: String| Failure::new(Code::BadRequest, cause);
+    pub(super) fn parse(body: &[u8]) -> Result<Self, RequestError> {
+        let bad = |cause: String| RequestError::invalid(cause);
         let request: GroupInvitationRequest = user_file::json(body).map_err(bad)?;
         let json: Value = user_file::json(body).map_err(bad)?;
         let has = |key: &str| json.get(key).is_some();
@@ -167,10 +167,10 @@ impl Renewals {
         Self { data_dir: DataDir::new(data_dir), is_running: AtomicBool::new(false) }
     }
 
-    pub(super) fn begin(&self) -> Result<RenewalGuard<'_>, Failure> {
+    pub(super) fn begin(&self) -> Result<RenewalGuard<'_>, RequestError> {
         if self.is_running.swap(true, Ordering::Acquire) {
             let message = "another renewal of the link is not final yet: try again";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message));
         }
         Ok(RenewalGuard(&self.is_running))
     }

@@ -1,10 +1,10 @@
-//! Authorization of plugins: the right that each request requires, and the rights that a plugin
-//! has.
+//! Authorization of plugins: the rights that a plugin has.
 
 use std::path::PathBuf;
 
 use super::purse::Purse;
-use super::{Code, Failure, OperationRequest, Route};
+use super::request::Permission;
+use super::{CauseCode, Code, OperationRequest, RequestError};
 use crate::config::Rights;
 use crate::sys::sync::StdArc;
 
@@ -13,15 +13,6 @@ pub struct Guest {
     name: String,
     rights: Rights,
     purse: Option<StdArc<Purse>>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Permission {
-    Read,
-    Chat,
-    Play,
-    /// Only the node's owner may make the request.
-    Owner,
 }
 
 impl Guest {
@@ -50,14 +41,15 @@ impl Guest {
     }
 
     /// Refuses a request for which the plugin lacks the right.
-    pub(super) fn admit(&self, route: &Route) -> Result<(), Failure> {
-        let (has, right) = match required_permission(route) {
+    pub(super) fn admit(&self, permission: Permission) -> Result<(), RequestError> {
+        let (has, right) = match permission {
+            Permission::Anybody => return Ok(()),
             Permission::Read => (self.rights.read, "read"),
             Permission::Chat => (self.rights.chat, "chat"),
             Permission::Play => (self.rights.play.is_some(), "play"),
-            Permission::Owner => {
+            Permission::Owner | Permission::Page => {
                 let message = format!("the plugin {:?} may not do this: only you may", self.name);
-                return Err(Failure::new(Code::Forbidden, message));
+                return Err(RequestError::new(Code::Forbidden, CauseCode::MISSING_RIGHT, message));
             }
         };
         if has {
@@ -67,11 +59,11 @@ impl Guest {
             "the plugin {:?} lacks the right {right:?}: add it to its rights in bitcraps.toml",
             self.name
         );
-        Err(Failure::new(Code::Forbidden, message))
+        Err(RequestError::new(Code::Forbidden, CauseCode::MISSING_RIGHT, message))
     }
 
     /// Refuses any operation other than playing at a table.
-    pub(super) fn admit_operation(&self, operation: &OperationRequest) -> Result<(), Failure> {
+    pub(super) fn admit_operation(&self, operation: &OperationRequest) -> Result<(), RequestError> {
         match operation {
             OperationRequest::Sit { .. }
             | OperationRequest::Stand { .. }
@@ -104,48 +96,8 @@ impl Guest {
             | OperationRequest::Decline { .. }
             | OperationRequest::Forget { .. } => {
                 let message = format!("the plugin {:?} may play, and nothing else", self.name);
-                Err(Failure::new(Code::Forbidden, message))
+                Err(RequestError::new(Code::Forbidden, CauseCode::MISSING_RIGHT, message))
             }
-        }
-    }
-}
-
-fn required_permission(route: &Route) -> Permission {
-    match route {
-        Route::Status
-        | Route::Metrics
-        | Route::Health(_)
-        | Route::Supply
-        | Route::Account(_)
-        | Route::Tables
-        | Route::Table(_)
-        | Route::Odds(_)
-        | Route::Seat(..)
-        | Route::Hands(_)
-        | Route::Games
-        | Route::Game(_)
-        | Route::Receipt(..)
-        | Route::History(_)
-        | Route::HistoryPage(..)
-        | Route::Activity(_)
-        | Route::Header
-        | Route::Blocks(_)
-        | Route::Transaction { .. }
-        | Route::Changes
-        | Route::Events
-        | Route::Follow(_)
-        | Route::Labels(_)
-        | Route::Life => Permission::Read,
-        Route::ByName(route, _) => required_permission(route),
-        Route::Say | Route::Lines(_) => Permission::Chat,
-        Route::Submit => Permission::Play,
-        Route::InviteGroup
-        | Route::KeyCopies
-        | Route::SetKeyCopies
-        | Route::ReturnKey
-        | Route::HostLink => Permission::Owner,
-        Route::Cancel | Route::Invite | Route::Rotate | Route::Change | Route::Snapshot => {
-            Permission::Owner
         }
     }
 }

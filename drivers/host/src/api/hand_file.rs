@@ -9,9 +9,9 @@ use bitcraps_protocol::chain::{TableId, rules};
 use bitcraps_protocol::identity::Epoch;
 use bytes::Bytes;
 
-use super::answer::{FailureBody, json_line};
+use super::answer::{ErrorBody, json_line};
 use super::blocking::spawn_blocking;
-use super::{Code, Failure, HandLine, Hands, ask};
+use super::{CauseCode, Code, HandLine, Hands, RequestError, ask};
 use crate::runtime::Handle;
 
 /// The hands of a table, from its opening to the latest finalized block at the time of the
@@ -28,7 +28,7 @@ pub struct HandFile {
 
 impl HandFile {
     /// Starts exporting the hands of `table`, which may be closed.
-    pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, Failure> {
+    pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, RequestError> {
         let find = ask::query(handle, move |node| {
             let is_known = table > TableId(0) && table < node.state().meta().next_table;
             let is_hosted =
@@ -38,7 +38,11 @@ impl HandFile {
         let (is_known, end, genesis) = find.await?;
         if !is_known {
             let message = format!("there has never been a table {}", table.0);
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(
+                Code::NotFound,
+                CauseCode::NO_SUCH_TABLE.with(table.0),
+                message,
+            ));
         }
         Ok(Self {
             handle: handle.clone(),
@@ -54,14 +58,14 @@ impl HandFile {
         while self.lines.is_empty() && self.hands.is_some() {
             if let Err(error) = self.advance().await {
                 self.hands = None;
-                return Some(json_line(&FailureBody { error }));
+                return Some(json_line(&ErrorBody { error }));
             }
         }
         self.lines.pop_front()
     }
 
     /// Processes the next batch of blocks, or finishes the export.
-    async fn advance(&mut self) -> Result<(), Failure> {
+    async fn advance(&mut self) -> Result<(), RequestError> {
         if let Some(hands) = self.hands.take_if(|_| self.height >= self.end) {
             self.lines.extend(hands.finish().into_iter().map(format_line));
         }
@@ -70,7 +74,7 @@ impl HandFile {
         let blocks = ask::blocks(&self.handle, next).await?;
         if blocks.first().is_none_or(|(first, _)| *first != next) {
             let message = format!("this node does not keep block {next}: ask another one");
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(Code::NotFound, CauseCode::BLOCKS_MISSING, message));
         }
         let keys = ask::query(&self.handle, |node| {
             node.state().dice_keys().map(|(epoch, key)| (epoch, key.clone())).collect()
@@ -84,7 +88,7 @@ impl HandFile {
                     break;
                 }
                 height = at;
-                lines.extend(hands.block(&block, &keys)?.into_iter().map(format_line));
+                lines.extend(hands.apply(&block, &keys)?.into_iter().map(format_line));
             }
             Ok((Some(hands), height, lines))
         };

@@ -17,7 +17,7 @@ use bitcraps_protocol::craps::{Bet, Chips, Dice, Player, Round, Rules, Settlemen
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::journal::Entry;
 
-use super::{Code, Failure};
+use super::{CauseCode, Code, RequestError};
 
 /// The chips with which every player of an exported hand begins: more than anybody has, and a
 /// number that every JSON reader represents exactly.
@@ -73,11 +73,11 @@ impl Hands {
 
     /// Applies the next block, given as its journal record, and returns the lines that it
     /// completes. `keys` are the chain's dice keys.
-    pub fn block(
+    pub fn apply(
         &mut self,
         record: &[u8],
         keys: &[(Epoch, DiceKey)],
-    ) -> Result<Vec<HandLine>, Failure> {
+    ) -> Result<Vec<HandLine>, RequestError> {
         let Ok(Entry::Decided(Decided { block, .. })) = Entry::from_bytes(record) else {
             return Err(broken("a record is not a final block"));
         };
@@ -137,7 +137,7 @@ impl Hands {
         sender: PeerId,
         operation: &Operation,
         view: View,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         if let Operation::OpenTable { rules, bank, .. } = operation {
             self.opened += 1;
             if self.opened == self.id.0 {
@@ -154,13 +154,18 @@ impl Hands {
 }
 
 impl Script {
-    fn new(id: TableId, rules: Rules, bank: Chips) -> Result<Self, Failure> {
+    fn new(id: TableId, rules: Rules, bank: Chips) -> Result<Self, RequestError> {
         let hand = Hand::new(rules, BANKROLL, bank).map_err(broken)?;
         let (actions, lines) = (Vec::new(), Vec::new());
         Ok(Self { id, hand, round: Round(1), begins: Some(bank), actions, roll: None, lines })
     }
 
-    fn operation(&mut self, who: Player, operation: &Operation, view: View) -> Result<(), Failure> {
+    fn operation(
+        &mut self,
+        who: Player,
+        operation: &Operation,
+        view: View,
+    ) -> Result<(), RequestError> {
         let has_bets = self.has_bets(who);
         match (operation, &mut self.roll) {
             (Operation::Stand { .. }, _) if has_bets => {
@@ -214,7 +219,7 @@ impl Script {
         proof: &CoinProof,
         header: &Header,
         keys: &[(Epoch, DiceKey)],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         if self.roll.as_ref().is_none_or(|roll| roll.view != proof.view) {
             return Ok(());
         }
@@ -228,7 +233,7 @@ impl Script {
     }
 
     /// Settles the roll in progress. `drawn` is the owner's deferred withdrawal, if it is known.
-    fn settle(&mut self, dice: Dice, drawn: Option<Chips>) -> Result<(), Failure> {
+    fn settle(&mut self, dice: Dice, drawn: Option<Chips>) -> Result<(), RequestError> {
         let roll = self.roll.take().ok_or_else(|| broken("a settlement has no roll"))?;
         self.flush(Some(dice));
         let seven_out = self.hand.roll(dice).seven_out;
@@ -247,7 +252,7 @@ impl Script {
         Ok(())
     }
 
-    fn take_down_returned(&mut self, effects: &Effects, cause: Cause) -> Result<(), Failure> {
+    fn take_down_returned(&mut self, effects: &Effects, cause: Cause) -> Result<(), RequestError> {
         for effect in &effects.tables {
             // Odds may already have come down with their flat bet.
             if let TableEvent::Returned { player, bet, .. } = effect.event
@@ -261,7 +266,7 @@ impl Script {
     }
 
     /// Offline, players keep their seats until they stand. If all are taken, one without bets goes.
-    fn free_a_seat_for(&mut self, who: Player) -> Result<(), Failure> {
+    fn free_a_seat_for(&mut self, who: Player) -> Result<(), RequestError> {
         let table = self.hand.table();
         let seated = || table.seats().iter().map(|seat| seat.player);
         let is_full = table.seats().len() >= usize::from(table.rules().max_seats);
@@ -276,18 +281,18 @@ impl Script {
         self.hand.table().bets().any(|(player, ..)| player == who)
     }
 
-    fn call(&mut self, who: Player, bet: Bet, on: bool) -> Result<(), Failure> {
+    fn call(&mut self, who: Player, bet: Bet, on: bool) -> Result<(), RequestError> {
         self.play(own(who, Action::with(if on { Op::On } else { Op::Off }, bet)))
     }
 
-    fn move_chips(&mut self, op: Op, amount: Chips) -> Result<(), Failure> {
+    fn move_chips(&mut self, op: Op, amount: Chips) -> Result<(), RequestError> {
         if amount == Chips::ZERO {
             return Ok(());
         }
         self.play(Action { amount: Some(amount), ..Action::plain(op) })
     }
 
-    fn play(&mut self, action: Action) -> Result<(), Failure> {
+    fn play(&mut self, action: Action) -> Result<(), RequestError> {
         let played = self.hand.step(&Step { actions: vec![action], dice: None });
         for done in played.map_err(|bad| broken(bad.reason))?.actions {
             if let Verdict::Refused(why) = done.result {
@@ -320,8 +325,12 @@ fn own(who: Player, action: Action) -> Action {
     Action { player: Some(Name::from(who)), ..action }
 }
 
-fn broken(what: impl std::fmt::Display) -> Failure {
-    Failure::new(Code::Halted, format!("the journal's blocks are inconsistent: {what}"))
+fn broken(what: impl std::fmt::Display) -> RequestError {
+    RequestError::new(
+        Code::Halted,
+        CauseCode::STORAGE_ERROR,
+        format!("the journal's blocks are inconsistent: {what}"),
+    )
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
 use super::query_string::{Parameter, numeric, parameters};
-use super::{Code, Failure, ask};
+use super::{CauseCode, Code, RequestError, ask};
 use crate::runtime::Handle;
 
 /// The maximum number of entries in a response.
@@ -182,8 +182,8 @@ pub struct SessionView {
 }
 
 /// Parses the parameters of `GET /v1/history` other than `player`, which may be a label.
-pub(super) fn query(parameters: &[Parameter<'_>]) -> Result<HistoryQuery, Failure> {
-    let bad = |message: String| Failure::new(Code::BadRequest, message);
+pub(super) fn query(parameters: &[Parameter<'_>]) -> Result<HistoryQuery, RequestError> {
+    let bad = |message: String| RequestError::invalid(message);
     let number = |name: &str, value: &str| {
         numeric::<u64>(value).map_err(|_| bad(format!("{name} must be a number, not {value:?}")))
     };
@@ -218,8 +218,8 @@ pub(super) fn query(parameters: &[Parameter<'_>]) -> Result<HistoryQuery, Failur
 }
 
 /// Splits the query of `GET /v1/history/pages` into its cursor and the rest.
-pub(super) fn cursor(query: &str) -> Result<(HistoryCursor, Vec<Parameter<'_>>), Failure> {
-    let bad = |message: &str| Failure::new(Code::BadRequest, message);
+pub(super) fn cursor(query: &str) -> Result<(HistoryCursor, Vec<Parameter<'_>>), RequestError> {
+    let bad = |message: &str| RequestError::invalid(message);
     let mut cursor = HistoryCursor::default();
     let mut rest = Vec::new();
     for (name, value) in parameters(query) {
@@ -237,8 +237,8 @@ pub(super) async fn page(
     handle: &Handle,
     query: HistoryQuery,
     cursor: HistoryCursor,
-) -> Result<HistoryPageView, Failure> {
-    let history = handle.history().ok_or_else(Failure::halted)?;
+) -> Result<HistoryPageView, RequestError> {
+    let history = handle.history().ok_or_else(RequestError::halted)?;
     let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;
@@ -251,7 +251,7 @@ pub(super) async fn page(
             }
             (true, _) => {
                 let message = "bank needs a table that the account owns or owned";
-                return Err(Failure::new(Code::NotFound, message));
+                return Err(RequestError::new(Code::NotFound, CauseCode::NOT_OWNER, message));
             }
         };
         let (last, since) = (query.last.unwrap_or(usize::MAX), query.since.unwrap_or(0));
@@ -266,13 +266,20 @@ pub(super) async fn page(
     .await
 }
 
-fn still_indexing() -> Failure {
-    Failure::new(Code::Busy, "the node is still indexing its history; try again in a moment")
+fn still_indexing() -> RequestError {
+    RequestError::new(
+        Code::Busy,
+        CauseCode::CATCHING_UP,
+        "the node is still indexing its history; try again in a moment",
+    )
 }
 
 /// Handles `GET /v1/history`.
-pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<HistoryView, Failure> {
-    let history = handle.history().ok_or_else(Failure::halted)?;
+pub(super) async fn find(
+    handle: &Handle,
+    query: HistoryQuery,
+) -> Result<HistoryView, RequestError> {
+    let history = handle.history().ok_or_else(RequestError::halted)?;
     let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;

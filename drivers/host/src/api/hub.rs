@@ -14,7 +14,8 @@ use futures_channel::{mpsc, oneshot};
 
 use super::answer::json_line;
 use super::events::Events;
-use super::{LifeView, Outcome, Outcomes};
+use super::{Cause, CauseCode, Code, LifeView, Outcome, Outcomes, RequestError};
+use crate::runtime::HaltCell;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The number of lifecycle states by which a reader may lag before it is dropped.
@@ -28,6 +29,7 @@ pub struct Hub {
     outcomes: Mutex<Tracked>,
     events: StdArc<Events>,
     lives: Mutex<LifeWatchers>,
+    halt: HaltCell,
 }
 
 /// The subscribers to the lifecycle state, and the last line sent to them.
@@ -45,9 +47,9 @@ struct Tracked {
 }
 
 impl Hub {
-    pub(super) fn new(network: NetworkId, height: u64) -> StdArc<Self> {
+    pub(super) fn new(network: NetworkId, height: u64, halt: HaltCell) -> StdArc<Self> {
         let events = StdArc::new(Events::new(network, height));
-        StdArc::new(Self { outcomes: Mutex::default(), events, lives: Mutex::default() })
+        StdArc::new(Self { outcomes: Mutex::default(), events, lives: Mutex::default(), halt })
     }
 
     /// Returns a listener that feeds this hub until the hub is dropped. It never blocks.
@@ -73,7 +75,12 @@ impl Hub {
             }
         }
         drop(known);
-        self.events.add(notice);
+        let cause = match notice {
+            Notice::Failed { rejection, .. } => Some(rejection.into()),
+            Notice::Halted { .. } => self.halt.get().map(|halt| halt.cause.into()),
+            _ => None,
+        };
+        self.events.add(notice, cause);
     }
 
     /// Starts tracking an accepted transaction and the roll that it requests, if any.
@@ -99,6 +106,18 @@ impl Hub {
     /// Whether a transaction has failed because its sender cancelled it.
     pub(super) fn is_cancelled(&self, id: TransactionId) -> bool {
         lock(&self.outcomes).outcomes.rejection(id) == Some(&Rejection::Withdrawn)
+    }
+
+    /// Returns the cause of a transaction's failure, if it failed.
+    pub(super) fn cause(&self, id: TransactionId) -> Option<Cause> {
+        lock(&self.outcomes).outcomes.cause(id)
+    }
+
+    /// Returns the error for a transaction whose outcome is [`Outcome::Failed`] with `reason`.
+    pub(super) fn failure(&self, id: TransactionId, reason: String) -> RequestError {
+        // A retry with the same idempotency key may have resubmitted it meanwhile.
+        let cause = self.cause(id).unwrap_or_else(|| CauseCode::UNKNOWN_TRANSACTION.into());
+        RequestError::new(Code::Failed, cause, reason)
     }
 
     pub(crate) fn outcome(&self, id: TransactionId) -> Outcome {
@@ -163,5 +182,28 @@ impl Hub {
     pub(super) fn end(&self) {
         lock(&self.lives).watching.clear();
         self.events.end();
+    }
+}
+
+#[cfg(all(test, not(feature = "loom")))]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use bitcraps_protocol::wire::Hash;
+
+    use super::*;
+    use crate::api::EventLine;
+    use crate::api::events::Polled;
+
+    #[test]
+    fn failed_transaction_has_its_cause_in_the_error_and_the_event() {
+        let hub = Hub::new(Hash([1; 32]), 0, HaltCell::default());
+        let id = Hash([2; 32]);
+        hub.note(&Notice::Failed { id, rejection: Rejection::NoSuchTable { table: TableId(9) } });
+        let cause = CauseCode::NO_SUCH_TABLE.with(9);
+        assert_eq!(hub.failure(id, String::new()).cause, cause);
+        let polled = hub.events.poll(0, &Context::from_waker(Waker::noop()));
+        let Poll::Ready(Polled::Event(event)) = polled else { panic!("no event") };
+        assert_eq!(serde_json::from_slice::<EventLine>(&event.json).unwrap().cause, Some(cause));
     }
 }

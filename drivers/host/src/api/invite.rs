@@ -21,7 +21,7 @@ use bitcraps_store::files;
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
-use super::{Code, Failure, InvitationRequest, ask};
+use super::{CauseCode, Code, InvitationRequest, RequestError, ask};
 use crate::net::tcp::{TRANSPORT, peer_of, public_address};
 use crate::runtime::Handle;
 
@@ -57,14 +57,14 @@ impl Inviter {
     }
 
     /// Returns the one-time keys of all tickets with chips that this node created.
-    pub(super) fn ticket_keys(&self) -> Result<BTreeSet<PeerId>, Failure> {
+    pub(super) fn ticket_keys(&self) -> Result<BTreeSet<PeerId>, RequestError> {
         let text = match std::fs::read_to_string(&self.record) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(error) => {
                 let message =
                     format!("cannot read {}: {error}; fix or move the file", self.record.display());
-                return Err(Failure::new(Code::Failed, message));
+                return Err(RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, message));
             }
         };
         let vouchers =
@@ -78,12 +78,12 @@ impl Inviter {
         &self,
         handle: &Handle,
         request: InvitationRequest,
-    ) -> Result<(InvitationView, Option<Operation>), Failure> {
+    ) -> Result<(InvitationView, Option<Operation>), RequestError> {
         let InvitationRequest { chips, table, relay } = request;
         let table = table.map(TableId);
         if relay && (chips > 0 || table.is_some()) {
             let message = "a relay has no use for chips or a table: invite it without them";
-            return Err(Failure::new(Code::BadRequest, message));
+            return Err(RequestError::invalid(message));
         }
         let (mut routed, addresses) = self.ticket(handle, table, relay).await?;
         let bits = routed.invitation.ticket.work_bits;
@@ -105,10 +105,10 @@ impl Inviter {
         handle: &Handle,
         table: Option<TableId>,
         relay: bool,
-    ) -> Result<(RoutedTicket, Vec<String>), Failure> {
+    ) -> Result<(RoutedTicket, Vec<String>), RequestError> {
         let (network, name, bits, key, milestone, validators) = ask::query(handle, move |node| {
             if let Some(table) = table {
-                super::table(node.state(), table)?;
+                super::find_table(node.state(), table)?;
             }
             let genesis = node.genesis();
             let key = node.network_key().filter(|_| !relay).cloned();
@@ -116,7 +116,7 @@ impl Inviter {
             let milestone = node.state().ends().last().and_then(Decided::as_end);
             let milestone = milestone.map(|closing| closing.milestone());
             let validators: Vec<_> = node.validator_endpoints().into_values().collect();
-            Ok::<_, Failure>((
+            Ok::<_, RequestError>((
                 genesis.network(),
                 node.status().name,
                 bits,
@@ -177,8 +177,12 @@ fn routes(handle: &Handle, validators: &[Vec<Endpoint>]) -> Routes {
     }
 }
 
-fn internal(error: impl std::fmt::Display) -> Failure {
-    Failure::new(Code::Failed, format!("cannot create a ticket: {error}"))
+fn internal(error: impl std::fmt::Display) -> RequestError {
+    RequestError::new(
+        Code::Failed,
+        CauseCode::INTERNAL_ERROR,
+        format!("cannot create a ticket: {error}"),
+    )
 }
 
 /// Generates a one-time key with its proof of work.

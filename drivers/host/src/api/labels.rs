@@ -7,13 +7,15 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::names::{self, Directory, Labels};
-use bitcraps_api::proved;
+use bitcraps_api::proofs;
 use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::node::{LightNode, Node};
 
-use super::{ChatRequest, Code, Failure, OperationRequest, Route, ask, peer};
+use super::{
+    ApiRequest, CauseCode, ChatRequest, Code, OperationRequest, RequestError, ask, parse_peer,
+};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -40,7 +42,7 @@ impl Labeller {
         Self { is_light: handle.status().light, handle, proved: StdArc::default() }
     }
 
-    pub(super) async fn labels(&self, peers: Vec<PeerId>) -> Result<Labels, Failure> {
+    pub(super) async fn labels(&self, peers: Vec<PeerId>) -> Result<Labels, RequestError> {
         if self.is_light {
             self.fetch(&peers).await;
             return Ok(self.cached().labels(peers));
@@ -65,7 +67,7 @@ impl Labeller {
         &self,
         id: TableId,
         entry: &TableEntry,
-    ) -> Result<Labels, Failure> {
+    ) -> Result<Labels, RequestError> {
         let room = Room::Table(id);
         let mut peers: Vec<PeerId> = if self.is_light {
             let authors = move |node: &LightNode| node.lines(room).map(|it| it.from).collect();
@@ -81,31 +83,31 @@ impl Labeller {
     }
 
     /// Resolves an address, a public key or, on a full node, a label.
-    pub(super) async fn resolve(&self, who: &str) -> Result<PeerId, Failure> {
+    pub(super) async fn resolve(&self, who: &str) -> Result<PeerId, RequestError> {
         if !names::is_label(who) {
-            return peer(who);
+            return parse_peer(who);
         }
         if self.is_light {
             let message = format!(
                 "{who:?} is not an address, and a light node cannot check that a name is unique: \
                  ask the player for their address, which starts with craps1"
             );
-            return Err(Failure::new(Code::BadRequest, message));
+            return Err(RequestError::new(Code::BadRequest, CauseCode::NEEDS_FULL_NODE, message));
         }
         let who = who.to_owned();
-        ask::query(&self.handle, move |node| Directory::of(node.state()).resolve(&who)).await?
+        ask::query(&self.handle, move |node| Directory::of(node.state()).find(&who)).await?
     }
 
-    /// Replaces the name in a [`Route::ByName`] with its account. For a table's views, a light
+    /// Replaces the name in a [`ApiRequest::ByName`] with its account. For a table's views, a light
     /// node looks among the table's players.
-    pub(super) async fn route(&self, route: Route) -> Result<Route, Failure> {
-        let Route::ByName(route, who) = route else { return Ok(route) };
+    pub(super) async fn route(&self, route: ApiRequest) -> Result<ApiRequest, RequestError> {
+        let ApiRequest::ByName(route, who) = route else { return Ok(route) };
         let player = match *route {
-            Route::Seat(id, _) | Route::Receipt(id, ..) if self.is_light => {
+            ApiRequest::Seat(id, _) | ApiRequest::Receipt(id, ..) if self.is_light => {
                 let prove = |query| ask::prove(&self.handle, query);
-                let players: Vec<_> = players(&proved::table_entry(prove, id).await?.1).collect();
+                let players: Vec<_> = players(&proofs::table_entry(prove, id).await?.1).collect();
                 self.fetch(&players).await;
-                self.cached().resolve(&who)?
+                self.cached().find(&who)?
             }
             _ => self.resolve(&who).await?,
         };
@@ -113,7 +115,7 @@ impl Labeller {
     }
 
     /// Replaces the label of a message's recipient with a public key.
-    pub(super) async fn chat(&self, mut request: ChatRequest) -> Result<ChatRequest, Failure> {
+    pub(super) async fn chat(&self, mut request: ChatRequest) -> Result<ChatRequest, RequestError> {
         if let (None, Some(who)) = (request.table, &mut request.peer) {
             *who = self.resolve(who).await?.to_string();
         }
@@ -124,7 +126,7 @@ impl Labeller {
     pub(super) async fn operation(
         &self,
         mut operation: OperationRequest,
-    ) -> Result<OperationRequest, Failure> {
+    ) -> Result<OperationRequest, RequestError> {
         if let OperationRequest::Transfer { to, .. } = &mut operation
             && names::is_label(to)
         {
@@ -136,7 +138,7 @@ impl Labeller {
             && names::visible(name).is_empty()
         {
             let message = "the name has only spaces or invisible characters: choose a visible one";
-            return Err(Failure::new(Code::BadRequest, message));
+            return Err(RequestError::invalid(message));
         }
         Ok(operation)
     }
@@ -150,7 +152,7 @@ impl Labeller {
         let due: Vec<PeerId> = peers.iter().copied().filter(is_due).collect();
         for batch in due.chunks(PROOF_BATCH) {
             let request = |peer: &PeerId| {
-                (*peer, proved::name(|query| ask::prove(&self.handle, query), *peer))
+                (*peer, proofs::name(|query| ask::prove(&self.handle, query), *peer))
             };
             for (peer, response) in batch.iter().map(request).collect::<Vec<_>>() {
                 let name = response.await.ok();

@@ -1,7 +1,7 @@
 //! API requests on a light node, which relies on its neighbours for proofs and for submitting
 //! transactions.
 
-use bitcraps_api::proved;
+use bitcraps_api::proofs;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::{Room, Words};
@@ -14,13 +14,13 @@ use bitcraps_protocol::node::Node;
 use super::blocking::spawn_blocking;
 use super::labels::Labeller;
 use super::{
-    AccountView, ChatView, Code, Failure, HeaderView, HostedSummary, HostedTable, OperationRequest,
-    PlayerView, ReceiptView, RolledView, ask,
+    AccountView, CauseCode, ChatView, Code, HeaderView, HostedSummary, HostedTable,
+    OperationRequest, PlayerView, ReceiptView, RequestError, RolledView, ask,
 };
 use crate::runtime::Handle;
 
-pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Failure> {
-    proved::account(|query| ask::prove(handle, query), id).await
+pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, RequestError> {
+    proofs::account(|query| ask::prove(handle, query), id).await
 }
 
 /// Returns the latest height, and the account of `peer` at that height if it exists. A light node
@@ -28,25 +28,25 @@ pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Fa
 pub(crate) async fn latest_account(
     handle: &Handle,
     peer: PeerId,
-) -> Result<(Height, Option<Account>), Failure> {
+) -> Result<(Height, Option<Account>), RequestError> {
     if !handle.status().light {
         let find = move |node: &Node| (node.header().height, node.state().account(&peer));
         return ask::query(handle, find).await;
     }
-    let (header, account) = proved::balance(|query| ask::prove(handle, query), peer).await?;
+    let (header, account) = proofs::balance(|query| ask::prove(handle, query), peer).await?;
     Ok((header.height, account))
 }
 
 /// Fetches the open tables, with a proof for each.
-pub(super) async fn tables(handle: &Handle) -> Result<Vec<HostedSummary>, Failure> {
+pub(super) async fn tables(handle: &Handle) -> Result<Vec<HostedSummary>, RequestError> {
     let insecure_dealer = handle.status().insecure_dealer;
-    proved::hosted_tables(|query| ask::prove(handle, query), insecure_dealer).await
+    proofs::hosted_tables(|query| ask::prove(handle, query), insecure_dealer).await
 }
 
 /// Fetches this player's result of a settled roll, if a neighbour can prove it.
 pub(super) async fn rolled(handle: &Handle, table: TableId, round: Round) -> Option<RolledView> {
     let player = handle.status().peer;
-    proved::rolled(|query| ask::prove(handle, query), table, round, player).await.ok()
+    proofs::rolled(|query| ask::prove(handle, query), table, round, player).await.ok()
 }
 
 /// Resolves odds without their flat bet against the table's bets.
@@ -54,26 +54,30 @@ pub(super) async fn with_odds_named(
     handle: &Handle,
     table: TableId,
     operation: OperationRequest,
-) -> Result<OperationRequest, Failure> {
-    let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), table).await?;
-    operation.with_odds_named(&entry.table, Player(handle.status().peer.0))
+) -> Result<OperationRequest, RequestError> {
+    let (_, entry) = proofs::table_entry(|query| ask::prove(handle, query), table).await?;
+    operation.resolve_odds(&entry.table, Player(handle.status().peer.0))
 }
 
 /// Sends a chat message. Checks first that the player may chat at the table, because full nodes
 /// would drop the message silently.
-pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<ChatView, Failure> {
+pub(super) async fn say(
+    handle: &Handle,
+    room: Room,
+    words: Words,
+) -> Result<ChatView, RequestError> {
     if let Room::Table(table) = room {
-        let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), table).await?;
-        proved::may_speak(&entry, handle.status().peer)?;
+        let (_, entry) = proofs::table_entry(|query| ask::prove(handle, query), table).await?;
+        proofs::may_speak(&entry, handle.status().peer)?;
     }
     let id = ask::submit(handle, Command::Say { room, words }).await?;
     Ok(ChatView { id: id.to_string() })
 }
 
 /// Fetches a proved table with its seats and bets.
-pub(super) async fn table(handle: &Handle, id: TableId) -> Result<HostedTable, Failure> {
+pub(super) async fn table(handle: &Handle, id: TableId) -> Result<HostedTable, RequestError> {
     let insecure_dealer = handle.status().insecure_dealer;
-    let (_, entry) = proved::table_entry(|query| ask::prove(handle, query), id).await?;
+    let (_, entry) = proofs::table_entry(|query| ask::prove(handle, query), id).await?;
     Ok(HostedTable::of(id, &entry, insecure_dealer))
 }
 
@@ -83,11 +87,11 @@ pub(super) async fn seat(
     labeller: &Labeller,
     id: TableId,
     player: Option<PeerId>,
-) -> Result<PlayerView, Failure> {
+) -> Result<PlayerView, RequestError> {
     let status = handle.status();
     let (player, insecure_dealer) = (player.unwrap_or(status.peer), status.insecure_dealer);
     let prove = |query| ask::prove(handle, query);
-    let (sight, last) = proved::seat(prove, id, player, insecure_dealer).await?;
+    let (sight, last) = proofs::seat(prove, id, player, insecure_dealer).await?;
     let sight = sight.with_clock(crate::sys::clock::unix_ms());
     let labels = labeller.at_table(id, &sight.entry).await?;
     let mut view = spawn_blocking(move || Ok(sight.view(last))).await?;
@@ -100,20 +104,20 @@ pub(super) async fn receipt(
     table: TableId,
     round: Round,
     player: Option<PeerId>,
-) -> Result<ReceiptView, Failure> {
+) -> Result<ReceiptView, RequestError> {
     let prove = |query| ask::prove(handle, query);
-    let (receipt, proven) = proved::receipt(prove, table, round, player).await?;
+    let (receipt, proven) = proofs::receipt(prove, table, round, player).await?;
     Ok(ReceiptView::of(&receipt, &proven))
 }
 
-pub(super) async fn header(handle: &Handle) -> Result<HeaderView, Failure> {
-    proved::header(|query| ask::prove(handle, query)).await
+pub(super) async fn header(handle: &Handle) -> Result<HeaderView, RequestError> {
+    proofs::header(|query| ask::prove(handle, query)).await
 }
 
 /// Returns the error for a request that a light node cannot serve.
-pub(super) fn refuses(what: &str) -> Failure {
+pub(super) fn refuses(what: &str) -> RequestError {
     let message = format!(
         "this is a light node: it follows headers and proofs, and cannot {what}; ask a full node"
     );
-    Failure::new(Code::Refused, message)
+    RequestError::new(Code::Refused, CauseCode::NEEDS_FULL_NODE, message)
 }

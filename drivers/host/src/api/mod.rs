@@ -1,8 +1,8 @@
 //! The local API of a node, for other programs on the same machine.
 //!
-//! [`Route`] maps a method and path to a request, and [`Service`] handles requests for a running
-//! node; a driver transports both over HTTP. Most responses are computed by the plain functions
-//! here, from the node's state and the request.
+//! [`ApiRequest::parse`] maps a method and path to a request, and [`Service::respond`] handles it
+//! for a running node; a driver transports both over HTTP. Most responses are computed by the plain
+//! functions here, from the node's state and the request.
 //!
 //! Clients and servers share the request and response types. Keys, hashes and ids are strings,
 //! chips and heights are numbers, and times are Unix milliseconds. `GET /v1/openapi.json` serves
@@ -14,6 +14,7 @@ mod application;
 pub(crate) mod ask;
 mod blocking;
 mod blocks;
+mod compat;
 mod condition;
 mod connections;
 mod events;
@@ -39,6 +40,7 @@ mod page;
 mod purse;
 mod query_string;
 mod receipt;
+mod request;
 mod rotation;
 pub mod route;
 mod service;
@@ -48,34 +50,38 @@ mod submitter;
 mod table_name;
 
 pub use activity::{ActivityEvent, ActivityView};
-pub use answer::{Answer, Body, FailureBody, Lines};
+pub use answer::{Answer, Body, ErrorBody, Lines};
 pub use application::apply_on_start;
-#[doc(hidden)]
-pub use bitcraps_api::decode_receipt;
 pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, Cause, ChangeRequest, ChangesView, ChatRequest,
     ChatView, ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView,
-    FailedView, Failure, HeaderView, InvitationRequest, LeavingView, LifeState, LifeView, LineView,
+    FailedView, HeaderView, InvitationRequest, LeavingView, LifeState, LifeView, LineView,
     LinesView, MarkView, OddsView, OperationRequest, Outcome, Outcomes, Path, PeerView,
     PendingKeyView, PlayedView, PlayerView, PluginView, PrivateView, ReasonView, ReceiptView,
-    RelayView, RolledView, RotationRequest, RotationView, SeatView, Share, SnapshotView,
-    StandingView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
-    TransactionState, TransactionView, UnreachableView, VerdictView, account, changes, check,
-    event, header, lines, peer, receipt, receipt_material, status, supply, table, tables,
+    RelayView, RequestError, RolledView, RotationRequest, RotationView, SeatView, Share,
+    SnapshotView, StandingView, StatusView, SupplyView, TableSummary, TableView,
+    TransactionRequest, TransactionState, TransactionView, UnreachableView, VerdictView,
+    build_receipt, changes, check, event, find_account, find_receipt_material, find_table, header,
+    lines, parse_peer, status, supply, tables,
 };
 pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,
     TrustView, TrustedVerdict,
 };
+pub use bitcraps_api::{CauseCode, GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
-pub use bitcraps_api::{FailureCause, GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_api::{
-    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, game, games,
+    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, find_game,
+    list_games,
 };
+#[doc(hidden)]
+pub use bitcraps_api::{decode_receipt, explain};
 pub use bitcraps_api::{names, night};
 pub use bitcraps_practice::hands::HandLine;
-pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
+pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks_frame, fill_blocks};
+#[doc(hidden)]
+pub use compat::*;
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
@@ -96,8 +102,8 @@ pub use night_link::{NIGHT_PATH, NightRequest, NightSettings};
 #[doc(hidden)]
 pub use night_link::{NightLink, NightState, PendingNightRequest, UNNAMED_HOST, bank_name};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
+pub use request::{ApiRequest, Call, Caller};
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
-pub use route::Route;
 pub use service::{SOCKET_NAME, Service};
 pub use short_code::{InvitationWithCode, ShortCodeView};
 pub use stream::EventStream;

@@ -1,6 +1,6 @@
 //! The routes of the monitoring listener: health probes and metrics.
 
-use super::{Answer, Code, Failure, Probe};
+use super::{Answer, CauseCode, Code, Probe, RequestError};
 use crate::runtime::Handle;
 
 /// Handles a request to the listener that serves only health probes and metrics. `node` is the
@@ -15,12 +15,16 @@ pub fn monitor(method: &str, path: &str, node: Result<&Handle, &str>) -> Answer 
             None => {
                 let message =
                     "the paths are /health/live, /health/ready, /health/startup and /metrics";
-                return Failure::new(Code::NotFound, message).into();
+                return RequestError::new(Code::NotFound, CauseCode::NO_SUCH_PATH, message).into();
             }
         },
     };
     if !matches!(method, "GET" | "HEAD") {
-        let failure = Failure::new(Code::MethodNotAllowed, "only GET and HEAD are allowed");
+        let failure = RequestError::new(
+            Code::MethodNotAllowed,
+            CauseCode::WRONG_METHOD,
+            "only GET and HEAD are allowed",
+        );
         return Answer { allow: Some("GET, HEAD"), ..Answer::from(failure) };
     }
     match probe {

@@ -15,11 +15,10 @@ use futures_channel::{mpsc, oneshot};
 use serde::{Deserialize, Serialize};
 
 use super::hub::Timeout;
-use super::{Code, Failure};
+use super::{CauseCode, Code, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
-/// The path to which a [`NightRequest`] is posted. [`Route`](super::Route) is exhaustive, so it has
-/// no variant for it; see [`Service::answer_night`](super::Service::answer_night).
+/// The path to which a [`NightRequest`] is posted.
 pub const NIGHT_PATH: &str = "/v1/night";
 /// The name of a host who has chosen none.
 #[doc(hidden)]
@@ -101,7 +100,7 @@ pub struct NightLink {
 #[doc(hidden)]
 pub struct PendingNightRequest {
     pub request: NightRequest,
-    pub reply: oneshot::Sender<Result<(), Failure>>,
+    pub reply: oneshot::Sender<Result<(), RequestError>>,
 }
 
 impl NightLink {
@@ -155,14 +154,14 @@ impl NightLink {
         &self,
         request: NightRequest,
         mut timeout: Timeout<'_>,
-    ) -> Result<NightSettings, Failure> {
+    ) -> Result<NightSettings, RequestError> {
         if request != (NightRequest::Show {}) {
             let mut result = self.send(request)?;
             let replied = poll_fn(|context| match Pin::new(&mut result).poll(context) {
-                Poll::Ready(result) => Poll::Ready(result.unwrap_or(Err(Failure::halted()))),
+                Poll::Ready(result) => Poll::Ready(result.unwrap_or(Err(RequestError::halted()))),
                 Poll::Pending => timeout.as_mut().poll(context).map(|()| {
                     let message = "it is still waiting for the network; check `bitcraps status`";
-                    Err(Failure::new(Code::Failed, message))
+                    Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
                 }),
             });
             replied.await?;
@@ -173,19 +172,21 @@ impl NightLink {
     fn send(
         &self,
         request: NightRequest,
-    ) -> Result<oneshot::Receiver<Result<(), Failure>>, Failure> {
+    ) -> Result<oneshot::Receiver<Result<(), RequestError>>, RequestError> {
         let mut requests = lock(&self.requests);
         let Some(requests) = requests.as_mut() else {
             let message = "only a running `bitcraps host` can do this: start it, or ask the host";
-            return Err(Failure::new(Code::Refused, message));
+            return Err(RequestError::new(Code::Refused, CauseCode::NOT_HOSTING, message));
         };
         let (reply, result) = oneshot::channel();
         match requests.try_send(PendingNightRequest { request, reply }) {
             Ok(()) => Ok(result),
-            Err(error) if error.is_full() => {
-                Err(Failure::new(Code::Busy, "earlier requests are still waiting: try again"))
-            }
-            Err(_) => Err(Failure::halted()),
+            Err(error) if error.is_full() => Err(RequestError::new(
+                Code::Busy,
+                CauseCode::TOO_MANY_REQUESTS,
+                "earlier requests are still waiting: try again",
+            )),
+            Err(_) => Err(RequestError::halted()),
         }
     }
 }

@@ -18,10 +18,10 @@ use serde_json::{Map, Value, json};
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
 use super::{
-    AccountView, BlocksView, Body, ChangeRequest, ChangesView, ChatRequest, ChatView,
-    ConditionView, EventLine, FailureBody, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
-    HistoryView, InvitationRequest, InvitationView, LifeView, LinesView, NIGHT_PATH, NewKeyView,
-    OddsView, PAGE_BLOCKS, PlayedView, PlayerView, ReceiptView, RotationView, Route, SnapshotView,
+    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView,
+    ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
+    HistoryView, InvitationRequest, InvitationView, LifeView, LinesView, NewKeyView, OddsView,
+    PAGE_BLOCKS, PlayedView, PlayerView, ReceiptView, RotationView, SnapshotView,
     TransactionRequest, TransactionView, rotation,
 };
 
@@ -201,7 +201,7 @@ fn describe_games(api: &mut Description) {
     api.get("/v1/games/{host}", "getGame", "Get a game with its requests and standings")
         .account("path", "host", "The host.")
         .returns::<super::GameView>(200, "The game.");
-    api.post(NIGHT_PATH, "changeNight", "Set the goal, the re-buys or the bots, or play again")
+    api.post("/v1/night", "changeNight", "Set the goal, the re-buys or the bots, or play again")
         .body::<super::NightRequest>()
         .returns::<super::NightSettings>(200, "The settings, once the request has taken effect.");
 }
@@ -334,7 +334,7 @@ impl Description {
     }
 
     fn errors(&mut self) -> Value {
-        let content = json!({ JSON: { "schema": self.schema::<FailureBody>() } });
+        let content = json!({ JSON: { "schema": self.schema::<ErrorBody>() } });
         let mut errors = json!({});
         for (status, name, description) in ERRORS {
             errors[name] = json!({ "description": description, "content": content });
@@ -497,7 +497,7 @@ fn committed_description_is_current() {
     assert!(generated == OPENAPI, "openapi.json is stale; regenerate it with `{REGENERATE}`");
 }
 
-/// A `match` cannot be enumerated at run time, so this reads the arms of `Route::of` from its source.
+/// A `match` cannot be enumerated at run time, so this reads the router's arms from its source.
 #[test]
 fn every_route_is_described() {
     let arms = include_str!("route.rs").lines().filter_map(|line| {
@@ -512,7 +512,7 @@ fn every_route_is_described() {
         format!("{method} {}", segments.collect::<Vec<_>>().join("/"))
     });
     assert_eq!(
-        arms.chain([format!("POST {NIGHT_PATH}")]).collect::<BTreeSet<_>>(),
+        arms.collect::<BTreeSet<_>>(),
         described.collect(),
         "describe each route in openapi.rs, then run `{REGENERATE}`"
     );
@@ -520,7 +520,7 @@ fn every_route_is_described() {
 
 #[test]
 fn router_accepts_the_described_parameters_and_bodies() {
-    for (method, path, operation) in operations().into_iter().filter(|it| it.1 != NIGHT_PATH) {
+    for (method, path, operation) in operations() {
         let mut target = format!("{path}?");
         for parameter in operation["parameters"].as_array().into_iter().flatten() {
             let name = parameter["name"].as_str().unwrap();
@@ -538,15 +538,8 @@ fn router_accepts_the_described_parameters_and_bodies() {
                 _ => {}
             }
         }
-        match Route::of(&method, &target) {
-            Ok(route) => {
-                let has_body = operation.get("requestBody").is_some();
-                assert_eq!(route.takes_body(Some(JSON)), Ok(has_body), "{method} {target}");
-            }
-            Err(answer) => {
-                assert_eq!((path.as_str(), answer.status), ("/v1/openapi.json", 200));
-                assert!(matches!(answer.body, Body::Json(json) if json == OPENAPI));
-            }
-        }
+        let request = ApiRequest::parse(&method, &target).ok().expect(&target);
+        let has_body = operation.get("requestBody").is_some();
+        assert_eq!(request.takes_body(Some(JSON)), Ok(has_body), "{method} {target}");
     }
 }

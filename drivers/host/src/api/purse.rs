@@ -13,7 +13,7 @@ use bitcraps_store::history::{History, Played};
 use serde::{Deserialize, Serialize};
 
 use super::hub::Hub;
-use super::{Code, Failure, Outcome};
+use super::{CauseCode, Code, Outcome, RequestError};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The chips that a plugin may still lose.
@@ -112,7 +112,7 @@ impl Purse {
         height: u64,
         history: &History,
         hub: &Hub,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         let mut state = lock(&self.state);
         state.count(player, height, history, hub)?;
         state.save(&self.file)
@@ -125,7 +125,7 @@ impl Purse {
         wanted: &Wanted,
         history: &History,
         hub: &Hub,
-    ) -> Result<Reserved, Failure> {
+    ) -> Result<Reserved, RequestError> {
         let Wanted { player, table, price, stakes, height } = *wanted;
         let mut state = lock(&self.state);
         if !state.record.tables.contains_key(&table) {
@@ -153,7 +153,7 @@ impl State {
         height: u64,
         history: &History,
         hub: &Hub,
-    ) -> Result<u64, Failure> {
+    ) -> Result<u64, RequestError> {
         // Read the outcomes first, so that the history includes every bet seen as finalized.
         let outcomes = self.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
         let outcomes: Vec<Option<Outcome>> = outcomes.collect();
@@ -194,7 +194,7 @@ impl State {
     }
 
     /// Stores the counts, if an amount has changed.
-    fn save(&mut self, file: &Path) -> Result<(), Failure> {
+    fn save(&mut self, file: &Path) -> Result<(), RequestError> {
         let counted = self.counted.iter().map(|(&table, it)| (table, (it.height, it.change)));
         let record = Record {
             counted: counted.collect(),
@@ -212,7 +212,7 @@ impl State {
     /// Checks that the budget covers `price`, given counts up to `reached` of `height` blocks.
     ///
     /// The index may lag: bets that it lacks are in `open`, and count as lost.
-    fn admit(&mut self, price: u64, reached: u64, height: u64) -> Result<(), Failure> {
+    fn admit(&mut self, price: u64, reached: u64, height: u64) -> Result<(), RequestError> {
         let has_all_bets = reached >= *self.open_since.get_or_insert(height);
         let (left, budget) = (self.left(), self.record.budget);
         if has_all_bets && price <= left {
@@ -220,12 +220,12 @@ impl State {
         }
         if reached < height {
             let message = "the node is still computing the plugin's budget; try again in a moment";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message));
         }
         let message = format!(
             "this bet costs {price} chips, and {left} are left of the plugin's budget of {budget}"
         );
-        Err(Failure::new(Code::Refused, message))
+        Err(RequestError::new(Code::Refused, CauseCode::OVER_BUDGET, message))
     }
 
     fn left(&mut self) -> u64 {
@@ -244,11 +244,15 @@ impl Record {
         (self.counted.values().map(|(_, change)| *change).collect(), self.open, self.forfeited)
     }
 
-    fn write(&self, file: &Path) -> Result<(), Failure> {
+    fn write(&self, file: &Path) -> Result<(), RequestError> {
         let text = serde_json::to_vec(self).expect("plain data has a JSON form");
         files::create_whole(file, &text).map_err(|error| {
             let file = file.display();
-            Failure::new(Code::Failed, format!("cannot store the budget in {file}: {error}"))
+            RequestError::new(
+                Code::Failed,
+                CauseCode::STORAGE_ERROR,
+                format!("cannot store the budget in {file}: {error}"),
+            )
         })
     }
 }

@@ -1,6 +1,5 @@
 //! Finds the data for a roll's receipt, in the node's cache of recent rolls or in its blocks.
 
-use bitcraps_api::no_receipt;
 use bitcraps_protocol::chain::{Genesis, State, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::node::Node;
@@ -8,7 +7,7 @@ use bitcraps_protocol::receipt::{BuildReceiptError, Material};
 use bitcraps_store::history::{Coverage, NoBlocks};
 
 use super::blocking::spawn_blocking;
-use super::{Code, Failure, ask};
+use super::{CauseCode, Code, RequestError, ask};
 use crate::runtime::Handle;
 
 /// The status of a roll that is not cached, as inferred from the current state.
@@ -37,7 +36,7 @@ pub(super) async fn find_material(
     handle: &Handle,
     table: TableId,
     round: Round,
-) -> Result<(Material, Genesis), Failure> {
+) -> Result<(Material, Genesis), RequestError> {
     let find = move |node: &Node| {
         let status = RollStatus::of(node.state(), table, round);
         let found = node.rolls().material(table, round);
@@ -49,18 +48,22 @@ pub(super) async fn find_material(
         (Err(BuildReceiptError::Unknown), RollStatus::Maybe) => {}
         (Err(BuildReceiptError::Unknown), RollStatus::NoTable) => {
             let message = format!("there has never been a table {}", table.0);
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(
+                Code::NotFound,
+                CauseCode::NO_SUCH_TABLE.with(table.0),
+                message,
+            ));
         }
         (Err(BuildReceiptError::Unknown), RollStatus::NotYet(next)) => {
             let (table, round, next) = (table.0, round.0, next.0);
             let message = format!(
                 "roll {round} of table {table} has not been thrown: the next one there is {next}"
             );
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(Code::NotFound, CauseCode::NO_SUCH_ROLL, message));
         }
-        (Err(none), _) => return Err(no_receipt(none)),
+        (Err(none), _) => return Err(none.into()),
     }
-    let history = handle.history().ok_or_else(Failure::halted)?;
+    let history = handle.history().ok_or_else(RequestError::halted)?;
     history.catch_up(newest).await;
     spawn_blocking(move || match history.material(table, round)? {
         Ok(material) => Ok((material, genesis)),
@@ -76,27 +79,28 @@ fn unavailable(
     why: &NoBlocks,
     facts: Option<Coverage>,
     newest: u64,
-) -> Failure {
+) -> RequestError {
     const HINT: &str = "ask a node that keeps all blocks (history = \"archive\")";
     let of = format!("roll {round} of table {table}");
     let facts = match (why, facts) {
-        (NoBlocks::Unproved(none), _) => return no_receipt(*none),
+        (NoBlocks::Unproved(none), _) => return (*none).into(),
         (_, Some(facts)) if facts.height >= newest => facts,
         (_, facts) => {
             let height = facts.map_or(0, |facts| facts.height);
             let message = format!(
                 "the node is still reading its blocks, {height} of {newest} so far; try again later"
             );
-            return Failure::new(Code::Busy, message);
+            return RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message);
         }
     };
+    let mut cause = CauseCode::NO_SUCH_ROLL;
     let message = match why {
         NoBlocks::Removed(height) => format!(
             "{of} was thrown in block {height}, which this node has removed to save space: {HINT}"
         ),
         NoBlocks::TooSlow => {
             let message = format!("executing the blocks before {of} took too long; try again");
-            return Failure::new(Code::Busy, message);
+            return RequestError::new(Code::Busy, CauseCode::CATCHING_UP, message);
         }
         NoBlocks::NoRoll { newest: Some(last) } if round > *last => {
             format!("there is no {of}: the table was closed after roll {last}")
@@ -105,6 +109,7 @@ fn unavailable(
             format!("there is no {of}")
         }
         NoBlocks::NoRoll { .. } | NoBlocks::Unproved(_) => {
+            cause = CauseCode::BLOCKS_MISSING;
             let begins = facts.begins;
             let why = match facts.fetched {
                 true => {
@@ -115,5 +120,5 @@ fn unavailable(
             format!("{of} was thrown before block {begins}, if ever, and {why}: {HINT}")
         }
     };
-    Failure::new(Code::NotFound, message)
+    RequestError::new(Code::NotFound, cause, message)
 }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
 use super::invite::Inviter;
-use super::{Answer, Code, Failure, RotationRequest, RotationView, ask};
+use super::{Answer, CauseCode, Code, RequestError, RotationRequest, RotationView, ask};
 use crate::runtime::Handle;
 
 /// The maximum length of each list in a response. A player can create any number of accounts.
@@ -93,11 +93,11 @@ pub(super) async fn answer(
     handle: &Handle,
     request: Request,
     inviter: &Inviter,
-) -> Result<Answer, Failure> {
+) -> Result<Answer, RequestError> {
     match request {
         Request::Make(request) => Ok(Answer::of(&make(handle, request, inviter).await?)),
         Request::Endorse(id) => {
-            let id = ask::submit(handle, RotationRequest::Endorse(id).command()?).await?;
+            let id = ask::submit(handle, RotationRequest::Endorse(id).into_command()?).await?;
             Ok(Answer::of(&RotationView { id: id.to_string() }))
         }
     }
@@ -107,11 +107,11 @@ async fn make(
     handle: &Handle,
     request: NewKeyRequest,
     inviter: &Inviter,
-) -> Result<NewKeyView, Failure> {
+) -> Result<NewKeyView, RequestError> {
     let peers = |ids: Vec<String>| {
         ask::query(handle, move |node| {
             let directory = Directory::of(node.state());
-            ids.iter().map(|id| directory.resolve(id)).collect::<Result<_, _>>()
+            ids.iter().map(|id| directory.find(id)).collect::<Result<_, _>>()
         })
     };
     let mut changes = MemberChanges::default();
@@ -129,7 +129,7 @@ async fn make(
     }
     if request.digest.is_some_and(|digest| digest != view.digest) {
         let message = "the member list has changed since it was shown; review it again";
-        return Err(Failure::new(Code::Refused, message));
+        return Err(RequestError::new(Code::Refused, CauseCode::OUTDATED_REQUEST, message));
     }
     let undecided = plan.values().filter(|it| **it == Membership::Undecided).count();
     if undecided > 0 && !request.without_undecided && handle.status().validator.is_some() {
@@ -138,7 +138,7 @@ async fn make(
              --dry-run to list them, name the members with --with, and leave out the \
              rest with --without-undecided"
         );
-        return Err(Failure::new(Code::Refused, message));
+        return Err(RequestError::new(Code::Refused, CauseCode::MEMBERS_UNKNOWN, message));
     }
     // Every key is named, because the node itself has seen fewer blocks.
     let (with, without) = plan.keys().partition(|peer| plan[*peer].is_member());
@@ -147,9 +147,9 @@ async fn make(
 }
 
 /// The node's roster, completed from the journal if that has all blocks since the genesis.
-async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, Failure> {
+async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, RequestError> {
     let current = async || {
-        Ok::<_, Failure>(ask::query(handle, Node::roster).await?.map_err(CommandError::from)?)
+        Ok::<_, RequestError>(ask::query(handle, Node::roster).await?.map_err(CommandError::from)?)
     };
     let mut roster = current().await?;
     if roster.is_traced() {
@@ -164,12 +164,12 @@ async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, Failu
 }
 
 /// Indexes the journal's files up to the first missing block, without involving the node's thread.
-fn index_journal(directory: &Path, genesis: &Genesis) -> Result<Sponsors, Failure> {
+fn index_journal(directory: &Path, genesis: &Genesis) -> Result<Sponsors, RequestError> {
     let mut sponsors = Sponsors::starting_at(Height(0), Chain::new(genesis).state());
     let mut follower = Follower::new(directory, Position(0));
-    while let Some((_, record)) =
-        follower.next().map_err(|error| Failure::new(Code::Failed, error.to_string()))?
-    {
+    while let Some((_, record)) = follower.next().map_err(|error| {
+        RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, error.to_string())
+    })? {
         if matches!(record.label, Label::Block(height) if height > sponsors.height())
             && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
             && !sponsors.note(&decided.block)
@@ -185,7 +185,7 @@ async fn index_blocks(
     handle: &Handle,
     mut sponsors: Sponsors,
     height: Height,
-) -> Result<Sponsors, Failure> {
+) -> Result<Sponsors, RequestError> {
     while sponsors.height() < height {
         let before = sponsors.height();
         for (_, record) in ask::blocks(handle, before.next()).await? {

@@ -1,17 +1,22 @@
-//! The API's routes and request limits.
+//! The API's router and request limits.
 
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{TableId, TransactionId};
+use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 use percent_encoding::percent_decode_str;
 
 use super::answer::Answer;
-use super::query_string::{Parameter, numeric, only, parameters};
-use super::{Code, Failure, Follow, HistoryCursor, HistoryQuery, LABEL_KEYS, Probe, names, peer};
+#[expect(deprecated, reason = "released paths")]
+pub use super::compat::route::{Route, body_broken, body_too_long, body_too_slow};
+use super::query_string::{Parameter, numeric, only, parameters, with_plus};
+use super::{
+    After, ApiRequest, CauseCode, Code, Follow, HistoryQuery, LABEL_KEYS, Probe, RequestError,
+    names, parse_peer,
+};
 
 /// The maximum number of streams, and of long waits, per listener; see
 /// [`Connections`](super::Connections).
@@ -40,100 +45,14 @@ pub(super) const OPENAPI: &str = include_str!("openapi.json");
 pub(super) const GET: &str = "GET";
 const POST: &str = "POST";
 
-/// A parsed API request.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Route {
-    /// `GET /v1/status`
-    Status,
-    /// `GET /v1/metrics`
-    Metrics,
-    /// `GET /v1/health/{live,ready,startup}`
-    Health(Probe),
-    /// `GET /v1/supply`
-    Supply,
-    /// `GET /v1/accounts/{id}`
-    Account(String),
-    /// `GET /v1/tables`
-    Tables,
-    /// `GET /v1/tables/{id}`
-    Table(TableId),
-    /// `GET /v1/tables/{id}/odds`
-    Odds(TableId),
-    /// `GET /v1/tables/{id}/seat?player=…`
-    Seat(TableId, Option<PeerId>),
-    /// `GET /v1/tables/{id}/hands`
-    Hands(TableId),
-    /// `GET /v1/tables/{id}/rolls/{round}/receipt?player=…`
-    Receipt(TableId, Round, Option<PeerId>),
-    /// `GET /v1/history?table=…&last=…&since=…&player=…`
-    History(HistoryQuery),
-    /// `GET /v1/header`
-    Header,
-    /// `GET /v1/blocks?from=…`
-    Blocks(Height),
-    /// `POST /v1/transactions`
-    Submit,
-    /// `GET /v1/transactions/{id}?wait=…`
-    Transaction {
-        /// The transaction.
-        id: TransactionId,
-        /// Whether to delay the response until there is an outcome.
-        wait: bool,
-    },
-    /// `POST /v1/cancellations`
-    Cancel,
-    /// `POST /v1/chat`
-    Say,
-    /// `GET /v1/tables/{id}/chat` and `GET /v1/peers/{id}/chat`
-    Lines(Room),
-    /// `POST /v1/invitations`
-    Invite,
-    /// `POST /v1/rotations`
-    Rotate,
-    /// `GET /v1/changes`
-    Changes,
-    /// `POST /v1/changes`
-    Change,
-    /// `POST /v1/snapshots`
-    Snapshot,
-    /// `GET /v1/events`
-    Events,
-    /// `GET /v1/events?after=…&snapshot`, or as server-sent events
-    Follow(Follow),
-    /// `GET /v1/life`
-    Life,
-    /// `POST /v1/group-invitations`
-    InviteGroup,
-    /// `GET /v1/games`
-    Games,
-    /// `GET /v1/games/{host}`
-    Game(PeerId),
-    /// `GET /v1/labels?keys=…`
-    Labels(Vec<PeerId>),
-    /// A request whose player is given by this name, which the node has yet to resolve.
-    ByName(Box<Self>, String),
-    /// `GET /v1/activity?after=…`
-    Activity(u64),
-    /// `GET /v1/key-copies`
-    KeyCopies,
-    /// `POST /v1/key-copies`
-    SetKeyCopies,
-    /// `POST /v1/key-returns`
-    ReturnKey,
-    /// `POST /v1/host-links`
-    HostLink,
-    /// `GET /v1/history/pages?from=…&bank=…`, with the parameters of [`History`](Self::History)
-    HistoryPage(HistoryQuery, HistoryCursor),
-}
-
-impl Route {
+impl ApiRequest {
     /// Routes a request by its `method` and `target` (path and query).
     ///
     /// # Errors
     ///
-    /// Returns the response to send if the request does not reach the node: an error, or the static
-    /// response to `GET /v1/openapi.json`.
-    pub fn of(method: &str, target: &str) -> Result<Self, Answer> {
+    /// Returns the error response to send for an unknown path, a wrong method or an invalid
+    /// parameter.
+    pub fn parse(method: &str, target: &str) -> Result<Self, Answer> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let segments: Vec<&str> = path.split('/').skip(1).take(MAX_SEGMENTS).collect();
         let ["v1", segments @ ..] = &segments[..] else { return Err(no_path().into()) };
@@ -151,7 +70,7 @@ impl Route {
             ["tables", id, "hands"] => (GET, table(id).map(Self::Hands)),
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["games"] => (GET, Ok(Self::Games)),
-            ["games", host] => (GET, peer(host).map(Self::Game)),
+            ["games", host] => (GET, parse_peer(host).map(Self::Game)),
             ["history"] => (GET, history(parameters(query).collect(), Self::History)),
             ["history", "pages"] => (GET, history_page(query)),
             ["activity"] => (GET, activity(query)),
@@ -177,8 +96,8 @@ impl Route {
             ["snapshots"] => (POST, Ok(Self::Snapshot)),
             ["events"] => (GET, events(query)),
             ["life"] => (GET, Ok(Self::Life)),
-            ["openapi.json"] if method == GET => return Err(Answer::json(200, OPENAPI.into())),
-            ["openapi.json"] => return Err(wrong_method(GET)),
+            ["night"] => (POST, Ok(Self::Night)),
+            ["openapi.json"] => (GET, Ok(Self::OpenApi)),
             _ => return Err(no_path().into()),
         };
         if method == allowed { Ok(route?) } else { Err(wrong_method(allowed)) }
@@ -199,124 +118,98 @@ impl Route {
     }
 
     /// Applies the `Accept` and `Last-Event-ID` headers, which only affect event streams.
-    pub fn heeding(
+    pub fn with_headers(
         self,
         accept: Option<&str>,
         last_event_id: Option<&str>,
-    ) -> Result<Self, Failure> {
-        let mut follow = match self {
-            Self::Events => Follow::default(),
-            Self::Follow(follow) => follow,
-            other => return Ok(other),
-        };
+    ) -> Result<Self, RequestError> {
+        let Self::Events(mut follow) = self else { return Ok(self) };
         let mut kinds = accept.unwrap_or_default().split(',');
         let essence = |kind: &str| kind.split(';').next().unwrap_or_default().trim().to_owned();
         follow.server_sent = kinds.any(|kind| essence(kind).eq_ignore_ascii_case(SERVER_SENT));
         // A reconnecting browser repeats the URL and adds its last event id, which takes priority.
         if let Some(id) = last_event_id.filter(|id| !id.is_empty()) {
-            follow.after = Some(id.parse()?);
+            follow.after = Some(After::parse(id)?);
         }
-        Ok(if follow == Follow::default() { Self::Events } else { Self::Follow(follow) })
+        Ok(Self::Events(follow))
     }
 
     /// Whether the request has a body, which must be JSON. The content type is required because a
     /// page of another website cannot send it without a preflight request.
-    pub fn takes_body(&self, content_type: Option<&str>) -> Result<bool, Failure> {
-        match self {
-            Self::Submit | Self::Say | Self::Invite | Self::Rotate | Self::Change => {}
-            Self::InviteGroup | Self::SetKeyCopies | Self::ReturnKey | Self::HostLink => {}
-            Self::Status
-            | Self::Metrics
-            | Self::Health(_)
-            | Self::Supply
-            | Self::Account(_)
-            | Self::Tables
-            | Self::Table(_)
-            | Self::Odds(_)
-            | Self::Seat(..)
-            | Self::Hands(_)
-            | Self::Games
-            | Self::Game(_)
-            | Self::Receipt(..)
-            | Self::History(_)
-            | Self::HistoryPage(..)
-            | Self::Activity(_)
-            | Self::Header
-            | Self::Lines(_)
-            | Self::Blocks(_)
-            | Self::Transaction { .. }
-            | Self::Cancel
-            | Self::Changes
-            | Self::Snapshot
-            | Self::Events
-            | Self::Follow(_)
-            | Self::Labels(_)
-            | Self::ByName(..)
-            | Self::KeyCopies
-            | Self::Life => return Ok(false),
+    pub fn takes_body(&self, content_type: Option<&str>) -> Result<bool, RequestError> {
+        if !self.policy().has_body {
+            return Ok(false);
         }
         let essence = content_type.and_then(|value| value.split(';').next()).map(str::trim);
         if essence.is_some_and(|essence| essence.eq_ignore_ascii_case("application/json")) {
             return Ok(true);
         }
         let message = "send the header \"Content-Type: application/json\"";
-        Err(Failure::new(Code::UnsupportedMediaType, message))
+        Err(RequestError::new(Code::UnsupportedMediaType, CauseCode::WRONG_CONTENT_TYPE, message))
     }
 }
 
 const SERVER_SENT: &str = "text/event-stream";
 
 /// Returns the error for a body that exceeds [`BODY_BYTES`].
-pub fn body_too_long() -> Failure {
+pub fn oversized_body() -> RequestError {
     let message = format!("the request's body is longer than {BODY_BYTES} bytes");
-    Failure::new(Code::TooLarge, message)
+    RequestError::new(Code::TooLarge, CauseCode::REQUEST_TOO_LARGE, message)
 }
 
 /// Returns the error for a body that took longer than [`BODY_TIMEOUT`].
-pub fn body_too_slow() -> Failure {
-    Failure::new(Code::TimedOut, "the request's body took too long")
+pub fn slow_body() -> RequestError {
+    RequestError::new(
+        Code::TimedOut,
+        CauseCode::REQUEST_TOO_SLOW,
+        "the request's body took too long",
+    )
 }
 
 /// Returns the error for a connection that closed in the middle of the body.
-pub fn body_broken() -> Failure {
-    Failure::new(Code::BadRequest, "the connection ended within the request's body")
+pub fn truncated_body() -> RequestError {
+    RequestError::invalid("the connection ended within the request's body")
 }
 
 /// More segments than any known path has.
 const MAX_SEGMENTS: usize = 8;
 
-fn no_path() -> Failure {
-    Failure::new(Code::NotFound, "there is no such path")
+pub(super) fn no_path() -> RequestError {
+    RequestError::new(Code::NotFound, CauseCode::NO_SUCH_PATH, "there is no such path")
 }
 
 fn wrong_method(allowed: &'static str) -> Answer {
-    let failure = Failure::new(Code::MethodNotAllowed, "this path does not support this method");
+    let failure = RequestError::new(
+        Code::MethodNotAllowed,
+        CauseCode::WRONG_METHOD,
+        "this path does not support this method",
+    );
     Answer { allow: Some(allowed), ..Answer::from(failure) }
 }
 
-fn bad(message: String) -> Failure {
-    Failure::new(Code::BadRequest, message)
+fn bad(message: String) -> RequestError {
+    RequestError::invalid(message)
 }
 
-fn table(id: &str) -> Result<TableId, Failure> {
+fn table(id: &str) -> Result<TableId, RequestError> {
     let number = id.parse().map_err(|_| bad(format!("{id:?} is not a table id")));
     number.map(TableId)
 }
 
-fn seat(id: &str, query: &str) -> Result<Route, Failure> {
-    with_player(Route::Seat(table(id)?, None), only(query, "player")?.as_deref())
+fn seat(id: &str, query: &str) -> Result<ApiRequest, RequestError> {
+    with_player(ApiRequest::Seat(table(id)?, None), only(query, "player")?.as_deref())
 }
 
-fn receipt(id: &str, round: &str, query: &str) -> Result<Route, Failure> {
+fn receipt(id: &str, round: &str, query: &str) -> Result<ApiRequest, RequestError> {
     let table = table(id)?;
     let number = round.parse().map_err(|_| bad(format!("{round:?} is not a round number")));
-    with_player(Route::Receipt(table, Round(number?), None), only(query, "player")?.as_deref())
+    with_player(ApiRequest::Receipt(table, Round(number?), None), only(query, "player")?.as_deref())
 }
 
 fn history(
     parameters: Vec<Parameter<'_>>,
-    route: impl FnOnce(HistoryQuery) -> Route,
-) -> Result<Route, Failure> {
+    route: impl FnOnce(HistoryQuery) -> ApiRequest,
+) -> Result<ApiRequest, RequestError> {
     let (players, rest): (Vec<_>, Vec<_>) =
         parameters.into_iter().partition(|(name, _)| name == "player");
     if players.len() > 1 {
@@ -326,32 +219,32 @@ fn history(
     with_player(route(super::history::query(&rest)?), player)
 }
 
-fn history_page(query: &str) -> Result<Route, Failure> {
+fn history_page(query: &str) -> Result<ApiRequest, RequestError> {
     let (cursor, rest) = super::history::cursor(query)?;
-    history(rest, |query| Route::HistoryPage(query, cursor))
+    history(rest, |query| ApiRequest::HistoryPage(query, cursor))
 }
 
-fn peer_chat(id: &str) -> Result<Route, Failure> {
+fn peer_chat(id: &str) -> Result<ApiRequest, RequestError> {
     // The placeholder is replaced.
-    with_player(Route::Lines(Room::Peer(PeerId([0; 32]))), Some(&decoded(id)))
+    with_player(ApiRequest::Lines(Room::Peer(PeerId([0; 32]))), Some(&decoded(id)))
 }
 
 /// Adds a player, given by label, address or key, to `route`.
-fn with_player(route: Route, player: Option<&str>) -> Result<Route, Failure> {
+fn with_player(route: ApiRequest, player: Option<&str>) -> Result<ApiRequest, RequestError> {
     let Some(player) = player else { return Ok(route) };
     if names::is_label(player) {
-        return Ok(Route::ByName(Box::new(route), player.into()));
+        return Ok(ApiRequest::ByName(Box::new(route), player.into()));
     }
-    Ok(route.for_player(peer(player)?))
+    Ok(route.for_player(parse_peer(player)?))
 }
 
-fn labels(query: &str) -> Result<Route, Failure> {
+fn labels(query: &str) -> Result<ApiRequest, RequestError> {
     let keys = only(query, "keys")?.unwrap_or_default();
-    let keys: Vec<_> = keys.split_terminator(',').map(peer).collect::<Result<_, _>>()?;
+    let keys: Vec<_> = keys.split_terminator(',').map(parse_peer).collect::<Result<_, _>>()?;
     if keys.len() > LABEL_KEYS {
         return Err(bad(format!("request at most {LABEL_KEYS} keys at a time")));
     }
-    Ok(Route::Labels(keys))
+    Ok(ApiRequest::Labels(keys))
 }
 
 /// Decodes a path segment, in which a plus sign is not a space.
@@ -359,18 +252,18 @@ fn decoded(segment: &str) -> String {
     percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
-fn blocks(query: &str) -> Result<Route, Failure> {
+fn blocks(query: &str) -> Result<ApiRequest, RequestError> {
     let from = only(query, "from")?.and_then(|from| numeric(&from).ok());
     let from = from.ok_or_else(|| bad("the first height is missing: ?from=NUMBER".into()));
-    from.map(|from| Route::Blocks(Height(from)))
+    from.map(|from| ApiRequest::Blocks(Height(from)))
 }
 
-fn events(query: &str) -> Result<Route, Failure> {
+fn events(query: &str) -> Result<ApiRequest, RequestError> {
     let mut follow = Follow::default();
     for (name, value) in parameters(query) {
         match (name.as_ref(), value.as_ref()) {
             ("after", "") => {}
-            ("after", seen) => follow.after = Some(numeric(seen)?),
+            ("after", seen) => follow.after = Some(After::parse(&with_plus(seen))?),
             ("snapshot", "" | "true") => follow.snapshot = true,
             ("snapshot", "false") => follow.snapshot = false,
             _ => {
@@ -380,34 +273,33 @@ fn events(query: &str) -> Result<Route, Failure> {
             }
         }
     }
-    Ok(if follow == Follow::default() { Route::Events } else { Route::Follow(follow) })
+    Ok(ApiRequest::Events(follow))
 }
 
-fn activity(query: &str) -> Result<Route, Failure> {
+fn activity(query: &str) -> Result<ApiRequest, RequestError> {
     let after = only(query, "after")?.unwrap_or("0".into());
     let invalid = |_| bad(format!("after must be a block height, not {after:?}"));
-    numeric(&after).map(Route::Activity).map_err(invalid)
+    numeric(&after).map(ApiRequest::Activity).map_err(invalid)
 }
 
-fn transaction(id: &str, query: &str) -> Result<Route, Failure> {
+fn transaction(id: &str, query: &str) -> Result<ApiRequest, RequestError> {
     let wait = match only(query, "wait")?.as_deref() {
         None | Some("false") => false,
         Some("true") => true,
         Some(other) => return Err(bad(format!("wait must be true or false, not {other:?}"))),
     };
     let id = id.parse().map_err(|_| bad(format!("{id:?} is not a transaction id")))?;
-    Ok(Route::Transaction { id, wait })
+    Ok(ApiRequest::Transaction { id, wait })
 }
 
 #[cfg(test)]
 mod tests {
     use bitcraps_protocol::wire::Hash;
 
-    use super::super::After;
     use super::*;
 
-    fn route(method: &str, target: &str) -> Result<Route, u16> {
-        Route::of(method, target).map_err(|answer| answer.status)
+    fn route(method: &str, target: &str) -> Result<ApiRequest, u16> {
+        ApiRequest::parse(method, target).map_err(|answer| answer.status)
     }
 
     #[test]
@@ -415,66 +307,69 @@ mod tests {
         let id = "1f".repeat(32);
         let hash = Hash([0x1f; 32]);
         let cases = [
-            ("/v1/status", Route::Status),
-            ("/v1/status?whatever", Route::Status),
-            ("/v1/metrics", Route::Metrics),
-            ("/v1/supply", Route::Supply),
-            ("/v1/activity?after=7", Route::Activity(7)),
-            ("/v1/accounts/me", Route::Account("me".into())),
-            ("/v1/accounts/Zo%C3%AB%231f1f", Route::Account("Zoë#1f1f".into())),
+            ("/v1/status", ApiRequest::Status),
+            ("/v1/status?whatever", ApiRequest::Status),
+            ("/v1/metrics", ApiRequest::Metrics),
+            ("/v1/supply", ApiRequest::Supply),
+            ("/v1/activity?after=7", ApiRequest::Activity(7)),
+            ("/v1/accounts/me", ApiRequest::Account("me".into())),
+            ("/v1/accounts/Zo%C3%AB%231f1f", ApiRequest::Account("Zoë#1f1f".into())),
             (
                 "/v1/tables/7/seat?player=anna+b",
-                Route::ByName(Box::new(Route::Seat(TableId(7), None)), "anna b".into()),
+                ApiRequest::ByName(Box::new(ApiRequest::Seat(TableId(7), None)), "anna b".into()),
             ),
-            ("/v1/tables", Route::Tables),
-            ("/v1/tables/7", Route::Table(TableId(7))),
-            ("/v1/tables/7/odds", Route::Odds(TableId(7))),
-            ("/v1/tables/7/seat", Route::Seat(TableId(7), None)),
+            ("/v1/tables", ApiRequest::Tables),
+            ("/v1/tables/7", ApiRequest::Table(TableId(7))),
+            ("/v1/tables/7/odds", ApiRequest::Odds(TableId(7))),
+            ("/v1/tables/7/seat", ApiRequest::Seat(TableId(7), None)),
             (
                 &format!("/v1/tables/7/seat?player={id}"),
-                Route::Seat(TableId(7), Some(PeerId([0x1f; 32]))),
+                ApiRequest::Seat(TableId(7), Some(PeerId([0x1f; 32]))),
             ),
-            ("/v1/tables/7/hands", Route::Hands(TableId(7))),
-            ("/v1/tables/7/rolls/9/receipt", Route::Receipt(TableId(7), Round(9), None)),
+            ("/v1/tables/7/hands", ApiRequest::Hands(TableId(7))),
+            ("/v1/tables/7/rolls/9/receipt", ApiRequest::Receipt(TableId(7), Round(9), None)),
             (
                 &format!("/v1/tables/7/rolls/9/receipt?player={id}"),
-                Route::Receipt(TableId(7), Round(9), Some(PeerId([0x1f; 32]))),
+                ApiRequest::Receipt(TableId(7), Round(9), Some(PeerId([0x1f; 32]))),
             ),
-            ("/v1/tables/7/chat", Route::Lines(Room::Table(TableId(7)))),
-            (&format!("/v1/peers/{id}/chat"), Route::Lines(Room::Peer(PeerId([0x1f; 32])))),
-            ("/v1/games", Route::Games),
-            (&format!("/v1/games/{id}"), Route::Game(PeerId([0x1f; 32]))),
-            ("/v1/header", Route::Header),
-            ("/v1/history", Route::History(HistoryQuery::default())),
-            ("/v1/blocks?from=12", Route::Blocks(Height(12))),
-            (&format!("/v1/transactions/{id}"), Route::Transaction { id: hash, wait: false }),
+            ("/v1/tables/7/chat", ApiRequest::Lines(Room::Table(TableId(7)))),
+            (&format!("/v1/peers/{id}/chat"), ApiRequest::Lines(Room::Peer(PeerId([0x1f; 32])))),
+            ("/v1/games", ApiRequest::Games),
+            (&format!("/v1/games/{id}"), ApiRequest::Game(PeerId([0x1f; 32]))),
+            ("/v1/header", ApiRequest::Header),
+            ("/v1/history", ApiRequest::History(HistoryQuery::default())),
+            ("/v1/blocks?from=12", ApiRequest::Blocks(Height(12))),
+            (&format!("/v1/transactions/{id}"), ApiRequest::Transaction { id: hash, wait: false }),
             (
                 &format!("/v1/transactions/{id}?wait=true"),
-                Route::Transaction { id: hash, wait: true },
+                ApiRequest::Transaction { id: hash, wait: true },
             ),
-            ("/v1/events", Route::Events),
-            ("/v1/life", Route::Life),
+            ("/v1/events", ApiRequest::Events(Follow::default())),
+            ("/v1/life", ApiRequest::Life),
+            ("/v1/openapi.json", ApiRequest::OpenApi),
         ];
         for (target, expected) in cases {
             assert_eq!(route(GET, target), Ok(expected), "{target}");
             assert_eq!(route(POST, target), Err(405), "{target}");
         }
-        assert_eq!(route(POST, "/v1/transactions"), Ok(Route::Submit));
-        assert_eq!(route(POST, "/v1/cancellations"), Ok(Route::Cancel));
-        assert_eq!(route(POST, "/v1/invitations"), Ok(Route::Invite));
-        assert_eq!(route(POST, "/v1/group-invitations"), Ok(Route::InviteGroup));
-        assert_eq!(route(POST, "/v1/chat"), Ok(Route::Say));
-        assert_eq!(route(POST, "/v1/snapshots"), Ok(Route::Snapshot));
-        let refused = Route::of("DELETE", "/v1/transactions").err();
+        assert_eq!(route(POST, "/v1/transactions"), Ok(ApiRequest::Submit));
+        assert_eq!(route(POST, "/v1/cancellations"), Ok(ApiRequest::Cancel));
+        assert_eq!(route(POST, "/v1/invitations"), Ok(ApiRequest::Invite));
+        assert_eq!(route(POST, "/v1/group-invitations"), Ok(ApiRequest::InviteGroup));
+        assert_eq!(route(POST, "/v1/night?"), Ok(ApiRequest::Night));
+        assert_eq!(route(GET, "/v1/night"), Err(405));
+        assert_eq!(route(POST, "/v1/chat"), Ok(ApiRequest::Say));
+        assert_eq!(route(POST, "/v1/snapshots"), Ok(ApiRequest::Snapshot));
+        let refused = ApiRequest::parse("DELETE", "/v1/transactions").err();
         assert_eq!(refused.map(|answer| answer.allow), Some(Some(POST)));
-        let refused = Route::of("DELETE", "/v1/changes").err();
+        let refused = ApiRequest::parse("DELETE", "/v1/changes").err();
         assert_eq!(refused.map(|answer| answer.allow), Some(Some("GET, POST")));
     }
 
     #[test]
     fn plus_and_percent_signs_are_decoded_by_position() {
         let name = |target: &str| match route(GET, target) {
-            Ok(Route::ByName(_, name)) => name,
+            Ok(ApiRequest::ByName(_, name)) => name,
             other => panic!("{target}: {other:?}"),
         };
         for (given, expected) in [
@@ -532,33 +427,40 @@ mod tests {
     #[test]
     fn event_stream_honours_cursor_and_accept_header() {
         let follow = |target, accept, id| {
-            let route = route(GET, target).unwrap().heeding(accept, id);
+            let route = route(GET, target).unwrap().with_headers(accept, id);
             route.map_err(|failure| failure.code)
         };
         let at = |height| Some(After::Block(height));
         let plain = Follow::default();
         for target in ["/v1/events", "/v1/events?after=", "/v1/events?snapshot=false"] {
-            assert_eq!(follow(target, Some("*/*"), Some("")), Ok(Route::Events), "{target}");
+            assert_eq!(
+                follow(target, Some("*/*"), Some("")),
+                Ok(ApiRequest::Events(Follow::default())),
+                "{target}"
+            );
         }
         assert_eq!(
             follow("/v1/events?snapshot&after=18", None, None),
-            Ok(Route::Follow(Follow { after: at(18), snapshot: true, ..plain }))
+            Ok(ApiRequest::Events(Follow { after: at(18), snapshot: true, ..plain }))
         );
         assert_eq!(
             follow("/v1/events?after=18", Some("text/html, Text/Event-Stream;q=0.9"), Some("20")),
-            Ok(Route::Follow(Follow { after: at(20), server_sent: true, ..plain }))
+            Ok(ApiRequest::Events(Follow { after: at(20), server_sent: true, ..plain }))
         );
         assert_eq!(follow("/v1/events", None, Some("x y")), Err(Code::BadRequest));
-        assert_eq!(follow("/v1/status", Some("text/event-stream"), Some("x")), Ok(Route::Status));
+        assert_eq!(
+            follow("/v1/status", Some("text/event-stream"), Some("x")),
+            Ok(ApiRequest::Status)
+        );
     }
 
     #[test]
     fn body_requires_the_json_content_type() {
-        let code = |route: Route, text| route.takes_body(text).map_err(|failure| failure.code);
-        assert_eq!(code(Route::Status, None), Ok(false));
-        assert_eq!(code(Route::Submit, Some("Application/JSON; charset=utf-8")), Ok(true));
+        let code = |route: ApiRequest, text| route.takes_body(text).map_err(|failure| failure.code);
+        assert_eq!(code(ApiRequest::Status, None), Ok(false));
+        assert_eq!(code(ApiRequest::Submit, Some("Application/JSON; charset=utf-8")), Ok(true));
         for text in [None, Some("text/plain"), Some("application/jsonp")] {
-            assert_eq!(code(Route::Invite, text), Err(Code::UnsupportedMediaType), "{text:?}");
+            assert_eq!(code(ApiRequest::Invite, text), Err(Code::UnsupportedMediaType), "{text:?}");
         }
     }
 }

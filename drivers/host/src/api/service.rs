@@ -17,7 +17,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bitcraps_api::seat::{self, Sight};
-use bitcraps_api::{no_table, shown};
+use bitcraps_api::{shown, table_not_found};
 use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::event::Command;
@@ -26,7 +26,7 @@ use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
 use self::spending::{parse_spending, parse_transaction};
-use super::answer::{Answer, Body, FailureBody, Lines, json};
+use super::answer::{Answer, Body, ErrorBody, Lines, json};
 use super::application::Application;
 use super::blocking::spawn_blocking;
 use super::group_link::GroupLink;
@@ -38,12 +38,14 @@ use super::invite::Inviter;
 use super::labels::Labeller;
 use super::night_link::NightLink;
 use super::odds_memory::OddsMemory;
-use super::route::{GET, Route};
+use super::request::{ApiRequest, Call, Caller};
+use super::route::{GET, OPENAPI, no_path};
 use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::{
-    ChatView, Code, ConditionView, EventId, Failure, Follow, IdempotencyKey, OperationRequest,
-    Outcome, PlayedView, PluginView, RolledView, SnapshotView, TransactionView, ask, light,
+    CauseCode, ChatView, Code, ConditionView, EventId, Follow, IdempotencyKey, OperationRequest,
+    Outcome, PlayedView, PluginView, RequestError, RolledView, SnapshotView, TransactionView, ask,
+    light,
 };
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
@@ -84,7 +86,7 @@ impl Service {
     /// recorded in `data_dir`. Refused requests are reported to `auditor`.
     pub fn new(handle: Handle, data_dir: &Path, hints: Vec<String>, auditor: Auditor) -> Self {
         let status = handle.status();
-        let hub = Hub::new(status.network, status.height.0);
+        let hub = Hub::new(status.network, status.height.0, handle.halt_cell());
         handle.subscribe(Hub::listener(&hub));
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
@@ -154,17 +156,17 @@ impl Service {
         self.is_chat_disabled.store(true, Ordering::Relaxed);
     }
 
-    fn admit_chat(&self, route: &Route) -> Result<(), Failure> {
-        let is_chat = matches!(route, Route::Say | Route::Lines(_));
+    fn admit_chat(&self, request: &ApiRequest) -> Result<(), RequestError> {
+        let is_chat = matches!(request, ApiRequest::Say | ApiRequest::Lines(_));
         if !is_chat || !self.is_chat_disabled.load(Ordering::Relaxed) {
             return Ok(());
         }
         let message = "the chat is switched off here: set chat = \"on\" in bitcraps.toml";
-        Err(Failure::new(Code::Refused, message))
+        Err(RequestError::new(Code::Refused, CauseCode::CHAT_DISABLED, message))
     }
 
     /// Refuses a new table if its owner has reached the limit. Only a full node can count tables.
-    async fn admit_game(&self, operation: &OperationRequest) -> Result<(), Failure> {
+    async fn admit_game(&self, operation: &OperationRequest) -> Result<(), RequestError> {
         let Some(most) = self.max_games.get().copied() else { return Ok(()) };
         if self.is_light || !matches!(operation, OperationRequest::OpenTable { .. }) {
             return Ok(());
@@ -179,7 +181,7 @@ impl Service {
         let message = format!(
             "you own {most} open tables, and the setting max_games allows no more: close one first"
         );
-        Err(Failure::new(Code::Refused, message))
+        Err(RequestError::new(Code::Refused, CauseCode::MAX_GAMES.with(most), message))
     }
 
     /// Returns the node's status, with unreachable peers, plugins and web URL.
@@ -207,7 +209,7 @@ impl Service {
         if answer.status < 400 {
             return;
         }
-        let Ok(FailureBody { error }) = serde_json::from_slice(json) else { return };
+        let Ok(ErrorBody { error }) = serde_json::from_slice(json) else { return };
         let code = serde_json::to_value(error.code).ok();
         let code = code.as_ref().and_then(|code| code.as_str()).unwrap_or_default();
         self.handle.registry().counted.api_refused(code);
@@ -231,87 +233,101 @@ impl Service {
         self.hub.end();
     }
 
-    /// Handles a request. `body` is empty unless [`Route::takes_body`]. A request that waits for a
-    /// transaction responds without an outcome once `timeout` completes.
-    pub async fn answer(
+    /// Handles a request within the caller's rights. One that waits for a transaction responds
+    /// without an outcome once `timeout` completes.
+    pub async fn respond(
         &self,
-        route: Route,
-        body: &[u8],
+        request: ApiRequest,
+        call: Call<'_>,
         timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        self.answer_with_key(route, body, None, timeout).await
+        self.try_respond(request, call, pin!(timeout)).await.unwrap_or_else(|mut error| {
+            if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
+                error.cause = halt.cause.into();
+            }
+            error.into()
+        })
     }
 
-    /// As [`answer`](Self::answer), with the request's `Idempotency-Key`. Routes that spend nothing
-    /// ignore it.
-    pub async fn answer_with_key(
+    async fn try_respond(
         &self,
-        route: Route,
-        body: &[u8],
-        key: Option<&IdempotencyKey>,
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Answer {
-        let timeout = pin!(timeout);
-        self.dispatch(route, body, key, timeout).await.unwrap_or_else(Answer::from)
+        request: ApiRequest,
+        Call { caller, body, key }: Call<'_>,
+        timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        match (caller, request) {
+            (Caller::Owner, request) => self.dispatch(request, body, key, timeout).await,
+            (Caller::Plugin(guest), request) => {
+                self.dispatch_guest(guest, request, body, key, timeout).await
+            }
+            (Caller::Page { address, admit }, ApiRequest::PageKeys) => {
+                self.answer_key_request(address.into(), body, admit).await
+            }
+            (Caller::Page { address, .. }, ApiRequest::ShortCode) => {
+                self.short_code(body, address).await
+            }
+            (Caller::Page { .. }, _) => Err(no_path()),
+        }
     }
 
     async fn dispatch(
         &self,
-        route: Route,
+        request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
-    ) -> Result<Answer, Failure> {
-        let route = if self.is_relay { route } else { self.labeller.route(route).await? };
-        self.admit_chat(&route)?;
+    ) -> Result<Answer, RequestError> {
+        let request = if self.is_relay { request } else { self.labeller.route(request).await? };
+        self.admit_chat(&request)?;
         if self.is_light {
-            return self.dispatch_light(route, body, key, timeout).await;
+            return self.dispatch_light(request, body, key, timeout).await;
         }
         if self.is_relay
             && !matches!(
-                route,
-                Route::Status
-                    | Route::Metrics
-                    | Route::Health(_)
-                    | Route::Events
-                    | Route::Follow(_)
-                    | Route::Life
+                request,
+                ApiRequest::Status
+                    | ApiRequest::Metrics
+                    | ApiRequest::Health(_)
+                    | ApiRequest::Events(_)
+                    | ApiRequest::Night
+                    | ApiRequest::OpenApi
+                    | ApiRequest::Life
             )
         {
             let message = "this is a relay: it passes on encrypted traffic and knows neither \
                            accounts nor tables; ask a member's node";
-            return Err(Failure::new(Code::Refused, message));
+            return Err(RequestError::new(Code::Refused, CauseCode::NEEDS_FULL_NODE, message));
         }
         let handle = &self.handle;
-        Ok(match route {
-            Route::Status => {
+        Ok(match request {
+            ApiRequest::Status => {
                 self.count_budgets().await;
                 Answer::of(&self.condition())
             }
-            Route::Metrics => Answer::metrics(handle.metrics()),
-            Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Supply => {
+            ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Supply => {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
                 let (height, state) = ask::query(handle, latest).await?;
                 Answer::of(
                     &spawn_blocking(move || Ok(super::EscrowedSupply::at(height, &state))).await?,
                 )
             }
-            Route::Account(id) => {
-                let find = move |node: &Node| super::account(node.state(), &id);
+            ApiRequest::Account(id) => {
+                let find = move |node: &Node| super::find_account(node.state(), &id);
                 Answer::of(&ask::query(handle, find).await??)
             }
-            Route::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
-            Route::ByName(..) => return Err(nested_name()),
-            Route::Tables => Answer::of(&ask::query(handle, hosted_tables).await?),
-            Route::Table(id) => Answer::of(&self.table(id).await?),
-            Route::Odds(id) => {
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
+            ApiRequest::ByName(..) => return Err(nested_name()),
+            ApiRequest::Tables => Answer::of(&ask::query(handle, hosted_tables).await?),
+            ApiRequest::Table(id) => Answer::of(&self.table(id).await?),
+            ApiRequest::Odds(id) => {
                 let (rules, odds) = (self.table(id).await?.table.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
-            Route::Seat(id, player) => {
+            ApiRequest::Seat(id, player) => {
                 let find = move |node: &Node| {
-                    Sight::of(node, id, player.unwrap_or_else(|| node.address().peer))
+                    Sight::capture(node, id, player.unwrap_or_else(|| node.address().peer))
                 };
                 let (sight, thrown) = ask::query(handle, find).await??;
                 let player = sight.player;
@@ -321,129 +337,142 @@ impl Service {
                 view.labels = labels;
                 Answer::of(&view)
             }
-            Route::Hands(id) => {
+            ApiRequest::Hands(id) => {
                 Answer::lines(Lines::Hands(Box::new(HandFile::of(handle, id).await?)))
             }
-            Route::Receipt(table, round, player) => {
+            ApiRequest::Receipt(table, round, player) => {
                 let material = super::receipt::find_material(handle, table, round).await?;
-                Answer::of(&spawn_blocking(move || super::receipt(material, player)).await?)
+                Answer::of(&spawn_blocking(move || super::build_receipt(material, player)).await?)
             }
-            Route::Games => Answer::of(&super::games::list(handle).await?),
-            Route::Game(host) => Answer::of(&self.game(host).await?),
-            Route::History(query) => Answer::of(&super::history::find(handle, query).await?),
-            Route::HistoryPage(query, cursor) => {
+            ApiRequest::Games => Answer::of(&super::games::list(handle).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(host).await?),
+            ApiRequest::History(query) => Answer::of(&super::history::find(handle, query).await?),
+            ApiRequest::HistoryPage(query, cursor) => {
                 Answer::of(&super::history::page(handle, query, cursor).await?)
             }
-            Route::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
-            Route::Header => Answer::of(&ask::query(handle, super::header).await?),
-            Route::Blocks(from) => {
+            ApiRequest::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
+            ApiRequest::Header => Answer::of(&ask::query(handle, super::header).await?),
+            ApiRequest::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
                 // Queried after the blocks, so that their dice keys are all known.
                 let frame = ask::query(handle, super::blocks_frame).await?;
-                Answer::of(&spawn_blocking(move || super::blocks(frame, records)).await?)
+                Answer::of(&spawn_blocking(move || super::fill_blocks(frame, records)).await?)
             }
-            Route::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
-            Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
-            Route::Cancel => Answer::of(&self.cancel(timeout).await?),
-            Route::Say => {
-                let (room, words) = self.labeller.chat(parse(body)?).await?.said()?;
+            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
+            ApiRequest::Say => {
+                let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
                 let id = ask::submit(handle, Command::Say { room, words }).await?;
                 Answer::of(&ChatView { id: id.to_string() })
             }
-            Route::Lines(room) => {
+            ApiRequest::Lines(room) => {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
-            Route::Invite => self.invite(parse_spending(body)?, key, timeout).await?,
-            Route::InviteGroup => {
+            ApiRequest::Invite => self.invite(parse_spending(body)?, key, timeout).await?,
+            ApiRequest::InviteGroup => {
                 let invitation =
                     self.invite_group(GroupRenewal::parse(body)?, key, timeout).await?;
                 Answer::of(&self.with_short_code(invitation))
             }
-            Route::KeyCopies => Answer::of(&self.key_copies().await?),
-            Route::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),
-            Route::ReturnKey => Answer::of(&self.return_key(parse(body)?).await?),
-            Route::HostLink => Answer::of(&self.host_link(&parse(body)?)?),
-            Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
-            Route::Changes => Answer::of(&self.changes().await?),
-            Route::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
-            Route::Snapshot => {
+            ApiRequest::KeyCopies => Answer::of(&self.key_copies().await?),
+            ApiRequest::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),
+            ApiRequest::ReturnKey => Answer::of(&self.return_key(parse(body)?).await?),
+            ApiRequest::HostLink => Answer::of(&self.host_link(&parse(body)?)?),
+            ApiRequest::Rotate => {
+                super::rotation::answer(handle, parse(body)?, &self.inviter).await?
+            }
+            ApiRequest::Changes => Answer::of(&self.changes().await?),
+            ApiRequest::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
+            ApiRequest::Snapshot => {
                 let status = handle.status();
                 handle.make_snapshot();
                 Answer::json(202, json(&SnapshotView { newest: status.snapshot.map(|it| it.0) }))
             }
-            Route::Events => self.follow(Follow::default(), true).await?,
-            Route::Follow(follow) => self.follow(follow, true).await?,
-            Route::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
+            ApiRequest::Night => Answer::of(&self.night.request(parse(body)?, timeout).await?),
+            ApiRequest::OpenApi => Answer::json(200, OPENAPI.into()),
+            ApiRequest::HostTool => self.host_tool(body, timeout).await?,
+            ApiRequest::PageKeys | ApiRequest::ShortCode => return Err(no_path()),
+            ApiRequest::Events(follow) => self.follow(follow, true).await?,
+            ApiRequest::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
         })
     }
 
     /// Handles a request on a light node, from headers and its neighbours' proofs.
     async fn dispatch_light(
         &self,
-        route: Route,
+        request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, RequestError> {
         let handle = &self.handle;
-        Ok(match route {
-            Route::Status => Answer::of(&self.condition()),
-            Route::Metrics => Answer::metrics(handle.metrics()),
-            Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Account(id) => {
+        Ok(match request {
+            ApiRequest::Status => Answer::of(&self.condition()),
+            ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
+            ApiRequest::Account(id) => {
                 let key = self.labeller.resolve(&id).await?.to_string();
                 Answer::of(&light::account(handle, &key).await?)
             }
-            Route::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
-            Route::ByName(..) => return Err(nested_name()),
-            Route::Table(id) => Answer::of(&light::table(handle, id).await?),
-            Route::Odds(id) => {
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
+            ApiRequest::ByName(..) => return Err(nested_name()),
+            ApiRequest::Table(id) => Answer::of(&light::table(handle, id).await?),
+            ApiRequest::Odds(id) => {
                 let (rules, odds) =
                     (light::table(handle, id).await?.table.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
-            Route::Seat(id, player) => {
+            ApiRequest::Seat(id, player) => {
                 Answer::of(&light::seat(handle, &self.labeller, id, player).await?)
             }
-            Route::Receipt(table, round, player) => {
+            ApiRequest::Receipt(table, round, player) => {
                 Answer::of(&light::receipt(handle, table, round, player).await?)
             }
-            Route::Header => Answer::of(&light::header(handle).await?),
-            Route::Events => self.follow(Follow::default(), true).await?,
-            Route::Follow(follow) => self.follow(follow, true).await?,
-            Route::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
-            Route::Games => Answer::of(&super::games::list(handle).await?),
-            Route::Game(host) => Answer::of(&self.game(host).await?),
-            Route::Supply => return Err(light::refuses("add up all chips")),
-            Route::Tables => Answer::of(&light::tables(handle).await?),
-            Route::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
-            Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
-            Route::Cancel => Answer::of(&self.cancel(timeout).await?),
-            Route::Say => {
-                let (room, words) = self.labeller.chat(parse(body)?).await?.said()?;
+            ApiRequest::Header => Answer::of(&light::header(handle).await?),
+            ApiRequest::Night => Answer::of(&self.night.request(parse(body)?, timeout).await?),
+            ApiRequest::OpenApi => Answer::json(200, OPENAPI.into()),
+            ApiRequest::HostTool => self.host_tool(body, timeout).await?,
+            ApiRequest::PageKeys | ApiRequest::ShortCode => return Err(no_path()),
+            ApiRequest::Events(follow) => self.follow(follow, true).await?,
+            ApiRequest::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
+            ApiRequest::Games => Answer::of(&super::games::list(handle).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(host).await?),
+            ApiRequest::Supply => return Err(light::refuses("add up all chips")),
+            ApiRequest::Tables => Answer::of(&light::tables(handle).await?),
+            ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
+            ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
+            ApiRequest::Say => {
+                let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
                 Answer::of(&light::say(handle, room, words).await?)
             }
-            Route::Lines(room) => {
+            ApiRequest::Lines(room) => {
                 let lines = move |node: &LightNode| shown(node.lines(room));
                 Answer::of(&ask::query_light(handle, lines).await?)
             }
-            Route::Hands(_) => return Err(light::refuses("export hands")),
-            Route::Blocks(_) => return Err(light::refuses("show blocks")),
-            Route::History(_) | Route::HistoryPage(..) | Route::Activity(_) => {
+            ApiRequest::Hands(_) => return Err(light::refuses("export hands")),
+            ApiRequest::Blocks(_) => return Err(light::refuses("show blocks")),
+            ApiRequest::History(_) | ApiRequest::HistoryPage(..) | ApiRequest::Activity(_) => {
                 return Err(light::refuses("keep history"));
             }
-            Route::Invite | Route::InviteGroup => return Err(light::refuses("invite")),
-            Route::KeyCopies | Route::SetKeyCopies | Route::ReturnKey | Route::HostLink => {
+            ApiRequest::Invite | ApiRequest::InviteGroup => return Err(light::refuses("invite")),
+            ApiRequest::KeyCopies
+            | ApiRequest::SetKeyCopies
+            | ApiRequest::ReturnKey
+            | ApiRequest::HostLink => {
                 return Err(light::refuses("serve the web page"));
             }
-            Route::Rotate => return Err(light::refuses("change the network's key")),
-            Route::Changes | Route::Change => return Err(light::refuses("change validators")),
-            Route::Snapshot => return Err(light::refuses("make snapshots")),
+            ApiRequest::Rotate => return Err(light::refuses("change the network's key")),
+            ApiRequest::Changes | ApiRequest::Change => {
+                return Err(light::refuses("change validators"));
+            }
+            ApiRequest::Snapshot => return Err(light::refuses("make snapshots")),
         })
     }
 
     /// Opens an event stream in the requested format and at the requested position.
-    async fn follow(&self, follow: Follow, hears_chat: bool) -> Result<Answer, Failure> {
+    async fn follow(&self, follow: Follow, hears_chat: bool) -> Result<Answer, RequestError> {
         let (events, history) = (self.hub.events(), self.handle.history());
         let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
@@ -457,7 +486,7 @@ impl Service {
     }
 
     /// Returns the node's state and the cursor of the last event that it reflects.
-    async fn snapshot(&self) -> Result<(Snapshot, EventId), Failure> {
+    async fn snapshot(&self) -> Result<(Snapshot, EventId), RequestError> {
         let events = self.hub.events().clone();
         let snapshot = |status: &Status, tables, at: EventId| {
             (Snapshot { r#type: "snapshot", status: super::status(status), tables }, at)
@@ -472,9 +501,9 @@ impl Service {
         ask::query(&self.handle, find).await
     }
 
-    async fn table(&self, id: TableId) -> Result<super::HostedTable, Failure> {
+    async fn table(&self, id: TableId) -> Result<super::HostedTable, RequestError> {
         let find = move |node: &Node| {
-            let entry = node.state().table(id).ok_or_else(|| no_table(id))?;
+            let entry = node.state().table(id).ok_or_else(|| table_not_found(id))?;
             Ok(super::HostedTable::of(id, entry, node.state().is_dealt()))
         };
         ask::query(&self.handle, find).await?
@@ -484,21 +513,21 @@ impl Service {
     async fn with_odds_named(
         &self,
         operation: OperationRequest,
-    ) -> Result<OperationRequest, Failure> {
+    ) -> Result<OperationRequest, RequestError> {
         let Some(id) = operation.unnamed_odds() else { return Ok(operation) };
         if self.is_light {
             return light::with_odds_named(&self.handle, id, operation).await;
         }
         let find = move |node: &Node| {
-            let table = &node.state().table(id).ok_or_else(|| no_table(id))?.table;
-            operation.with_odds_named(table, Player(node.status().peer.0))
+            let table = &node.state().table(id).ok_or_else(|| table_not_found(id))?.table;
+            operation.resolve_odds(table, Player(node.status().peer.0))
         };
         ask::query(&self.handle, find).await?
     }
 
     /// Cancels this node's pending transactions and waits for their outcomes. Some may still be
     /// finalized, because other nodes hold them.
-    async fn cancel(&self, mut timeout: Timeout<'_>) -> Result<Vec<TransactionView>, Failure> {
+    async fn cancel(&self, mut timeout: Timeout<'_>) -> Result<Vec<TransactionView>, RequestError> {
         self.submitter.before_cancel().await?;
         let withdrawals = if self.is_light {
             ask::query_light(&self.handle, LightNode::withdrawals).await?
@@ -534,11 +563,11 @@ impl Service {
         id: TransactionId,
         wait: bool,
         timeout: Timeout<'_>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, RequestError> {
         let outcome = self.outcome(id, wait, timeout).await;
         if outcome == Outcome::Unknown {
             let message = "this node does not know the transaction";
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message));
         }
         Ok(self.transaction_response(id, outcome).await)
     }
@@ -555,7 +584,9 @@ impl Service {
             Outcome::Unknown | Outcome::Waiting | Outcome::Failed { .. } => None,
         };
         let transaction = TransactionView::of(id, outcome, &self.handle.status().waiting_for);
-        Answer::json(status, json(&PlayedView::new(transaction, roll)))
+        let mut view = PlayedView::new(transaction, roll);
+        view.cause = self.hub.cause(id);
+        Answer::json(status, json(&view))
     }
 
     /// Returns this player's result of the roll that a transaction requested.
@@ -574,9 +605,9 @@ impl Service {
     }
 }
 
-/// Returns the error for a [`Route::ByName`] inside another, which [`Route::of`] never creates.
-fn nested_name() -> Failure {
-    Failure::new(Code::BadRequest, "a request can name only one player")
+/// Returns the error for a [`ApiRequest::ByName`] inside another, which the router never creates.
+fn nested_name() -> RequestError {
+    RequestError::invalid("a request can name only one player")
 }
 
 fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {
@@ -584,6 +615,6 @@ fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {
     state.tables().map(|(id, entry)| super::HostedSummary::of(id, entry, is_dealt)).collect()
 }
 
-fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
-    bitcraps_api::user_file::json(body).map_err(|cause| Failure::new(Code::BadRequest, cause))
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, RequestError> {
+    bitcraps_api::user_file::json(body).map_err(RequestError::invalid)
 }

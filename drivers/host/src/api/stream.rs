@@ -14,7 +14,7 @@ use super::answer::json;
 use super::blocking::spawn_blocking;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::labels::Labeller;
-use super::{Code, Failure, StatusView, TableSummary};
+use super::{CauseCode, Code, RequestError, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
 /// The number of blocks replayed per batch.
@@ -107,10 +107,12 @@ impl EventStream {
         follow: Follow,
         history: Option<StdArc<History>>,
         hears_chat: bool,
-    ) -> Result<(Self, bool), Failure> {
+    ) -> Result<(Self, bool), RequestError> {
         let mut stream = Self::from_now_on(events, hears_chat);
         stream.server_sent = follow.server_sent;
-        let refuse = |message: String| Err(Failure::new(Code::Refused, message));
+        let refuse = |message: String| {
+            Err(RequestError::new(Code::Refused, CauseCode::UNKNOWN_CURSOR, message))
+        };
         match follow.after {
             None => return Ok((stream, follow.snapshot)),
             Some(After::Block(height)) => {
@@ -331,7 +333,7 @@ mod tests {
         let events = StdArc::new(Events::new(NetworkId::default(), 0));
         let mut stream = EventStream::from_now_on(&events, true);
         assert_eq!(now(&mut stream), Poll::Pending);
-        (0..5000).for_each(|number| events.add(&said(number)));
+        (0..5000).for_each(|number| events.add(&said(number), None));
         let oldest = events.oldest();
         assert!((1..5000).contains(&oldest));
         let missed = format!("{{\"type\":\"missed\",\"events\":{oldest}}}\n");
@@ -348,12 +350,12 @@ mod tests {
     #[test]
     fn reader_resumes_after_its_cursor() {
         let events = StdArc::new(Events::new(NetworkId::default(), 0));
-        (0..3).for_each(|number| events.add(&said(number)));
+        (0..3).for_each(|number| events.add(&said(number), None));
         let mut first = EventStream::from_now_on(&events, true);
-        events.add(&said(3));
+        events.add(&said(3), None);
         assert!(now(&mut first).is_ready());
         let seen = first.id();
-        (4..6).for_each(|number| events.add(&said(number)));
+        (4..6).for_each(|number| events.add(&said(number), None));
         let open = |events: &StdArc<Events>, seen: EventId| {
             let after = Some(After::Event(seen));
             let follow = Follow { after, snapshot: true, server_sent: true };

@@ -21,7 +21,7 @@ use futures_channel::oneshot;
 use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
 use super::purse::Reserved;
 use super::route::WAIT;
-use super::{Code, Failure, Hub, InvitationView};
+use super::{CauseCode, Code, Hub, InvitationView, RequestError};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -53,7 +53,7 @@ pub(super) struct Accepted {
     pub(super) invitation: Option<InvitationView>,
 }
 
-type Reply<T> = oneshot::Sender<Result<T, Failure>>;
+type Reply<T> = oneshot::Sender<Result<T, RequestError>>;
 
 enum Job {
     Resume(KeyedRequest, Reply<Option<Accepted>>),
@@ -84,8 +84,8 @@ impl Submitter {
     pub(super) async fn submit(
         &self,
         key: Option<KeyedRequest>,
-        prepare: impl Future<Output = Result<Prepared, Failure>>,
-    ) -> Result<Accepted, Failure> {
+        prepare: impl Future<Output = Result<Prepared, RequestError>>,
+    ) -> Result<Accepted, RequestError> {
         let _lock;
         if let Some(request) = &key {
             _lock = self.lock_key(&request.key).await;
@@ -101,32 +101,34 @@ impl Submitter {
     pub(super) fn submit_now(
         &self,
         operation: Operation,
-    ) -> impl Future<Output = Result<Accepted, Failure>> {
+    ) -> impl Future<Output = Result<Accepted, RequestError>> {
         let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
         let deadline = Instant::now() + WAIT;
         let queued = self.enqueue(|reply| Job::Submit { key: None, prepared, deadline, reply });
-        async { queued?.await.map_err(|_| Failure::halted())? }
+        async { queued?.await.map_err(|_| RequestError::halted())? }
     }
 
     /// Waits for queued submissions, and records that their nonces are about to be signed again.
-    pub(super) async fn before_cancel(&self) -> Result<(), Failure> {
+    pub(super) async fn before_cancel(&self) -> Result<(), RequestError> {
         self.run(Job::BeforeCancel).await
     }
 
-    async fn run<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, Failure> {
-        self.enqueue(job)?.await.map_err(|_| Failure::halted())?
+    async fn run<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, RequestError> {
+        self.enqueue(job)?.await.map_err(|_| RequestError::halted())?
     }
 
     fn enqueue<T>(
         &self,
         job: impl FnOnce(Reply<T>) -> Job,
-    ) -> Result<oneshot::Receiver<Result<T, Failure>>, Failure> {
+    ) -> Result<oneshot::Receiver<Result<T, RequestError>>, RequestError> {
         let (reply, result) = oneshot::channel();
         self.jobs.try_send(job(reply)).map_err(|error| match error {
-            TrySendError::Full(_) => {
-                Failure::new(Code::Busy, "too many requests are queued: retry in a second")
-            }
-            TrySendError::Disconnected(_) => Failure::halted(),
+            TrySendError::Full(_) => RequestError::new(
+                Code::Busy,
+                CauseCode::TOO_MANY_REQUESTS,
+                "too many requests are queued: retry in a second",
+            ),
+            TrySendError::Disconnected(_) => RequestError::halted(),
         })?;
         if let Some(thread) = &self.thread {
             thread.thread().unpark();
@@ -230,7 +232,7 @@ impl Worker {
         let (pending, answered) = oneshot::channel();
         self.in_flight.retain_mut(|answered| answered.try_recv().is_ok());
         self.in_flight.push(answered);
-        let done = move |result: Result<TransactionId, Failure>| {
+        let done = move |result: Result<TransactionId, RequestError>| {
             if let Ok(id) = result {
                 hub.expect(id, roll);
                 if let Some(reserved) = reserved {
@@ -242,9 +244,9 @@ impl Worker {
         };
         let command = Command::Operate(operation);
         if self.handle.status().light {
-            self.handle.submit_light(command, |result| done(result.map_err(Failure::from)));
+            self.handle.submit_light(command, |result| done(result.map_err(RequestError::from)));
         } else {
-            self.handle.submit(command, |result| done(result.map_err(Failure::from)));
+            self.handle.submit(command, |result| done(result.map_err(RequestError::from)));
         }
     }
 }

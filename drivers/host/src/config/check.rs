@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use super::parse::hide_tokens;
 use super::plugin::PLUGIN;
 use super::profile::Defaults;
-use super::{Config, Layer, Plugin, Source, Sourced, settings};
+use super::{Plugin, RawSettings, Settings, Source, Sourced, settings};
 
 /// Validates the settings in `layers`; earlier layers take precedence. Returns the configuration
 /// or all errors, and the effective text of each setting, valid or not.
 pub(super) fn choose(
     data_dir: Sourced<PathBuf>,
-    layers: &[(Source, Layer)],
-) -> (Result<Config, Vec<String>>, Vec<Chosen>) {
+    layers: &[(Source, RawSettings)],
+) -> (Result<Settings, Vec<String>>, Vec<Chosen>) {
     let mut checker = Checker { layers: layers.to_vec(), problems: Vec::new(), chosen: Vec::new() };
     let profile = checker.first(|layer| &layer.profile);
     let defaults =
@@ -39,13 +39,13 @@ pub(super) struct Chosen {
 
 /// Validates settings. Each kind of setting has a method that returns `None` for an invalid value.
 pub(super) struct Checker {
-    layers: Vec<(Source, Layer)>,
+    layers: Vec<(Source, RawSettings)>,
     problems: Vec<String>,
     chosen: Vec<Chosen>,
 }
 
 /// Selects a setting in a layer.
-type Field<T> = fn(&Layer) -> &Option<T>;
+type Field<T> = fn(&RawSettings) -> &Option<T>;
 
 impl Checker {
     pub(super) fn text<T>(

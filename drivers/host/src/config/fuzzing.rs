@@ -8,7 +8,7 @@ use bitcraps_protocol::fuzzing::assert_printable;
 use toml::{Table, Value};
 
 use super::load::explain_with;
-use super::{Config, Flags, Loaded, OFF, Plugin, Problems, Security};
+use super::{LoadedSettings, OFF, Overrides, Plugin, Problems, Security, Settings};
 
 /// Fuzzes the loading of settings. The input is the configuration file and, after a zero byte,
 /// `BITCRAPS_*` variables as lines of `NAME=value` without that prefix.
@@ -19,7 +19,7 @@ pub fn settings(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let (file, variables) = text.split_once('\0').unwrap_or((text, ""));
     let config = match load(file, variables) {
-        Ok(Loaded { config, warnings }) => {
+        Ok(LoadedSettings { settings: config, warnings }) => {
             warnings.iter().for_each(|warning| assert_printable(warning));
             config
         }
@@ -30,18 +30,18 @@ pub fn settings(bytes: &[u8]) {
     };
     check_limits(&config);
     let written = to_file(&config);
-    let again = load(&written, "").map(|loaded| to_file(&loaded.config));
+    let again = load(&written, "").map(|loaded| to_file(&loaded.settings));
     assert_eq!(again.as_ref(), Ok(&written), "{text:?}");
 }
 
-fn load(file: &str, variables: &str) -> Result<Loaded, Problems> {
+fn load(file: &str, variables: &str) -> Result<LoadedSettings, Problems> {
     let variables = variables.lines().filter_map(|line| line.split_once('='));
     let variables = variables.map(|(name, value)| (format!("BITCRAPS_{name}"), value.into()));
     let environment = variables.chain([("HOME".into(), "/home/player".into())]);
-    explain_with(Flags::default(), environment, &|_| Ok(file.into())).0
+    explain_with(Overrides::default(), environment, &|_| Ok(file.into())).0
 }
 
-fn check_limits(config: &Config) {
+fn check_limits(config: &Settings) {
     assert!(config.api.value.is_none_or(|api| api.ip().is_loopback()), "the API is exposed");
     assert!((18..=510).contains(&config.frame.value) && (1..=512).contains(&config.links.value));
     assert!(config.max_games.value != Some(0) && config.max_bandwidth_mbps.value != Some(0));
@@ -70,7 +70,7 @@ fn check_limits(config: &Config) {
 }
 
 /// Serializes every setting except the data directory.
-fn to_file(config: &Config) -> String {
+fn to_file(config: &Settings) -> String {
     fn or(value: Option<impl Display>, absent: &str) -> Value {
         value.map_or(absent.into(), |value| value.to_string().into())
     }
@@ -82,7 +82,7 @@ fn to_file(config: &Config) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 32] = [
+    let settings: [(&str, Value); 34] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("peers", list(&config.peers.value)),
@@ -96,6 +96,7 @@ fn to_file(config: &Config) -> String {
         ("trusted_proxies", list(&config.trusted_proxies.value)),
         ("link_page", or(config.link_page.value.as_ref(), "")),
         ("chat", config.chat.value.into()),
+        ("breaks", config.breaks.value.into()),
         ("backup", or(config.backup.value.as_ref(), "")),
         ("history", name(&config.history.value)),
         ("light", config.light.value.into()),
@@ -109,6 +110,7 @@ fn to_file(config: &Config) -> String {
         ("deny", list(&config.deny.value)),
         ("found", list(&config.found.value)),
         ("security", config.security.value.name().into()),
+        ("remove_dealers", config.remove_dealers.value.into()),
         ("max_games", or(config.max_games.value, OFF)),
         ("session_timeout", or(config.session_timeout.value.map(|it| it.as_secs()), OFF)),
         ("max_bandwidth_mbps", or(config.max_bandwidth_mbps.value, OFF)),

@@ -16,14 +16,14 @@ pub(super) fn is_service_variable(name: &str, value: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::{Flags, load};
+    use crate::config::{Overrides, Settings};
 
     #[test]
     fn service_variables_are_not_settings() {
         let loaded = |pairs: &[(&str, &str)]| {
             let variables =
                 pairs.iter().map(|(name, value)| (format!("BITCRAPS_{name}"), (*value).into()));
-            load(Flags { without_data_dir: true, ..Flags::default() }, variables)
+            Settings::load(Overrides::without_data_dir(), variables)
         };
         let service = [
             ("PORT", "tcp://10.0.0.1:7711"),
@@ -35,7 +35,7 @@ mod tests {
             ("0_SERVICE_PORT", "7711"),
         ];
         assert_eq!(loaded(&service).unwrap(), loaded(&[]).unwrap());
-        assert_eq!(loaded(&[("PORT", "9")]).unwrap().config.listen.value.unwrap().port(), 9);
+        assert_eq!(loaded(&[("PORT", "9")]).unwrap().settings.listen.value.unwrap().port(), 9);
         assert!(loaded(&[("PORT", "nine")]).is_err());
     }
 }

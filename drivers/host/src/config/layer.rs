@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::{Layer, OFF, settings};
+use super::{OFF, RawSettings, settings};
 
-/// The settings given on the command line.
+/// The settings given on the command line, or by the program that embeds the node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Flags {
+#[non_exhaustive]
+pub struct Overrides {
     /// `--data-dir`.
     pub data_dir: Option<PathBuf>,
     /// `--config`.
@@ -14,13 +15,26 @@ pub struct Flags {
     /// Whether the command needs neither the data directory nor its configuration file.
     pub without_data_dir: bool,
     /// All other settings.
-    pub layer: Layer,
+    pub layer: RawSettings,
+}
+
+impl Overrides {
+    /// Selects the data directory, and nothing else.
+    pub fn in_dir(data_dir: impl Into<PathBuf>) -> Self {
+        Self { data_dir: Some(data_dir.into()), ..Self::default() }
+    }
+
+    /// Selects no data directory, for a command that needs none.
+    pub fn without_data_dir() -> Self {
+        Self { without_data_dir: true, ..Self::default() }
+    }
 }
 
 pub(super) struct Setting {
     /// The key in the configuration file. The environment variable uses it in upper case.
     pub(super) name: &'static str,
-    pub(super) put: fn(&mut Layer, Value) -> Result<(), &'static str>,
+    pub(super) is_list: bool,
+    pub(super) put: fn(&mut RawSettings, Value) -> Result<(), &'static str>,
 }
 
 /// A raw value, not yet converted to the type of its setting.
@@ -70,17 +84,17 @@ impl Setting {
     }
 
     /// Sets a value from a file.
-    pub(super) fn put(&self, layer: &mut Layer, value: Value) -> Result<(), &'static str> {
+    pub(super) fn put(&self, layer: &mut RawSettings, value: Value) -> Result<(), &'static str> {
         (self.put)(layer, value)
     }
 
     /// Sets a value from a string. List items are comma-separated.
-    pub(super) fn parse(&self, layer: &mut Layer, text: String) {
+    pub(super) fn parse(&self, layer: &mut RawSettings, text: String) {
         self.put(layer, Value::Text(text)).expect("every setting accepts a string");
     }
 }
 
-impl Layer {
+impl RawSettings {
     /// Sets the setting `name` to `value`, with list items comma-separated. Returns `false` if
     /// there is no such setting.
     pub fn set(&mut self, name: &str, value: String) -> bool {

@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::path_mistake::QUOTING_ADVICE;
-use bitcraps_store::role::{self, Role};
 use bitcraps_store::tilde::{HOME_VARIABLE, expand};
 use serde::Serialize;
 
-use super::check::{Chosen, choose};
+use super::check::Chosen;
 use super::kubernetes::is_service_variable;
 use super::layer::{Setting, Value};
 use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
-use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, pasted, paths, settings};
+use super::{
+    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, pasted, paths, remembered,
+    settings,
+};
 use bitcraps_api::{user_file, user_text};
 
 const PREFIX: &str = "BITCRAPS_";
@@ -37,9 +38,10 @@ const PASSPHRASE_FILE: &str = "PASSPHRASE_FILE";
 
 /// The loaded settings and any warnings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Loaded {
+#[non_exhaustive]
+pub struct LoadedSettings {
     /// The settings.
-    pub config: Config,
+    pub settings: Settings,
     /// Warnings to print to standard error.
     pub warnings: Vec<String>,
 }
@@ -67,35 +69,37 @@ pub struct Choice {
     pub origin: String,
 }
 
-/// Merges `flags`, the variables in `environment`, the configuration file and the defaults, in this
-/// order of precedence.
-///
-/// Reads at most one file: the one named by `--config` or `BITCRAPS_CONFIG`, which must exist, or
-/// else `bitcraps.toml` in the data directory, which may be missing.
-pub fn load(
-    flags: Flags,
-    environment: impl IntoIterator<Item = (String, String)>,
-) -> Result<Loaded, Problems> {
-    explain(flags, environment).0
+impl Settings {
+    /// Merges `flags`, the variables in `environment`, the configuration file, what the data
+    /// directory remembers and the defaults, in this order of precedence.
+    ///
+    /// The configuration file is the one named by `--config` or `BITCRAPS_CONFIG`, which must
+    /// exist, or else `bitcraps.toml` in the data directory, which may be missing.
+    pub fn load(
+        flags: Overrides,
+        environment: impl IntoIterator<Item = (String, String)>,
+    ) -> Result<LoadedSettings, Problems> {
+        Self::explain(flags, environment).0
+    }
+
+    /// Like [`load`](Self::load), but also returns the effective value and source of each setting,
+    /// even if invalid.
+    pub fn explain(
+        flags: Overrides,
+        environment: impl IntoIterator<Item = (String, String)>,
+    ) -> (Result<LoadedSettings, Problems>, Vec<Choice>) {
+        explain_with(flags, environment, &|path| {
+            user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| error.cause)
+        })
+    }
 }
 
-/// Like [`load`], but also returns the effective value and source of each setting, even if
-/// invalid.
-pub fn explain(
-    flags: Flags,
-    environment: impl IntoIterator<Item = (String, String)>,
-) -> (Result<Loaded, Problems>, Vec<Choice>) {
-    explain_with(flags, environment, &|path| {
-        user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| error.cause)
-    })
-}
-
-/// Like [`explain`], with `read` instead of the file system.
+/// Like [`Settings::explain`], with `read` for the configuration file.
 pub(super) fn explain_with(
-    flags: Flags,
+    flags: Overrides,
     environment: impl IntoIterator<Item = (String, String)>,
     read: &dyn Fn(&Path) -> std::io::Result<String>,
-) -> (Result<Loaded, Problems>, Vec<Choice>) {
+) -> (Result<LoadedSettings, Problems>, Vec<Choice>) {
     let mut problems = Vec::new();
     let environment = Environment::read(environment);
     let data_dir = first([
@@ -121,7 +125,7 @@ pub(super) fn explain_with(
         Sourced { value, source: Source::Default }
     });
     let from_file = match &file {
-        file if file.value.as_os_str().is_empty() => Layer::default(),
+        file if file.value.as_os_str().is_empty() => RawSettings::default(),
         Sourced { value, source: Source::Default } => read_file(read, value, None, &mut problems),
         Sourced { value, source } => read_file(read, value, Some(source.clone()), &mut problems),
     };
@@ -137,7 +141,7 @@ pub(super) fn explain_with(
         (Source::Environment, environment.layer),
         (Source::File(file.value), from_file),
     ];
-    let (checked, chosen) = choose_with_role(data_dir, &layers);
+    let (checked, chosen) = remembered::choose(data_dir, &layers);
     let profile = chosen.iter().find(|it| it.name == "profile");
     let profile = profile.and_then(|it| Defaults::named(&it.value));
     let all = paths.into_iter().chain(chosen);
@@ -156,7 +160,7 @@ pub(super) fn explain_with(
     warnings.extend(checked.iter().flat_map(|config| printable(&paths::warnings(config))));
     warnings.extend(checked.iter().filter_map(|config| misspelt_level(&config.log)));
     let loaded = match checked {
-        Ok(config) if problems.is_empty() => Ok(Loaded { config, warnings }),
+        Ok(config) if problems.is_empty() => Ok(LoadedSettings { settings: config, warnings }),
         Ok(_) => Err(Problems { problems: printable(&problems), warnings }),
         Err(mut more) => {
             more.iter_mut().for_each(|problem| name_variable(problem, &environment.names));
@@ -165,23 +169,6 @@ pub(super) fn explain_with(
         }
     };
     (loaded, choices)
-}
-
-/// Like [`choose`], but a light node stays one, unless a setting says otherwise or needs a full
-/// node.
-fn choose_with_role(
-    data_dir: Sourced<PathBuf>,
-    layers: &[(Source, Layer)],
-) -> (Result<Config, Vec<String>>, Vec<Chosen>) {
-    let directory = &data_dir.value;
-    if !directory.as_os_str().is_empty() && Role::of(&DataDir::new(directory)) == Role::Light {
-        let light = Layer { light: Some("on".into()), ..Layer::default() };
-        let layers = [layers, &[(Source::File(directory.join(role::FILE)), light)]].concat();
-        if let chosen @ (Ok(_), _) = choose(data_dir.clone(), &layers) {
-            return chosen;
-        }
-    }
-    choose(data_dir, layers)
 }
 
 /// Warns of a log filter such as `warning`, which names a module and so hides all messages.
@@ -271,7 +258,7 @@ struct Environment {
     data_home: Option<PathBuf>,
     /// [`HOME_VARIABLE`].
     home: Option<PathBuf>,
-    layer: Layer,
+    layer: RawSettings,
     /// Settings set by their canonical variable.
     own: BTreeSet<&'static str>,
     /// Settings set through an alias, with the alias.
@@ -397,8 +384,8 @@ fn read_file(
     path: &Path,
     named: Option<Source>,
     problems: &mut Vec<String>,
-) -> Layer {
-    let mut layer = Layer::default();
+) -> RawSettings {
+    let mut layer = RawSettings::default();
     let text = match read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound && named.is_none() => {
@@ -512,12 +499,12 @@ mod tests {
         directory
     }
 
-    fn flags_in(directory: &tempfile::TempDir) -> Flags {
-        Flags { data_dir: Some(directory.path().into()), ..Flags::default() }
+    fn flags_in(directory: &tempfile::TempDir) -> Overrides {
+        Overrides::in_dir(directory.path())
     }
 
-    fn load_text(text: &str) -> Result<Loaded, Problems> {
-        load(flags_in(&directory_with(Some(text))), [])
+    fn load_text(text: &str) -> Result<LoadedSettings, Problems> {
+        Settings::load(flags_in(&directory_with(Some(text))), [])
     }
 
     #[test]
@@ -538,13 +525,13 @@ mod tests {
                 Source::File(directory.path().join(FILE_NAME)),
                 Source::Default,
             ];
-            let layer = Layer { listen: flag.map(Into::into), ..Layer::default() };
-            let flags = Flags { layer, ..flags_in(&directory) };
+            let layer = RawSettings { listen: flag.map(Into::into), ..RawSettings::default() };
+            let flags = Overrides { layer, ..flags_in(&directory) };
             let environment = variable.map(|value| ("BITCRAPS_LISTEN".into(), value.into()));
-            let loaded = load(flags, environment).unwrap();
+            let loaded = Settings::load(flags, environment).unwrap();
             let value = Some(expected.parse().unwrap());
             let expected = Sourced { value, source: sources[source].clone() };
-            assert_eq!(loaded.config.listen, expected);
+            assert_eq!(loaded.settings.listen, expected);
         }
     }
 
@@ -554,8 +541,8 @@ mod tests {
         let texts = |list: &Sourced<Vec<Pattern>>| {
             list.value.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
-        assert_eq!(texts(&config.config.allow), ["peer:1f*"]);
-        assert_eq!(texts(&config.config.deny), ["address:10.*", "peer:*"]);
+        assert_eq!(texts(&config.settings.allow), ["peer:1f*"]);
+        assert_eq!(texts(&config.settings.deny), ["address:10.*", "peer:*"]);
         let [problem] = &load_text("deny = ['10.1.2.3']").unwrap_err().problems[..] else {
             panic!("there is one problem");
         };
@@ -570,11 +557,11 @@ mod tests {
             directory_with(Some("lisen = 'x'\npeers = true\nadvertise = ['b', 'c:1']\nlog = {}"));
         let path = directory.path().join(FILE_NAME);
         let path = path.display();
-        let layer = Layer { api: Some("192.0.2.1:80".into()), ..Layer::default() };
-        let flags = Flags { layer, ..flags_in(&directory) };
+        let layer = RawSettings { api: Some("192.0.2.1:80".into()), ..RawSettings::default() };
+        let flags = Overrides { layer, ..flags_in(&directory) };
         let environment =
             variables(&[("BITCRAPS_LISTEN", "nowhere"), ("BITCRAPS_LISTN", "nowhere")]);
-        let Problems { problems, warnings } = load(flags, environment).unwrap_err();
+        let Problems { problems, warnings } = Settings::load(flags, environment).unwrap_err();
         assert_eq!(warnings, ["BITCRAPS_LISTN: no such setting; did you mean BITCRAPS_LISTEN?"]);
         assert_eq!(
             problems,
@@ -593,7 +580,7 @@ mod tests {
     fn numbers_switches_and_single_items_need_no_quotes_or_brackets() {
         let text = "links = 12\nframe = 100\nlan = false\nexchange = true\nlisten = false\n\
                     backup = false\napi = false\npeers = 'a:1, b:2'";
-        let config = load_text(text).unwrap().config;
+        let config = load_text(text).unwrap().settings;
         assert_eq!((config.links.value, config.frame.value), (12, 100));
         assert_eq!((config.lan.value, config.exchange.value), (false, true));
         assert_eq!((config.listen.value, config.api.value), (None, None));
@@ -606,9 +593,9 @@ mod tests {
     #[test]
     fn pasted_settings_equal_their_plain_form() {
         let values = |text: &str| {
-            let flags = Flags { data_dir: Some("node".into()), ..Flags::default() };
+            let flags = Overrides { data_dir: Some("node".into()), ..Overrides::default() };
             let (loaded, choices) = explain_with(flags, [], &|_| Ok(text.into()));
-            (loaded.unwrap().config, choices)
+            (loaded.unwrap().settings, choices)
         };
         let plain = "profile = 'mobile'\nhistory = 'full'\nlog_format = 'json'\nchat = 'off'\n\
                      session_timeout = '12h'\nweb_url = 'https://a.org/Craps'";
@@ -640,13 +627,13 @@ mod tests {
     fn aliases_yield_to_canonical_variables_and_are_named_in_errors() {
         let load = |pairs: &[(&str, &str)]| {
             let home = variables(&[("HOME", "/home/player"), ("BITCRAPS_DB_PATH", "/data")]);
-            load(Flags::default(), home.into_iter().chain(variables(pairs)))
+            Settings::load(Overrides::default(), home.into_iter().chain(variables(pairs)))
         };
         let own = ("BITCRAPS_LINKS", "9");
         for other in
             [[("BITCRAPS_MAX_CONNECTIONS", "7"), own], [own, ("BITCRAPS_MAX_CONNECTIONS", "7")]]
         {
-            let config = load(&other).unwrap().config;
+            let config = load(&other).unwrap().settings;
             assert_eq!((config.links.value, config.data_dir.value), (9, PathBuf::from("/data")));
         }
         let problems = load(&[("BITCRAPS_MAX_CONNECTIONS", "1000")]).unwrap_err().problems;
@@ -661,11 +648,11 @@ mod tests {
         let at = |path: &str| home.path().join(path);
         let all = |pairs: &[(&str, &str)]| {
             let own = ("HOME".to_owned(), home.path().display().to_string());
-            load(Flags::default(), variables(pairs).into_iter().chain([own]))
+            Settings::load(Overrides::default(), variables(pairs).into_iter().chain([own]))
         };
         std::fs::create_dir(at("node")).unwrap();
         std::fs::write(at("node/bitcraps.toml"), "backup = '~/backups'").unwrap();
-        let config = all(&[("BITCRAPS_DATA_DIR", "~/node")]).unwrap().config;
+        let config = all(&[("BITCRAPS_DATA_DIR", "~/node")]).unwrap().settings;
         assert_eq!(config.data_dir.value, at("node"));
         assert_eq!(config.backup.value, Some(at("backups").display().to_string()));
         let named = [("BITCRAPS_CONFIG", "~/node/bitcraps.toml"), ("BITCRAPS_BACKUP", "~bob")];
@@ -682,7 +669,7 @@ mod tests {
             ("BITCRAPS_SOMETHING_ELSE", "1"),
             ("BITCRAPS_PEERS", "a:1, b:2"),
         ]);
-        let loaded = load(Flags::default(), environment).unwrap();
+        let loaded = Settings::load(Overrides::default(), environment).unwrap();
         assert_eq!(
             loaded.warnings,
             [
@@ -690,9 +677,9 @@ mod tests {
                 "BITCRAPS_SOMETHING_ELSE: no such setting"
             ]
         );
-        assert_eq!(loaded.config.peers.value, ["a:1", "b:2"]);
+        assert_eq!(loaded.settings.peers.value, ["a:1", "b:2"]);
         assert_eq!(
-            loaded.config.data_dir.value,
+            loaded.settings.data_dir.value,
             PathBuf::from("/home/player/.local/share/bitcraps")
         );
     }
@@ -701,8 +688,9 @@ mod tests {
     fn mobile_profile_enables_bluetooth_and_disables_tcp_by_default() {
         let load = |pairs: &[(&str, &str)]| {
             let home = variables(&[("HOME", "/home/player")]);
-            let loaded = load(Flags::default(), home.into_iter().chain(variables(pairs)));
-            let Config { profile, listen, lan, bluetooth, .. } = loaded.unwrap().config;
+            let loaded =
+                Settings::load(Overrides::default(), home.into_iter().chain(variables(pairs)));
+            let Settings { profile, listen, lan, bluetooth, .. } = loaded.unwrap().settings;
             (profile.value, listen.value, lan.value, bluetooth.value)
         };
         let address = |text: &str| Some(text.parse().unwrap());
@@ -719,17 +707,17 @@ mod tests {
 
     #[test]
     fn only_a_command_that_uses_a_data_directory_needs_a_home() {
-        let problems = load(Flags::default(), []).unwrap_err().problems;
+        let problems = Settings::load(Overrides::default(), []).unwrap_err().problems;
         assert_eq!(problems, ["data-dir: not given, and there is no home directory"]);
-        assert!(load(Flags { without_data_dir: true, ..Flags::default() }, []).is_ok());
+        assert!(Settings::load(Overrides::without_data_dir(), []).is_ok());
     }
 
     #[test]
     fn explicit_config_file_must_exist() {
         let directory = directory_with(None);
         let missing = directory.path().join("other.toml");
-        let flags = Flags { config: Some(missing.clone()), ..flags_in(&directory) };
-        let problems = load(flags, []).unwrap_err().problems;
+        let flags = Overrides { config: Some(missing.clone()), ..flags_in(&directory) };
+        let problems = Settings::load(flags, []).unwrap_err().problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         let start = format!("config: cannot read {}: ", missing.display());
         assert!(

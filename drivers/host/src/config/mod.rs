@@ -1,10 +1,12 @@
 //! The settings of a node.
 //!
-//! [`load`] merges command line flags, `BITCRAPS_*` variables, the configuration file and the
-//! defaults, in this order of precedence, and reports all errors at once, each with its setting
-//! and source. A program that embeds a node starts from [`Config::embedded`].
+//! [`Settings::load`] merges command line flags, `BITCRAPS_*` variables, the configuration file,
+//! what the data directory remembers and the defaults, in this order of precedence, and reports all
+//! errors at once, each with its setting and source. A program that embeds a node starts from
+//! [`Settings::embedded`].
 
 mod check;
+mod flag;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
 mod kubernetes;
@@ -17,6 +19,7 @@ mod paths;
 mod plugin;
 mod profile;
 mod range;
+mod remembered;
 mod security;
 mod settings;
 
@@ -26,14 +29,21 @@ use std::path::PathBuf;
 use bitcraps_protocol::mesh;
 
 pub use self::parse::seconds as parse_duration;
-pub use layer::Flags;
-pub use load::{Choice, Loaded, Problems, explain, load};
+#[doc(hidden)]
+pub use flag::Flag;
+pub use layer::Overrides;
+pub use load::{Choice, LoadedSettings, Problems};
 pub use options::{History, Options, RelayOptions};
 pub use plugin::{Plugin, Rights};
 pub use profile::Profile;
 pub use range::AddressRange;
 pub use security::Security;
-pub use settings::{Config, Layer};
+#[doc(hidden)]
+pub use settings::flags;
+pub use settings::{RawSettings, Settings};
+
+#[allow(deprecated, reason = "the released paths stay")]
+pub use crate::compat::settings::{Config, Flags, Layer, Loaded, explain, load, mesh_policy};
 
 /// The default listen address for peers.
 pub const DEFAULT_LISTEN: &str = "0.0.0.0:7711";
@@ -84,7 +94,7 @@ pub enum LogFormat {
     Logfmt,
 }
 
-impl Config {
+impl Settings {
     /// Returns the settings for an embedded node: it accepts no network connections, does not
     /// announce itself, and serves its API only on the Unix socket. All other settings have their
     /// defaults. Neither the environment nor a configuration file is read.
@@ -94,33 +104,30 @@ impl Config {
     /// ```
     /// use std::net::{Ipv4Addr, SocketAddr};
     ///
-    /// use bitcraps_host::config::Config;
+    /// use bitcraps_host::config::Settings;
     ///
-    /// let mut config = Config::embedded("/var/lib/game");
+    /// let mut config = Settings::embedded("/var/lib/game");
     /// config.listen.value = Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 7711)));
     /// config.peers.value = vec!["craps.example:7711".into()];
     /// ```
     pub fn embedded(data_dir: impl Into<PathBuf>) -> Self {
         let data_dir = Sourced { value: data_dir.into(), source: Source::Flag };
         let off = || Some(OFF.to_owned());
-        let layer = Layer { listen: off(), lan: off(), bluetooth: off(), ..Layer::default() };
+        let layer =
+            RawSettings { listen: off(), lan: off(), bluetooth: off(), ..RawSettings::default() };
         check::choose(data_dir, &[(Source::Flag, layer)]).0.expect("the defaults are valid")
     }
 
-    /// Returns whether `light` is on only because the last run in the data directory was light.
-    pub fn has_remembered_role(&self) -> bool {
-        self.light.source == Source::File(self.data_dir.value.join(bitcraps_store::role::FILE))
-    }
-}
-
-/// Returns the mesh connection policy that the settings describe.
-pub fn mesh_policy(config: &Config) -> mesh::Config {
-    let (allow, deny) = (config.allow.value.clone(), config.deny.value.clone());
-    mesh::Config {
-        links: config.links.value,
-        exchanges_contacts: config.exchange.value,
-        access: mesh::Access { allow, deny },
-        ..mesh::Config::default()
+    /// Returns the mesh connection policy that the settings describe.
+    pub fn mesh_policy(&self) -> mesh::Config {
+        let access =
+            mesh::Access { allow: self.allow.value.clone(), deny: self.deny.value.clone() };
+        mesh::Config {
+            links: self.links.value,
+            exchanges_contacts: self.exchange.value,
+            access,
+            ..mesh::Config::default()
+        }
     }
 }
 
@@ -141,16 +148,16 @@ mod tests {
 
     #[test]
     fn embedded_config_disables_networking_and_keeps_other_defaults() {
-        let embedded = Config::embedded("somewhere");
+        let embedded = Settings::embedded("somewhere");
         assert_eq!(embedded.data_dir.value, PathBuf::from("somewhere"));
         assert_eq!((embedded.listen.value, embedded.api.value), (None, None));
         assert_eq!((embedded.lan.value, embedded.bluetooth.value), (false, false));
 
-        let flags = Flags { data_dir: Some("somewhere".into()), ..Flags::default() };
-        let loaded = load(flags, []).unwrap().config;
+        let flags = Overrides { data_dir: Some("somewhere".into()), ..Overrides::default() };
+        let loaded = Settings::load(flags, []).unwrap().settings;
         assert!(loaded.listen.value.is_some() && loaded.lan.value);
         let (listen, lan, bluetooth) = (embedded.listen, embedded.lan, embedded.bluetooth);
-        let expected = Config { listen, lan, bluetooth, ..loaded };
-        assert_eq!(Config::embedded("somewhere"), expected);
+        let expected = Settings { listen, lan, bluetooth, ..loaded };
+        assert_eq!(Settings::embedded("somewhere"), expected);
     }
 }

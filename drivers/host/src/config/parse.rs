@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn tokens_appear_in_no_listing_or_error() {
-        use crate::config::{Flags, load::explain_with};
+        use crate::config::{Overrides, load::explain_with};
 
         let peer = format!("peers = ['{}@a.org?token=SECRET']", "ab".repeat(32));
         let files = [
@@ -212,7 +212,7 @@ mod tests {
             &peer,
         ];
         for file in files {
-            let flags = Flags { data_dir: Some("somewhere".into()), ..Flags::default() };
+            let flags = Overrides { data_dir: Some("somewhere".into()), ..Overrides::default() };
             let shown = format!("{:?}", explain_with(flags, [], &|_| Ok(file.into())));
             assert!(shown.contains("?…") && !shown.contains("SECRET"), "{shown}");
         }

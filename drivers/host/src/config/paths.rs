@@ -3,9 +3,9 @@
 use bitcraps_store::backup::location::Location;
 use bitcraps_store::path_mistake::Mistake;
 
-use super::{Config, Source};
+use super::{Settings, Source};
 
-impl Config {
+impl Settings {
     /// Returns the backup target for further checks, if it is a directory.
     #[doc(hidden)]
     pub fn backup_location(&self) -> Option<Location> {
@@ -15,7 +15,7 @@ impl Config {
 }
 
 /// Examines the text of every path but `backup`, whose [`Location`] knows more.
-pub(super) fn warnings(config: &Config) -> Vec<String> {
+pub(super) fn warnings(config: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut check = |name: &str, path: &str, source: &Source, must_be_full: bool| {
         if let Some(it) = Mistake::find(path).filter(|it| must_be_full || *it != Mistake::Relative)
@@ -23,7 +23,7 @@ pub(super) fn warnings(config: &Config) -> Vec<String> {
             warnings.push(format!("{name}: {path:?} {}; {} ({source})", it.reason(), it.advice()));
         }
     };
-    let Config { data_dir, via_roots, plugins, .. } = config;
+    let Settings { data_dir, via_roots, plugins, .. } = config;
     check("data-dir", &data_dir.value.to_string_lossy(), &data_dir.source, false);
     if let Some(path) = &via_roots.value {
         // The full path of a flag or variable is remembered.
@@ -42,10 +42,10 @@ pub(super) fn warnings(config: &Config) -> Vec<String> {
 #[cfg(unix)]
 mod tests {
     use super::super::load::explain_with;
-    use super::super::{Flags, Loaded, Problems};
+    use super::super::{LoadedSettings, Overrides, Problems};
 
-    fn load(data_dir: &str, file: &str) -> Result<Loaded, Problems> {
-        let flags = Flags { data_dir: Some(data_dir.into()), ..Flags::default() };
+    fn load(data_dir: &str, file: &str) -> Result<LoadedSettings, Problems> {
+        let flags = Overrides::in_dir(data_dir);
         explain_with(flags, [], &|_| Ok(file.into())).0
     }
 

@@ -1,6 +1,6 @@
 //! Profiles: named sets of defaults, defined in `profiles.toml`.
 
-use super::Layer;
+use super::RawSettings;
 use super::layer::Setting;
 use super::load::value_of;
 
@@ -60,8 +60,8 @@ impl Defaults {
         }
     }
 
-    pub(super) fn layer(self) -> Layer {
-        let mut layer = Layer::default();
+    pub(super) fn layer(self) -> RawSettings {
+        let mut layer = RawSettings::default();
         for (name, value) in self.settings() {
             let setting = Setting::named(&name).expect("profiles.toml has only known settings");
             let put = value_of(value).and_then(|value| setting.put(&mut layer, value));
@@ -81,7 +81,7 @@ mod tests {
         let mut names = Defaults::ALL.map(Defaults::name);
         names.sort_unstable();
         assert_eq!(profiles.keys().collect::<Vec<_>>(), names);
-        assert_eq!(Defaults::Desktop.layer(), Layer::default());
+        assert_eq!(Defaults::Desktop.layer(), RawSettings::default());
         assert_eq!(Defaults::Mobile.layer().listen.as_deref(), Some("off"));
         for profile in Defaults::ALL {
             assert_eq!(Defaults::named(profile.name()), Some(profile));

@@ -1,6 +1,6 @@
 //! Security levels: requirements on a node's settings and keys, checked at startup.
 
-use super::Config;
+use super::Settings;
 
 /// The requirements that a node checks at startup. Each level includes the previous one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ impl Security {
     }
 
     /// Returns the requirements that the settings do not meet, each with its fix.
-    pub(super) fn unmet_by_settings(self, config: &Config) -> Vec<&'static str> {
+    pub(super) fn unmet_by_settings(self, config: &Settings) -> Vec<&'static str> {
         let admits_all = config.allow.value.is_empty()
             || !config.deny.value.iter().any(|pattern| pattern.to_string() == ALL_PEERS);
         let requirements = [

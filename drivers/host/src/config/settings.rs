@@ -1,7 +1,9 @@
-//! The table of all settings. [`Config`], [`Layer`], the keys of the configuration file, the
-//! `BITCRAPS_*` variables, the defaults, the validation and the listing all follow from it.
+//! The table of all settings. [`Settings`], [`RawSettings`], the keys of the configuration file,
+//! the `BITCRAPS_*` variables, the flags, the defaults, the validation and the listing all follow
+//! from it, so a new setting is one more row.
 //!
-//! A row is `name: Type = kind(arguments);`, where the kind is a method of [`Checker`]. Rows are
+//! A row is `name: Type = kind(arguments), flag;`, where the kind is a method of [`Checker`]. The
+//! [`Flag`] is left out if the commands that run a node have none of their own. Rows are
 //! validated and listed in order. A row can use an earlier one by its name, as an
 //! `Option<Sourced<Type>>` that is `None` if that setting is invalid.
 
@@ -13,6 +15,7 @@ use bitcraps_api::gateway::Gateway;
 use bitcraps_protocol::mesh::Pattern;
 
 use super::check::Checker;
+use super::flag::Flag;
 use super::layer::{self, Setting};
 use super::profile::Defaults;
 use super::{
@@ -22,10 +25,12 @@ use super::{
 
 /// Defines the items that have a field or an entry for each row.
 macro_rules! settings {
-    ($($(#[$doc:meta])+ $name:ident: $type:ty = $kind:ident($($argument:expr),*);)*) => {
+    ($($(#[$doc:meta])+ $name:ident: $type:ty = $kind:ident($($argument:expr),*)
+        $(, $flag:expr)?;)*) => {
         /// The validated settings of a node.
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub struct Config {
+        #[non_exhaustive]
+        pub struct Settings {
             /// The data directory, with the identity, genesis, journal and API socket.
             pub data_dir: Sourced<PathBuf>,
             $($(#[$doc])+ pub $name: Sourced<$type>,)*
@@ -33,9 +38,10 @@ macro_rules! settings {
 
         /// Unvalidated settings from a single source.
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
-        pub struct Layer {
+        #[non_exhaustive]
+        pub struct RawSettings {
             $(
-                #[doc = concat!("See [`Config::", stringify!($name), "`].")]
+                #[doc = concat!("See [`Settings::", stringify!($name), "`].")]
                 pub $name: Option<settings!(@unchecked $kind)>,
             )*
         }
@@ -45,13 +51,19 @@ macro_rules! settings {
             [$(settings!(@setting $kind $name)),*].into_iter().flatten()
         }
 
+        /// Returns the flags of the commands that run a node, each with the name of its setting.
+        #[doc(hidden)]
+        pub fn flags() -> Vec<(&'static str, Flag)> {
+            vec![$($((stringify!($name), $flag),)?)*]
+        }
+
         /// Checks every setting; `None` if one is invalid.
-        pub(super) fn check(checker: &mut Checker, data_dir: Sourced<PathBuf>) -> Option<Config> {
+        pub(super) fn check(checker: &mut Checker, data_dir: Sourced<PathBuf>) -> Option<Settings> {
             $(
                 let $name: Option<Sourced<$type>> =
                     checker.$kind(stringify!($name), |layer| &layer.$name, $($argument),*);
             )*
-            Some(Config { data_dir, $($name: $name?),* })
+            Some(Settings { data_dir, $($name: $name?),* })
         }
     };
     (@unchecked text) => { String };
@@ -63,6 +75,7 @@ macro_rules! settings {
     (@setting $kind:ident $name:ident) => {
         Some(Setting {
             name: stringify!($name),
+            is_list: stringify!($kind) == "list",
             put: |target, value| layer::$kind(&mut target.$name, value),
         })
     };
@@ -73,26 +86,74 @@ settings! {
     profile: Profile = text("desktop", |text| {
         let reason = "is neither desktop, mobile, server nor testing";
         Defaults::named(text).map(Defaults::machine).ok_or(reason)
-    });
+    }),
+    Flag::new("desktop|mobile|server|testing").help(
+        "A preset for other defaults; see `config show`. `mobile` enables Bluetooth, saves power, \
+         and disables TCP unless --listen or --peers is given [env: BITCRAPS_PROFILE=, or \
+         BITCRAPS_MOBILE_MODE=true] [default: desktop]"
+    );
+
     /// Whether to run a light node, which follows headers and proofs only.
-    light: bool = text(OFF, parse::switch);
+    light: bool = text(OFF, parse::switch),
+    Flag::switch().help(
+        "Run a light node: it stores no blocks, never votes, and gets proofs of accounts and \
+         tables from other nodes [env: BITCRAPS_LIGHT=on]"
+    );
+
     /// The TCP listen address for peers, if any.
-    listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off);
+    listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off),
+    Flag::new("IP:PORT").help(
+        "Address to listen on for peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711, or \
+         after `join` a free port that later starts reuse, or off if mobile]"
+    );
+
     /// Bootstrap peers, each `HOST:PORT` or `KEY@GATEWAY`. The node discovers further peers from
     /// these.
-    peers: Vec<String> = list(parse::peers);
+    peers: Vec<String> = list(parse::peers),
+    Flag::new("HOST:PORT").alias("peer").help(
+        "Initial peers to connect to, comma-separated; with --via also KEY@GATEWAY, as their \
+         `status` shows it [env: BITCRAPS_PEERS=]"
+    );
+
     /// The gateways through which to play across the internet, or `None` for `off`. See
     /// [`Via`](crate::net::via::Via) for those that a node adds from its data directory.
-    via: Option<Vec<Gateway>> = list(parse::gateways);
+    via: Option<Vec<Gateway>> = list(parse::gateways),
+    Flag::new("GATEWAY|public|off").help(
+        "Play across the internet through these gateways, comma-separated, each such as \
+         example.org or 'example.org?token=TOKEN'. `public` selects the public relays of iroh's \
+         makers, which are for hobby use, rate-limited, and may refuse old versions. `off` selects \
+         none. Remembered for later starts [env: BITCRAPS_VIA=] [default: those of the ticket]"
+    );
+
     /// A PEM file with further root certificates to trust for gateways.
-    via_roots: Option<PathBuf> = optional(|text| Ok(text.into()));
+    via_roots: Option<PathBuf> = optional(|text| Ok(text.into())),
+    Flag::new("FILE").help(
+        "Also trust the root certificates in this PEM file for gateways. Remembered for later \
+         starts [env: BITCRAPS_VIA_ROOTS=]"
+    );
+
     /// The public addresses of this node, each `HOST:PORT`, also included in invitations. Defaults
     /// to the `listen` address.
-    advertise: Vec<String> = list(parse::endpoints);
+    advertise: Vec<String> = list(parse::endpoints),
+    Flag::new("HOST:PORT").help(
+        "Public addresses of this node, comma-separated; included in tickets [env: \
+         BITCRAPS_ADVERTISE=] [default: the listen address]"
+    );
+
     /// The loopback address on which the API is served in addition to its Unix socket, if any.
-    api: Option<SocketAddr> = optional(parse::loopback);
+    api: Option<SocketAddr> = optional(parse::loopback),
+    Flag::new("IP:PORT").help(
+        "Also serve the API on this loopback address; clients must send the token in api.token \
+         [env: BITCRAPS_API=]"
+    );
+
     /// The address of the unauthenticated health and metrics endpoints, if any.
-    monitor: Option<SocketAddr> = text(OFF, |text| parse::listener(text, DEFAULT_MONITOR));
+    monitor: Option<SocketAddr> = text(OFF, |text| parse::listener(text, DEFAULT_MONITOR)),
+    Flag::new("IP:PORT").optional_value().help(
+        "Serve health checks and metrics on this address, without authentication [env: \
+         BITCRAPS_MONITOR=] [default: off; 127.0.0.1:7714 if no address is given]"
+    );
+
     /// The `monitor` addresses of all founders of a new network, including this node, each
     /// `HOST:PORT`. Empty unless the node is founding a network.
     found: Vec<String> = list(|items| {
@@ -101,67 +162,154 @@ settings! {
             return Err(vec!["needs monitor, which serves this node's validator card".into()]);
         }
         Ok(endpoints)
-    });
+    }),
+    Flag::new("HOST:PORT").help(
+        "Bootstrap a network with these nodes if there is none yet: the --monitor address of each, \
+         including this one, comma-separated. Any node that answers there becomes a validator \
+         [env: BITCRAPS_FOUND=]"
+    );
+
     /// The listen address of the web page, if any.
     web: Option<SocketAddr> = text(OFF, |text| {
         if text != OFF && is_on(&light) {
             return Err("is not supported: the web page needs a full node");
         }
         parse::listener(text, DEFAULT_WEB)
-    });
+    }),
+    Flag::new("IP:PORT").optional_value().help(
+        "Serve the web page, and accept its WebSocket connections, on this address [env: \
+         BITCRAPS_WEB=] [default: off; 0.0.0.0:7713 if no address is given]"
+    );
+
     /// The page's public URL, such as `https://craps.example/`, if it differs from `web`.
     web_url: Option<String> = optional(|text| {
         parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
-    });
+    }),
+    Flag::new("URL").help(
+        "Public URL of the web page, such as the HTTPS address of a reverse proxy [env: \
+         BITCRAPS_WEB_URL=] [default: the --web address]"
+    );
+
     /// The reverse proxies whose `X-Forwarded-For` is believed. If empty, those on this machine
     /// are, provided that `web_url` is set.
-    trusted_proxies: Vec<AddressRange> = list(parse::each);
+    trusted_proxies: Vec<AddressRange> = list(parse::each),
+    Flag::new("RANGE").help(
+        "Reverse proxies whose X-Forwarded-For is believed: IP addresses or ranges such as \
+         10.0.0.0/8, comma-separated [env: BITCRAPS_TRUSTED_PROXIES=] [default: this machine, with \
+         --web-url]"
+    );
+
     /// The URL of the page that invitation links open if the node has gateways, such as a static
     /// export. The default is `web_url`, or else the first gateway.
     link_page: Option<String> = optional(|text| {
         parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
-    });
+    }),
+    Flag::new("URL").help(
+        "With --via, the URL of the page that links open, such as a copy from `export-page` [env: \
+         BITCRAPS_LINK_PAGE=] [default: --web-url, or else the first gateway]"
+    );
+
     /// Whether chat is enabled for this node's player.
-    chat: bool = text("on", parse::switch);
+    chat: bool = text("on", parse::switch),
+    Flag::new("on|off").help(
+        "Send and show chat messages [env: BITCRAPS_CHAT=] [default: on]"
+    );
+
+    /// Whether the players at a table of `bitcraps host` can pause it for a break.
+    breaks: bool = text("on", parse::switch),
+    Flag::new("on|off").help(
+        "With `host`, let any seated player pause the table for up to 15 minutes [env: \
+         BITCRAPS_BREAKS=] [default: on]"
+    );
+
     /// The plugins to run. Can be set only in the configuration file.
     plugins: Vec<Plugin> = plugins(is_on(&light));
+
     /// Whether to announce this node and discover peers on the local network.
-    lan: bool = text("on", parse::switch);
+    lan: bool = text("on", parse::switch),
+    Flag::new("on|off").help(
+        "Announce this node and discover others on the local network. A node that listens only on \
+         loopback is never announced [env: BITCRAPS_LAN=] [default: on, or off if mobile]"
+    );
+
     /// Whether to connect to peers over Bluetooth.
-    bluetooth: bool = text(OFF, parse::switch);
+    bluetooth: bool = text(OFF, parse::switch),
+    Flag::new("on|off").help(
+        "Also connect over Bluetooth LE; requires a build with `--features bluetooth` [env: \
+         BITCRAPS_BLUETOOTH=] [default: off, or on if mobile]"
+    );
+
     /// The system names of the Bluetooth adapters to use; all adapters if empty.
-    adapters: Vec<String> = list(Ok);
+    adapters: Vec<String> = list(Ok),
+    Flag::new("NAME").help(
+        "Bluetooth adapters to use, comma-separated [env: BITCRAPS_ADAPTERS=] [default: all]"
+    );
+
     /// The maximum Bluetooth frame size in bytes. Lower it for adapters that drop long frames.
     frame: u16 = text("510", |text| {
         parse::number(text, 18..=510).ok_or("is not a number from 18 to 510")
-    });
+    }),
+    Flag::new("BYTES").help(
+        "Maximum size of a Bluetooth frame, 18 to 510 bytes; lower it if an adapter loses long \
+         frames [env: BITCRAPS_FRAME=] [default: 510]"
+    );
+
     /// The maximum number of peers, not counting pages and other light nodes.
     links: usize = text("64", |text| {
         parse::number(text, 1..=512).ok_or("is not a number from 1 to 512")
-    });
+    }),
+    Flag::new("N").help(
+        "Maximum number of connected peers [env: BITCRAPS_LINKS=] [default: 64]"
+    );
+
     /// Whether peer address exchange is enabled.
-    exchange: bool = text("on", parse::switch);
+    exchange: bool = text("on", parse::switch),
+    Flag::new("on|off").help(
+        "Exchange the addresses of known nodes with peers [env: BITCRAPS_EXCHANGE=] [default: on]"
+    );
+
     /// Key and address patterns of peers that are always admitted and never banned, even if they
     /// match `deny`.
-    allow: Vec<Pattern> = list(parse::patterns);
+    allow: Vec<Pattern> = list(parse::patterns),
+    Flag::new("peer:HEX|address:HOST").help(
+        "Peers and addresses to always accept and never ban, even if --deny matches them; \
+         comma-separated, * is a wildcard [env: BITCRAPS_ALLOW=]"
+    );
+
     /// Key and address patterns of peers to reject.
-    deny: Vec<Pattern> = list(parse::patterns);
+    deny: Vec<Pattern> = list(parse::patterns),
+    Flag::new("peer:HEX|address:HOST").help(
+        "Peers and addresses to reject; same syntax as --allow [env: BITCRAPS_DENY=]"
+    );
+
     /// The block retention policy.
     history: History = text("archive", |text| match text {
         "archive" => Ok(History::Archive),
         "full" => Ok(History::Full),
         "light" => Ok(History::Light),
         _ => Err("is neither archive, full nor light"),
-    });
+    }),
+    Flag::new("archive|full|light").help(
+        "Block retention: all (archive), or at least the latest 131,072 (full) or 4,096 (light). \
+         Receipts, statistics and exports cover only retained blocks [env: BITCRAPS_HISTORY=] \
+         [default: archive]"
+    );
+
     /// The destination of hourly backups, if any: a directory or `s3://BUCKET/PREFIX`.
     backup: Option<String> = optional(|text| {
         if is_on(&light) {
             return Err("is not supported: a light node has nothing to back up");
         }
         Ok(text.to_owned())
-    });
+    }),
+    Flag::new("TARGET").help(
+        "Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a \
+         day. Backups are retained for 30 days [env: BITCRAPS_BACKUP=]"
+    );
+
     /// The log filter, in `tracing_subscriber::EnvFilter` syntax.
     log: String = text(DEFAULT_LOG, parse::log_filter);
+
     /// The log output format.
     log_format: LogFormat = text("text", |text| match text {
         "text" => Ok(LogFormat::Text),
@@ -169,17 +317,45 @@ settings! {
         "logfmt" => Ok(LogFormat::Logfmt),
         _ => Err("is neither text, json nor logfmt"),
     });
+
+    /// Whether a validator votes by itself to remove a dealer that has frozen a roll. While its
+    /// source is the default, a [remembered](Self::remember_flags) `off` applies.
+    remove_dealers: bool = text("on", parse::switch),
+    Flag::new("on|off").help(
+        "As a validator, vote to remove a validator whose invalid share of the dice key has frozen \
+         a roll, without waiting for you. The flag is remembered for later starts [env: \
+         BITCRAPS_REMOVE_DEALERS=] [default: on]"
+    );
+
     /// The maximum number of open tables that this node's player may own; `None` for the chain's
     /// limit.
-    max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX));
+    max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX)),
+    Flag::new("N").help(
+        "Maximum open tables that this node may own [env: BITCRAPS_MAX_GAMES=] [default: off]"
+    );
+
     /// The maximum lifetime of an inbound connection. The peer may reconnect.
-    session_timeout: Option<Duration> = text(OFF, parse::duration_or_off);
+    session_timeout: Option<Duration> = text(OFF, parse::duration_or_off),
+    Flag::new("TIME").help(
+        "Maximum lifetime of an inbound connection, such as 3600 or 12h; the peer can reconnect \
+         [env: BITCRAPS_SESSION_TIMEOUT=] [default: off]"
+    );
+
     /// The total bandwidth limit of TCP and iroh links in each direction, in megabits per second.
-    max_bandwidth_mbps: Option<u32> = text(OFF, |text| parse::limit(text, 1..=100_000));
+    max_bandwidth_mbps: Option<u32> = text(OFF, |text| parse::limit(text, 1..=100_000)),
+    Flag::new("MBPS").help(
+        "Bandwidth limit for all TCP and iroh links together, in megabits per second in each \
+         direction [env: BITCRAPS_MAX_BANDWIDTH_MBPS=] [default: off]"
+    );
+
     /// The security requirements checked at startup.
     security: Security = text(Security::default().name(), |text| {
         Security::named(text).ok_or("is neither development, staging, production nor high")
-    });
+    }),
+    Flag::new("development|staging|production|high").help(
+        "Security level: requirements checked at startup, such as a sealed identity [env: \
+         BITCRAPS_SECURITY=] [default: development]"
+    );
 }
 
 fn is_on(switch: &Option<Sourced<bool>>) -> bool {

@@ -10,9 +10,9 @@ use bitcraps_protocol::event::Command;
 use bitcraps_protocol::wire::{decode, encode};
 
 use crate::api::{
-    self, AccountView, BlocksView, ChatRequest, EventView, Failure, HeaderView, InvitationRequest,
-    InvitationView, LinesView, OddsView, OperationRequest, ReceiptView, RotationRequest,
-    StatusView, TableView, TransactionRequest, TransactionView,
+    self, AccountView, BlocksView, ChatRequest, EventView, HeaderView, InvitationRequest,
+    InvitationView, LinesView, OddsView, OperationRequest, ReceiptView, RequestError,
+    RotationRequest, StatusView, TableView, TransactionRequest, TransactionView,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -31,7 +31,7 @@ const KINDS: [fn(&[u8]); 20] = [
     |bytes| round_trip::<TransactionView>(bytes),
     |bytes| round_trip::<InvitationView>(bytes),
     |bytes| round_trip::<EventView>(bytes),
-    |bytes| round_trip::<Failure>(bytes),
+    |bytes| round_trip::<RequestError>(bytes),
     |bytes| round_trip::<OddsView>(bytes),
     |bytes| round_trip::<HeaderView>(bytes),
     |bytes| receipt(bytes),
@@ -64,7 +64,7 @@ fn round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8])
 fn request(bytes: &[u8]) {
     let Some(request) = read::<TransactionRequest>(bytes) else { return };
     let roll = request.operation.roll();
-    let Ok(operation) = request.operation.operation() else { return };
+    let Ok(operation) = request.operation.into_operation() else { return };
     assert_eq!(roll.is_some(), matches!(operation, Operation::Roll { .. }));
     let encoded = encode(&operation);
     assert_eq!(decode(&encoded, encoded.len()).as_ref(), Ok(&operation));
@@ -104,14 +104,14 @@ fn text(bytes: &[u8]) {
         let again = ticket.to_string().parse::<Invitation>();
         assert_eq!(again.ok().map(|it| it.to_string()), Some(ticket.to_string()));
     }
-    if let Ok(peer) = api::peer(text) {
-        assert_eq!(api::peer(&peer.to_string()).ok(), Some(peer));
+    if let Ok(peer) = api::parse_peer(text) {
+        assert_eq!(api::parse_peer(&peer.to_string()).ok(), Some(peer));
     }
 }
 
 fn rotation(bytes: &[u8]) {
     if let Some(request) = read::<RotationRequest>(bytes) {
-        let command = request.command();
+        let command = request.into_command();
         assert!(matches!(command, Ok(Command::Rotate { .. } | Command::Endorse { .. }) | Err(_)));
     }
 }
@@ -124,7 +124,7 @@ fn receipt(bytes: &[u8]) {
 
 fn chat(bytes: &[u8]) {
     let Some(request) = read::<ChatRequest>(bytes) else { return };
-    if let Ok((_, words)) = request.said() {
+    if let Ok((_, words)) = request.into_message() {
         let encoded = encode(&words);
         assert_eq!(decode(&encoded, encoded.len()).as_ref(), Ok(&words));
     }

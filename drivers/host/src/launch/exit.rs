@@ -4,6 +4,7 @@ use std::error::Error;
 use std::io;
 
 use bitcraps_api::user_file::is_over_limit;
+use bitcraps_api::{Cause, CauseCode};
 use bitcraps_store::backup::BackupError;
 use bitcraps_store::data_dir::DataDirError;
 use bitcraps_store::files;
@@ -42,19 +43,37 @@ pub struct Usage(pub String);
 pub struct Stopped {
     reason: String,
     kind: FailureKind,
+    cause: Option<Cause>,
 }
 
 impl Stopped {
     /// Creates the error for a node that halted itself with `reason`.
     pub const fn halted(reason: String) -> Self {
-        Self { reason, kind: FailureKind::Halted }
+        Self { reason, kind: FailureKind::Halted, cause: None }
+    }
+
+    /// Adds the cause of the halt, if it is known.
+    #[must_use]
+    pub fn because(self, cause: Option<Cause>) -> Self {
+        Self { cause, ..self }
+    }
+
+    /// Returns the machine-readable cause.
+    pub fn to_cause(&self) -> Cause {
+        let code = match self.kind {
+            FailureKind::Halted => CauseCode::HALTED,
+            FailureKind::DiskFull => CauseCode::DISK_FULL,
+            FailureKind::Disk | FailureKind::Journal => CauseCode::STORAGE_ERROR,
+            FailureKind::Panicked => CauseCode::INTERNAL_ERROR,
+        };
+        self.cause.clone().unwrap_or_else(|| code.into())
     }
 
     /// Returns an error unless the node stopped on request.
     pub fn check(exit: Exit) -> Result<(), Self> {
         match exit {
             Exit::Stopped => Ok(()),
-            Exit::Failed { reason, kind } => Err(Self { reason, kind }),
+            Exit::Failed { reason, kind } => Err(Self { reason, kind, cause: None }),
         }
     }
 }

@@ -8,17 +8,17 @@ use std::time::Duration;
 
 pub use bitcraps_api::group::{ClaimReport, ClaimState};
 use bitcraps_api::group::{Claimant, MAX_REFUSALS, Step};
-use bitcraps_api::proved;
+use bitcraps_api::proofs;
 use bitcraps_api::ticket::GroupPass;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TransactionId;
-use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::game::{Game, GameRejection};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
-use super::redeem::TakeError;
-use crate::api::{Code, Failure, FailureCause, Hub, Outcome, Probe, Service, ask};
+use super::redeem::ClaimError;
+use crate::api::{Cause, Code, Hub, Outcome, Probe, RequestError, Service, ask};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 
@@ -62,10 +62,10 @@ impl GroupClaim {
 
     /// Submits the claim if necessary, and waits for its next state. Returns `None` after the final
     /// one. `sleep` is the async runtime's timer.
-    pub async fn next<S: Future<Output = ()> + Send>(
+    pub async fn advance<S: Future<Output = ()> + Send>(
         &mut self,
         sleep: impl Fn(Duration) -> S,
-    ) -> Result<Option<ClaimState>, TakeError> {
+    ) -> Result<Option<ClaimState>, ClaimError> {
         if self.reported.is_some_and(|state| state != ClaimState::Waiting) {
             return Ok(None);
         }
@@ -81,7 +81,7 @@ impl GroupClaim {
                     Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
                     // An idle network's last block can be older than the expiry. So can the block
                     // of a node that is catching up, which has yet to see the renewal.
-                    Err(failure) if failure.cause() == Some(FailureCause::InvitationExpired) => {
+                    Err(failure) if failure.cause == Cause::from(&GameRejection::Expired) => {
                         if confirmed == CONFIRMATIONS {
                             break ClaimState::Expired;
                         }
@@ -108,13 +108,13 @@ impl GroupClaim {
         Ok(self.reported)
     }
 
-    /// Adds the details to the state that [`next`](Self::next) has just returned.
+    /// Adds the details to the state that [`advance`](Self::advance) has just returned.
     #[doc(hidden)]
     pub fn report(&self, state: ClaimState) -> ClaimReport {
         self.claimant.report(state)
     }
 
-    async fn step(&mut self) -> Result<Step, Failure> {
+    async fn step(&mut self) -> Result<Step, RequestError> {
         let (header, game) = match self.game().await {
             Ok(found) => found,
             // A light node has no peer to request proofs from yet.
@@ -128,16 +128,19 @@ impl GroupClaim {
         Ok(self.claimant.step(&header, game.as_ref()))
     }
 
-    async fn game(&self) -> Result<(Header, Option<Game>), Failure> {
+    async fn game(&self) -> Result<(Header, Option<Game>), RequestError> {
         let (handle, host) = (&self.handle, self.pass.host);
         if handle.status().light {
-            return proved::game_entry(|query| ask::prove(handle, query), host).await;
+            return proofs::game_entry(|query| ask::prove(handle, query), host).await;
         }
         let read = move |node: &Node| (*node.header(), node.state().game(&host).cloned());
         ask::query(handle, read).await
     }
 
-    async fn submit(&mut self, timeout: impl Future<Output = ()> + Send) -> Result<(), Failure> {
+    async fn submit(
+        &mut self,
+        timeout: impl Future<Output = ()> + Send,
+    ) -> Result<(), RequestError> {
         let status = self.handle.status();
         let claim = Command::Operate(self.pass.claim(status.network, status.peer));
         let id = ask::submit(&self.handle, claim).await?;

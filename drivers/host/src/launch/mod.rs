@@ -20,8 +20,9 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Passphrase};
 
 use self::preflight::{Purpose, Report};
-pub use crate::config::mesh_policy;
-use crate::config::{Config, Options, Security, Source, Sourced};
+#[allow(deprecated, reason = "the released paths stay")]
+pub use crate::compat::settings::{choose_port, mesh_policy};
+use crate::config::{Options, Security, Settings, Source, Sourced};
 use crate::observe::audit;
 use crate::observe::audit::{Auditor, Waiting};
 use crate::runtime::{Handle, Host, StartError};
@@ -65,25 +66,16 @@ impl Launched {
     /// while the journal is replayed.
     ///
     /// Creates an identity if there is none, and replaces a proof of work that is too low for the
-    /// network. A sealed identity needs its `passphrase`.
-    pub fn new(
-        config: &Config,
-        passphrase: Option<&Passphrase>,
-        accept_lost_journal: bool,
-    ) -> Result<Self, LaunchError> {
-        Self::reporting(config, passphrase, accept_lost_journal, || {})
-    }
-
-    /// Like [`new`](Self::new), but calls `has_keys` once the keys are loaded, before journal
-    /// replay.
-    pub fn reporting(
-        config: &Config,
+    /// network. A sealed identity needs its `passphrase`. `has_keys` is called once the keys are
+    /// loaded, before the replay.
+    pub fn start(
+        config: &Settings,
         passphrase: Option<&Passphrase>,
         accept_lost_journal: bool,
         has_keys: impl FnOnce(),
     ) -> Result<Self, LaunchError> {
-        let role = preflight::role(config);
-        Report::<LaunchError>::of(config, role, passphrase, Purpose::Start).into_result()?;
+        let role = config.role();
+        Report::<LaunchError>::check(config, role, passphrase, Purpose::Start).into_result()?;
         let home = DataDir::new(&config.data_dir.value);
         let genesis = home.genesis()?;
         let bits = genesis.proof_of_work_bits;
@@ -91,7 +83,7 @@ impl Launched {
         let (address, keypair) = (identity.address(), identity.keypair.clone());
         let options = Options { accept_lost_journal, ..options(config, &genesis, identity) };
         has_keys();
-        let host = Host::start(options)?;
+        let host = Host::launch(options, config)?;
         log_notices(&host.handle(), address);
         let (auditor, waiting) = Auditor::new();
         Ok(Self {
@@ -111,10 +103,10 @@ impl Launched {
     /// # Errors
     ///
     /// Fails if the log cannot be started and the security level requires it. Stop the node then.
-    pub fn start_audit(
+    pub fn open_audit_log(
         &mut self,
         handle: &Handle,
-        config: &Config,
+        config: &Settings,
         listens_on: Option<SocketAddr>,
     ) -> Result<(), LaunchError> {
         let first = audit::Event::Started {
@@ -138,15 +130,15 @@ impl Launched {
     }
 }
 
-fn options(config: &Config, genesis: &Genesis, identity: Identity) -> Options {
+fn options(config: &Settings, genesis: &Genesis, identity: Identity) -> Options {
     let mut options = Options::new(&config.data_dir.value, genesis.clone(), identity);
-    options.config.mesh = mesh_policy(config);
+    options.config.mesh = config.mesh_policy();
     options.history = config.history.value;
     options.light = config.light.value;
     options
 }
 
-fn audit_error(config: &Config, error: &audit::AuditError) -> LaunchError {
+fn audit_error(config: &Settings, error: &audit::AuditError) -> LaunchError {
     security_error(&config.security, &format!("an audit log, and {error}; {}", audit::AUDIT_ADVICE))
 }
 
@@ -155,15 +147,17 @@ fn security_error(security: &Sourced<Security>, what: &str) -> LaunchError {
     StartError::Refused(format!("security: {:?} requires {what} ({source})", value.name())).into()
 }
 
-/// Selects an automatic port if the node was invited and `listen` is not set, so that several
-/// nodes can share a machine. [`Addresses`](crate::net::tcp::Addresses) then reuses the port of
-/// the last run if it is free.
-pub fn choose_port(config: &mut Config, data_dir: &DataDir) {
-    if config.listen.source == Source::Default
-        && data_dir.was_invited()
-        && let Some(listen) = &mut config.listen.value
-    {
-        listen.set_port(0);
+impl Settings {
+    /// Selects an automatic port if the node was invited and `listen` is not set, so that several
+    /// nodes can share a machine. [`Addresses`](crate::net::tcp::Addresses) then reuses the port of
+    /// the last run if it is free.
+    pub fn choose_port(&mut self, data_dir: &DataDir) {
+        if self.listen.source == Source::Default
+            && data_dir.was_invited()
+            && let Some(listen) = &mut self.listen.value
+        {
+            listen.set_port(0);
+        }
     }
 }
 
@@ -172,18 +166,19 @@ fn log_notices(handle: &Handle, address: Address) {
     let node = address.peer.short();
     let status = handle.status();
     let (mut view, mut height) = (status.view, status.height);
+    let halt = handle.halt_cell();
     handle.subscribe(move |notice| {
         match notice {
             Notice::Entered { view: entered } => view = *entered,
             Notice::Finalized { height: newest, .. } => height = *newest,
             _ => {}
         }
-        log(&node, view, height, notice);
+        log(&node, view, height, notice, halt.get().map(|halt| halt.cause));
         ControlFlow::Continue(())
     });
 }
 
-fn log(node: &str, view: View, height: Height, notice: &Notice) {
+fn log(node: &str, view: View, height: Height, notice: &Notice, halt: Option<HaltCause>) {
     /// Logs at a level, with the fields that every line has.
     macro_rules! log_at {
         ($level:ident, $($rest:tt)*) => {
@@ -262,11 +257,22 @@ fn log(node: &str, view: View, height: Height, notice: &Notice) {
         Notice::Undelivered { id, to } => {
             log_at!(info, id = id.short(), to = to.short(), "direct message not delivered");
         }
-        Notice::Halted { reason } if HaltCause::of(reason) == HaltCause::GameRestored => {
-            log_at!(error, reason, "the node has halted; ask the game's host");
-        }
         Notice::Halted { reason } => {
-            log_at!(error, reason, "the node has halted; keep its data directory, and report this");
+            let cause = halt.map(HaltCause::name);
+            match halt {
+                Some(HaltCause::GameRestored) => {
+                    log_at!(error, reason, cause, "the node has halted; ask the game's host");
+                }
+                Some(HaltCause::UnknownRules) => {
+                    log_at!(error, reason, cause, "the node has halted; install a newer release");
+                }
+                Some(_) | None => log_at!(
+                    error,
+                    reason,
+                    cause,
+                    "the node has halted; keep its data directory, and report this"
+                ),
+            }
         }
     }
 }

@@ -19,7 +19,9 @@ pub use bitcraps_store::role::Role;
 use bitcraps_store::{access, mount};
 
 use super::{LaunchError, audit_error, options, security_error};
-use crate::config::Config;
+#[allow(deprecated, reason = "the released path stays")]
+pub use crate::compat::settings::role;
+use crate::config::Settings;
 use crate::net::tcp::Addresses;
 use crate::observe::audit;
 use crate::runtime::{Host, StartError, check_light_key};
@@ -80,9 +82,11 @@ pub enum Outcome<E> {
     Refused(E),
 }
 
-/// Returns the role of the node that `config` starts, which is never a relay.
-pub fn role(config: &Config) -> Role {
-    if config.light.value { Role::Light } else { Role::Full }
+impl Settings {
+    /// Returns the role of the node that these settings start, which is never a relay.
+    pub fn role(&self) -> Role {
+        if self.light.value { Role::Light } else { Role::Full }
+    }
 }
 
 impl<E> Report<E> {
@@ -117,8 +121,8 @@ impl<E> Report<E> {
 
 impl<E: From<LaunchError>> Report<E> {
     /// Checks the data directory of `config` for a node of this `role`.
-    pub fn of(
-        config: &Config,
+    pub fn check(
+        config: &Settings,
         role: Role,
         passphrase: Option<&Passphrase>,
         purpose: Purpose,
@@ -180,7 +184,7 @@ impl<E: From<LaunchError>> Report<E> {
         self.require(name, result.map_err(Into::<LaunchError>::into), next);
     }
 
-    fn network(&mut self, config: &Config, data_dir: &DataDir) -> Option<Genesis> {
+    fn network(&mut self, config: &Settings, data_dir: &DataDir) -> Option<Genesis> {
         let founds = !config.found.value.is_empty() && config.monitor.value.is_some();
         let (result, next) = match data_dir.genesis() {
             Ok(genesis) => {
@@ -225,7 +229,7 @@ impl<E: From<LaunchError>> Report<E> {
         }
     }
 
-    fn security(&mut self, config: &Config, genesis: &Genesis, is_sealed: bool) {
+    fn security(&mut self, config: &Settings, genesis: &Genesis, is_sealed: bool) {
         let security = &config.security;
         let result = match security.value.unmet_by_keys(is_sealed, genesis.is_insecure()).first() {
             Some(what) => Err(security_error(security, what)),
@@ -234,7 +238,7 @@ impl<E: From<LaunchError>> Report<E> {
         self.add("security", result, "meet the requirement, or lower the `security` setting");
     }
 
-    fn audit(&mut self, config: &Config, genesis: &Genesis, peer: Option<PeerId>) {
+    fn audit(&mut self, config: &Settings, genesis: &Genesis, peer: Option<PeerId>) {
         // A key that does not exist yet has signed nothing.
         let peer = peer.unwrap_or(PeerId([0; 32]));
         match audit::check(&config.data_dir.value, peer, genesis.network()) {
@@ -300,14 +304,14 @@ impl Key {
 }
 
 /// Checks the files that come from tickets: peers, network keys and the milestone.
-fn invitation(config: &Config, data_dir: &DataDir, role: Role) -> Result<String, DataDirError> {
+fn invitation(config: &Settings, data_dir: &DataDir, role: Role) -> Result<String, DataDirError> {
     if role == Role::Relay {
         // A relay stores its ticket's peers at every start, and has no keys or milestone.
         data_dir.check_write("peers")?;
     } else {
         data_dir.keys()?;
         data_dir.milestone()?;
-        Addresses::read(config, data_dir)?;
+        Addresses::load(config, data_dir)?;
     }
     Ok("the stored peers and network keys are readable".into())
 }
@@ -315,7 +319,7 @@ fn invitation(config: &Config, data_dir: &DataDir, role: Role) -> Result<String,
 /// Checks that the journal is writable, or that a light node may use the key. With `replay`, also
 /// loads the node as a start does.
 fn load(
-    config: &Config,
+    config: &Settings,
     genesis: &Genesis,
     key: Key,
     replay: bool,
@@ -346,7 +350,7 @@ fn load(
 
 /// Replays as much of the journal of `peer` as is possible without its secret key.
 fn replay_without_key(
-    config: &Config,
+    config: &Settings,
     genesis: &Genesis,
     peer: PeerId,
 ) -> Result<(), JournalError> {

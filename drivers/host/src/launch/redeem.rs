@@ -1,6 +1,8 @@
 //! Redeems an invitation: the ticket's one-time key transfers its whole balance to this node's
 //! account. The first claim wins.
 
+mod compat;
+
 use std::pin::pin;
 use std::time::Duration;
 
@@ -12,7 +14,9 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
-use crate::api::{self, Code, Failure, Hub, Outcome, ask};
+#[doc(hidden)]
+pub use self::compat::*;
+use crate::api::{self, Code, Hub, Outcome, RequestError, ask};
 use crate::runtime::Handle;
 
 /// The interval for polling the chain.
@@ -21,17 +25,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of claiming the chips of an invitation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Chips {
-    /// There is no invitation with chips, or they were claimed earlier.
-    None,
-    /// This many chips were credited to the node's account.
-    Received(u64),
-    /// The chips were already claimed. [`claim`] reports by whom.
-    TakenBefore,
-}
-
-/// The detailed result of claiming the chips of an invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Claim {
@@ -49,39 +42,25 @@ pub enum Claim {
 
 /// An error in claiming the chips of an invitation.
 #[derive(Debug, thiserror::Error)]
-pub enum TakeError {
+#[non_exhaustive]
+pub enum ClaimError {
     /// The stored invitation cannot be read or removed.
     #[error(transparent)]
-    Home(#[from] DataDirError),
+    DataDir(#[from] DataDirError),
     /// The node refuses the payment.
     #[error(transparent)]
-    Failure(#[from] Failure),
-}
-
-/// Like [`claim`], for callers that need not know who claimed the chips before.
-pub async fn take_chips<S: Future<Output = ()> + Send>(
-    data_dir: &DataDir,
-    handle: &Handle,
-    hub: &Hub,
-    to: Address,
-    sleep: impl Fn(Duration) -> S,
-) -> Result<Chips, TakeError> {
-    Ok(match claim(data_dir, handle, hub, to, sleep).await? {
-        Claim::None => Chips::None,
-        Claim::Received(amount) => Chips::Received(amount),
-        Claim::ReceivedBefore(_) | Claim::TakenBefore | Claim::Gone => Chips::TakenBefore,
-    })
+    Refused(#[from] RequestError),
 }
 
 /// Claims the chips of the invitation accepted in `data_dir` for the account `to`, and waits until
 /// the transfer is final. `sleep` is the async runtime's timer. Cancel-safe.
-pub async fn claim<S: Future<Output = ()> + Send>(
+pub async fn redeem_ticket<S: Future<Output = ()> + Send>(
     data_dir: &DataDir,
     handle: &Handle,
     hub: &Hub,
     to: Address,
     sleep: impl Fn(Duration) -> S,
-) -> Result<Claim, TakeError> {
+) -> Result<Claim, ClaimError> {
     let Some(voucher) = data_dir.ticket()?.and_then(|ticket| ticket.voucher) else {
         return Ok(Claim::None);
     };
@@ -105,7 +84,7 @@ async fn redeem<S: Future<Output = ()> + Send>(
     voucher: &Voucher,
     to: Address,
     sleep: impl Fn(Duration) -> S,
-) -> Result<Claim, Failure> {
+) -> Result<Claim, RequestError> {
     let from = voucher.address();
     loop {
         let (height, account) = match api::latest_account(handle, from.peer).await {
@@ -145,7 +124,10 @@ async fn redeem<S: Future<Output = ()> + Send>(
 
 /// Returns the payee and amount of the transfer from the one-time key `from`, or `None` if this
 /// node does not store the block.
-async fn payment_from(handle: &Handle, from: PeerId) -> Result<Option<(PeerId, u64)>, Failure> {
+async fn payment_from(
+    handle: &Handle,
+    from: PeerId,
+) -> Result<Option<(PeerId, u64)>, RequestError> {
     let mut next = Height(1);
     loop {
         let records = ask::blocks(handle, next).await?;

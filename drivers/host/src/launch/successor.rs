@@ -17,15 +17,16 @@ use bitcraps_protocol::light::Follower;
 use bitcraps_store::data_dir::{DataDir, DataDirError, write_whole};
 pub use bitcraps_store::history::LastFinal;
 use bitcraps_store::history::{self, HistoryError};
-use bitcraps_store::{files, journal};
+use bitcraps_store::{dealer_removal, files, journal};
 
 use crate::net::via;
 
 /// The old directory's list of joined successors, one id per line.
 const JOINED: &str = "successors";
 const INVITATIONS: &str = "invitations";
-/// Files that do not depend on the network: the key, known addresses, and web players' spare keys.
-const PORTABLE: [&str; 7] = [
+/// Files that do not depend on the network: the key, known addresses, web players' spare keys, and
+/// the last `--remove-dealers`.
+const PORTABLE: [&str; 8] = [
     "identity",
     "peers",
     "known-peers",
@@ -33,6 +34,7 @@ const PORTABLE: [&str; 7] = [
     "port",
     "key-copies",
     "key-copies.off",
+    dealer_removal::FILE,
 ];
 
 /// An error reading the old chain from a data directory.

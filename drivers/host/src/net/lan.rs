@@ -15,7 +15,7 @@ use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
 use mdns_sd::{IfKind, Receiver, ResolvedService, ServiceDaemon, ServiceEvent, ServiceInfo};
 
-use crate::config::Config;
+use crate::config::Settings;
 use crate::net::tcp::endpoint_of;
 use crate::runtime::{Handle, Links};
 
@@ -90,7 +90,7 @@ const LAN_ADVICE: &str = "peers can still connect with `--peers` and tickets; re
 impl Lan {
     /// Starts discovery for the node behind `handle`, which listens on `listens_on`. Returns
     /// `None` if discovery is disabled, the address is a loopback address, or startup fails.
-    pub fn join(config: &Config, handle: &Handle, listens_on: SocketAddr) -> Option<Self> {
+    pub fn launch(config: &Settings, handle: &Handle, listens_on: SocketAddr) -> Option<Self> {
         if !config.lan.value || listens_on.ip().is_loopback() {
             return None;
         }

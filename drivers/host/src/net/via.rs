@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use bitcraps_api::gateway::{Gateway, TICKET_GATEWAYS};
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
-use crate::config::{Config, Source};
+use crate::config::{Settings, Source};
 
 /// The file with the last `via` from a flag or variable: one gateway per line, or [`OFF`].
 const GIVEN: &str = "via";
@@ -30,14 +30,9 @@ pub struct Via {
 
 impl Via {
     /// Collects the gateways. The settings replace those of earlier runs, and precede the ticket's.
-    pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        Self::with_ticket(config, data_dir, &[])
-    }
-
-    /// Returns the result of [`of`](Self::of) after accepting a ticket's gateways, without storing
-    /// them.
-    pub fn with_ticket(
-        config: &Config,
+    /// A `ticket` that is not empty stands for the stored one, as if it had been accepted.
+    pub fn load(
+        config: &Settings,
         data_dir: &DataDir,
         ticket: &[Gateway],
     ) -> Result<Self, DataDirError> {
@@ -72,15 +67,15 @@ impl Via {
     }
 
     /// Stores the settings that came from a flag or variable, which the next start may omit.
-    pub fn remember(config: &Config, data_dir: &DataDir) -> Result<(), DataDirError> {
+    pub fn store(config: &Settings, data_dir: &DataDir) -> Result<(), DataDirError> {
         to_remember(config)
             .iter()
             .try_for_each(|(name, text)| data_dir.write(name, text.as_bytes()))
     }
 
-    /// Predicts whether [`remember`](Self::remember) will succeed. It changes nothing.
+    /// Predicts whether [`store`](Self::store) will succeed. It changes nothing.
     #[doc(hidden)]
-    pub fn check_remember(config: &Config, data_dir: &DataDir) -> Result<(), DataDirError> {
+    pub fn check_store(config: &Settings, data_dir: &DataDir) -> Result<(), DataDirError> {
         to_remember(config).iter().try_for_each(|(name, _)| data_dir.check_write(name))
     }
 
@@ -98,7 +93,7 @@ impl Via {
 }
 
 /// Returns the file name and content for each setting that came from a flag or variable.
-fn to_remember(config: &Config) -> Vec<(&'static str, String)> {
+fn to_remember(config: &Settings) -> Vec<(&'static str, String)> {
     let is_given = |source: &Source| matches!(source, Source::Flag | Source::Environment);
     let mut files = Vec::new();
     if is_given(&config.via.source) {
@@ -131,18 +126,18 @@ fn lines(gateways: &[Gateway]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Flags, load};
+    use crate::config::{Overrides, Settings};
 
     #[test]
     fn flag_is_remembered_and_precedes_the_ticket() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
         let start = |via: Option<&str>| {
-            let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+            let mut flags = Overrides::in_dir(home.path());
             flags.layer.via = via.map(|via| vec![via.into()]);
-            let config = load(flags, []).unwrap().config;
-            Via::remember(&config, &data_dir).unwrap();
-            let gateways = Via::of(&config, &data_dir).unwrap().gateways;
+            let config = Settings::load(flags, []).unwrap().settings;
+            Via::store(&config, &data_dir).unwrap();
+            let gateways = Via::load(&config, &data_dir, &[]).unwrap().gateways;
             gateways.iter().map(Gateway::with_token).collect::<Vec<_>>().join(" ")
         };
         let accept = || Via::accept(&["t.org?token=T".parse().unwrap()], &data_dir).unwrap();

@@ -7,7 +7,9 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::event::{Command, CommandError, CommandId, Event, Notice};
 use bitcraps_protocol::light::{Proven, Query};
-use bitcraps_protocol::node::{LightNode, Node, QueryError, Status, SubmitError, ValidatorReport};
+use bitcraps_protocol::node::{
+    Halt, LightNode, Node, QueryError, Status, SubmitError, ValidatorReport,
+};
 use bitcraps_store::history::History;
 use bytes::Bytes;
 
@@ -18,7 +20,7 @@ use crate::runtime::life::Phase;
 use crate::runtime::links::Links;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::services::Services;
-use crate::runtime::status::StatusCell;
+use crate::runtime::status::{HaltCell, StatusCell};
 use crate::sys::sync::{Arc, StdArc};
 
 /// The maximum number of blocks in a page. Reading them blocks the node's thread for a few
@@ -131,6 +133,17 @@ impl Handle {
     /// stopped.
     pub fn status(&self) -> Arc<Status> {
         self.status.read()
+    }
+
+    /// Returns why the node has halted, if it has. A subscriber can read it as soon as it gets
+    /// [`Notice::Halted`].
+    pub fn halted(&self) -> Option<&Halt> {
+        self.status.halt.get()
+    }
+
+    /// Returns the source of [`halted`](Self::halted), for a subscriber that needs no handle.
+    pub(crate) fn halt_cell(&self) -> HaltCell {
+        self.status.halt.clone()
     }
 
     /// Returns the validators' standing, published with the status. A light node knows only their

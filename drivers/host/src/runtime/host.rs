@@ -15,7 +15,7 @@ use bitcraps_store::history::Indexer;
 use bitcraps_store::journal::{self, Journal, JournalError, Opened, Origin, Recovery};
 use bitcraps_store::lock::{Lock, LockError};
 
-use crate::config::{Options, RelayOptions};
+use crate::config::{Options, RelayOptions, Settings};
 use crate::runtime::faults::Faults;
 use crate::runtime::handle::Handle;
 use crate::runtime::inbox::Inbox;
@@ -99,16 +99,22 @@ impl Host {
     /// A missing journal is treated as lost, so a validator abstains. For a key that has never
     /// been used, see [`Identity::mark_as_new`](bitcraps_store::Identity::mark_as_new).
     pub fn start(options: Options) -> Result<Self, StartError> {
+        let settings = Settings::embedded(&options.data_dir);
+        Self::launch(options, &settings)
+    }
+
+    /// Starts the node, and applies the `settings` that [`Options`] has no field for.
+    pub(crate) fn launch(options: Options, settings: &Settings) -> Result<Self, StartError> {
         let data_dir = DataDir::new(&options.data_dir);
         let lock = Lock::take(data_dir.directory())?;
         let (genesis, clock) = (options.genesis.clone(), Clock::start());
         let card = ValidatorCard::new(&options.keypair, options.proof);
         let (mut machine, recovery) = load(options, &clock)?;
         if let Machine::Full(node) = &mut machine
-            && !data_dir.removes_dealers()?
+            && !settings.removes_dealers()?
         {
             node.set_dealer_removal(false);
-            tracing::info!("faulty dealers are not removed automatically; see --remove-dealers");
+            tracing::info!("faulty dealers are not removed automatically; see `remove_dealers`");
         }
         let Some(recovery) = recovery else {
             return Self::run(machine, None, NO_JOURNAL, clock, data_dir, lock);

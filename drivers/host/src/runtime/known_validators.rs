@@ -32,7 +32,7 @@ impl KnownValidators {
         let text = data_dir.read(FILE).ok().flatten().unwrap_or_default();
         let lines = text.lines().filter_map(|line| {
             let mut words = line.split(' ');
-            let peer = bitcraps_api::peer(words.next()?).ok()?;
+            let peer = bitcraps_api::parse_peer(words.next()?).ok()?;
             Some((peer, words.filter(|word| is_peer_address(word)).map(Into::into).collect()))
         });
         Self { data_dir: data_dir.clone(), addresses: lines.take(MAX_VALIDATORS).collect() }

@@ -6,7 +6,7 @@ use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::event::{Endpoint, Event};
 use bitcraps_protocol::light::Query;
 use bitcraps_protocol::node::{
-    LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status, ValidatorReport,
+    Halt, LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status, ValidatorReport,
 };
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::DecodeError;
@@ -28,6 +28,14 @@ impl Machine {
             Self::Full(node) => node.status(),
             Self::Light(node) => node.status(),
             Self::Relay(relay) => relay.status(),
+        }
+    }
+
+    pub(crate) fn halted(&self) -> Option<&Halt> {
+        match self {
+            Self::Full(node) => node.halted(),
+            Self::Light(node) => node.halted(),
+            Self::Relay(_) => None,
         }
     }
 

@@ -36,3 +36,4 @@ pub use host::{Exit, FailureKind, Host, StartError};
 pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};
 pub use listeners::Listeners;
 pub use services::{Service, Services, Trouble};
+pub(crate) use status::HaltCell;

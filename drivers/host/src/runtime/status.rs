@@ -1,11 +1,12 @@
 //! Publishes the node's status, so that other threads can read it without blocking the loop.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use bitcraps_protocol::node::{Status, ValidatorReport};
+use bitcraps_protocol::node::{Halt, Status, ValidatorReport};
 
-use crate::sys::sync::{Arc, Bug, Mutex, has, lock};
+use crate::sys::sync::{Arc, Bug, Mutex, StdArc, has, lock};
 
 /// The latest published status. A reader holds the lock only to clone a pointer, and the writer
 /// does not even wait for that.
@@ -13,7 +14,11 @@ use crate::sys::sync::{Arc, Bug, Mutex, has, lock};
 pub(crate) struct StatusCell {
     newest: Mutex<Published>,
     pub(crate) heartbeat: Heartbeat,
+    pub(crate) halt: HaltCell,
 }
+
+/// Why the node has halted. It is set before the observers get the notice.
+pub(crate) type HaltCell = StdArc<OnceLock<Halt>>;
 
 type Published = (Arc<Status>, Arc<ValidatorReport>);
 
@@ -43,7 +48,7 @@ impl Heartbeat {
 impl StatusCell {
     pub(crate) fn new(first: Status, standing: ValidatorReport) -> Self {
         let newest = Mutex::new((Arc::new(first), Arc::new(standing)));
-        Self { newest, heartbeat: Heartbeat::new() }
+        Self { newest, heartbeat: Heartbeat::new(), halt: HaltCell::default() }
     }
 
     pub(crate) fn read(&self) -> Arc<Status> {

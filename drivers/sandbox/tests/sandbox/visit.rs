@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_api::Failure;
+use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::LinkId;
@@ -36,7 +36,7 @@ pub(crate) struct Visit {
     dials: u64,
     next_dial: Time,
     requests: u32,
-    responses: BTreeMap<u32, Result<Value, Failure>>,
+    responses: BTreeMap<u32, Result<Value, RequestError>>,
     headers: BTreeMap<u64, Header>,
 }
 
@@ -133,7 +133,7 @@ impl Visit {
         self.retry(json!({"ask": "seat", "id": 1}))
     }
 
-    pub(crate) fn submit(&mut self, operation: Value) -> Result<Value, Failure> {
+    pub(crate) fn submit(&mut self, operation: Value) -> Result<Value, RequestError> {
         self.ask(json!({"ask": "submit", "operation": operation}))
     }
 
@@ -148,19 +148,19 @@ impl Visit {
         }
     }
 
-    fn ask(&mut self, request: Value) -> Result<Value, Failure> {
+    fn ask(&mut self, request: Value) -> Result<Value, RequestError> {
         let id = self.request(request)?;
         self.response(id)
     }
 
-    pub(crate) fn request(&mut self, request: Value) -> Result<u32, Failure> {
+    pub(crate) fn request(&mut self, request: Value) -> Result<u32, RequestError> {
         self.requests += 1;
         let (now, id) = (self.now, self.requests);
-        self.page().ask(now, id, serde_json::from_value(request).unwrap())?;
+        self.page().request(now, id, serde_json::from_value(request).unwrap())?;
         Ok(id)
     }
 
-    pub(crate) fn response(&mut self, id: u32) -> Result<Value, Failure> {
+    pub(crate) fn response(&mut self, id: u32) -> Result<Value, RequestError> {
         self.run_until("a response", |visit| visit.responses.contains_key(&id));
         self.responses.remove(&id).unwrap()
     }
@@ -215,7 +215,7 @@ impl Visit {
         loop {
             if let Some(output) = self.sandbox.poll() {
                 self.on_sandbox_output(output);
-            } else if let Some(output) = self.page.as_mut().and_then(Page::poll) {
+            } else if let Some(output) = self.page.as_mut().and_then(Page::poll_output) {
                 self.on_page_output(output);
             } else {
                 return;
@@ -254,8 +254,8 @@ impl Visit {
         }
     }
 
-    fn on_page_output(&mut self, output: bitcraps_web::Output) {
-        use bitcraps_web::Output::{Answer, Changed, Close, Event, Keep, Send};
+    fn on_page_output(&mut self, output: bitcraps_web::PageOutput) {
+        use bitcraps_web::PageOutput::{Answer, Close, Send};
         let now = self.now;
         match output {
             Send { link, frame } => {
@@ -267,7 +267,7 @@ impl Visit {
                 self.sandbox.handle(now, Input::Closed { link });
             }
             Answer { question, answer } => drop(self.responses.insert(question, answer)),
-            Event(_) | Changed | Keep { .. } => {}
+            _ => {}
         }
     }
 
@@ -275,7 +275,7 @@ impl Visit {
         let ticket = Some(ticket.to_owned());
         let setup =
             Setup { seed: "05".repeat(32), entropy: "06".repeat(32), ticket, ..Setup::default() };
-        let page = self.page.insert(Page::new(setup, self.now).unwrap());
+        let page = self.page.insert(Page::start(setup, self.now).unwrap());
         page.handle(self.now, Happened::Clock { unix_ms: UNIX_MS + self.now.as_micros() / 1000 });
     }
 

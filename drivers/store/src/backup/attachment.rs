@@ -18,6 +18,7 @@ use chacha20poly1305::aead::{Aead as _, Payload};
 
 use super::file::random_salt;
 use super::{Backup, BackupError, EXTENSION, HEADER_BYTES, Header, Target};
+use crate::dealer_removal;
 
 const MAGIC: &[u8; 8] = b"BITCRFIL";
 const PREFIX_BYTES: usize = MAGIC.len() + HEADER_BYTES;
@@ -59,6 +60,7 @@ impl Attachment {
             INVITATIONS,
             SUCCESSORS,
             BACKUP_TARGET,
+            dealer_removal::FILE,
         ];
         let bots = (1..=BOTS).map(|number| format!("bots/{number}/identity"));
         own.into_iter().map(str::to_owned).chain(bots)

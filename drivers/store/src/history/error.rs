@@ -2,7 +2,7 @@
 
 use std::io;
 
-use bitcraps_api::{Code, Failure};
+use bitcraps_api::{CauseCode, Code, RequestError};
 
 use crate::journal::JournalError;
 
@@ -54,14 +54,14 @@ impl HistoryError {
     }
 }
 
-impl From<HistoryError> for Failure {
+impl From<HistoryError> for RequestError {
     fn from(error: HistoryError) -> Self {
         let next = if error.is_damage() {
             "it is being rebuilt, so try again in a moment"
         } else {
             "see the node's log for details"
         };
-        Self::new(Code::Busy, format!("{error}; {next}"))
+        Self::new(Code::Busy, CauseCode::STORAGE_ERROR, format!("{error}; {next}"))
     }
 }
 

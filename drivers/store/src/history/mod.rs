@@ -10,6 +10,7 @@ mod activity;
 mod backend;
 mod books;
 mod buffer;
+mod compat;
 mod entry;
 mod error;
 mod indexing;

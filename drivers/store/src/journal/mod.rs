@@ -130,7 +130,7 @@ pub enum JournalError {
     /// A record that was durable is missing or damaged.
     #[error(
         "{path} is damaged at byte {offset}: record {position}, which was safely stored, cannot be \
-         read; {} before it is intact. {ADVICE}",
+         read; {} before it is intact. {REPAIR_ADVICE}",
         intact(*.newest_block), path = .path.display(), position = .position.0
     )]
     Damaged {
@@ -146,7 +146,7 @@ pub enum JournalError {
     /// A block that was durable can no longer be read.
     #[error(
         "{path} is damaged at byte {offset}: block {height}, which was safely stored, cannot be \
-         read. {ADVICE}",
+         read. {REPAIR_ADVICE}",
         path = .path.display()
     )]
     DamagedBlock {
@@ -158,7 +158,10 @@ pub enum JournalError {
         height: Height,
     },
     /// The header of a segment is damaged.
-    #[error("{path} is damaged: its header cannot be read. {ADVICE}", path = .path.display())]
+    #[error(
+        "{path} is damaged: its header cannot be read. {REPAIR_ADVICE}",
+        path = .path.display()
+    )]
     BadHeader {
         /// The segment.
         path: PathBuf,
@@ -166,7 +169,7 @@ pub enum JournalError {
     /// A whole segment is missing.
     #[error(
         "{directory} is damaged: the segment file starting at record {position} is missing. \
-         {ADVICE}",
+         {REPAIR_ADVICE}",
         directory = .directory.display(), position = .position.0
     )]
     MissingSegment {
@@ -200,10 +203,11 @@ pub enum JournalError {
     },
 }
 
-const ADVICE: &str = "Nothing was changed. Check the disk. `bitcraps store check` shows what is \
-    intact, and `bitcraps store repair` recovers it. Do not remove records by hand, \
-                      and do not start this key from an older copy: it could contradict its \
-                      earlier votes";
+/// The end of the message of each [`JournalError`] that reports damage.
+#[doc(hidden)]
+pub const REPAIR_ADVICE: &str = "Nothing was changed. Check the disk. `bitcraps store check` shows \
+    what is intact, and `bitcraps store repair` recovers it. Do not remove records by hand, and do \
+    not start this key from an older copy: it could contradict its earlier votes";
 
 fn intact(newest_block: Option<Height>) -> String {
     newest_block

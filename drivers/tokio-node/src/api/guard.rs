@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::net::IpAddr;
 use std::path::Path;
 
-use bitcraps_host::api::{Code, Failure};
+use bitcraps_host::api::{CauseCode, Code, RequestError};
 use bitcraps_host::user_file;
 use bitcraps_protocol::wire::Hash;
 use data_encoding::HEXLOWER;
@@ -42,17 +42,22 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
 }
 
 /// Checks a request's `Host`, `Origin` and `Authorization` headers.
-pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
+pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), RequestError> {
     let host = loopback_host(headers)?;
     if let Some(origin) = single_header(headers, &ORIGIN)?
         && origin.strip_prefix("http://") != Some(host)
     {
-        return Err(Failure::new(Code::Forbidden, "cross-origin requests are not allowed"));
+        return Err(RequestError::new(
+            Code::Forbidden,
+            CauseCode::WRONG_ORIGIN,
+            "cross-origin requests are not allowed",
+        ));
     }
     let given = single_header(headers, &AUTHORIZATION)?.and_then(bearer);
     if !given.is_some_and(|given| given.as_bytes().ct_eq(token.as_bytes()).into()) {
-        return Err(Failure::new(
+        return Err(RequestError::new(
             Code::Unauthorized,
+            CauseCode::INVALID_TOKEN,
             "send the header \"Authorization: Bearer TOKEN\" with the token in api.token",
         ));
     }
@@ -77,18 +82,32 @@ pub(super) fn split_events_token(method: &Method, uri: &Uri) -> Option<(String, 
 }
 
 /// Checks a request for events that has the token `given` in its URL.
-pub(super) fn admit_reader(headers: &HeaderMap, given: &str, token: &str) -> Result<(), Failure> {
+pub(super) fn admit_reader(
+    headers: &HeaderMap,
+    given: &str,
+    token: &str,
+) -> Result<(), RequestError> {
     loopback_host(headers)?;
     if given.as_bytes().ct_eq(events_token(token).as_bytes()).into() {
         return Ok(());
     }
-    Err(Failure::new(Code::Unauthorized, "the parameter token must be the token in events.token"))
+    Err(RequestError::new(
+        Code::Unauthorized,
+        CauseCode::INVALID_TOKEN,
+        "the parameter token must be the token in events.token",
+    ))
 }
 
 /// Returns the `Host` header. Another site can point its own name at this address (DNS rebinding).
-fn loopback_host(headers: &HeaderMap) -> Result<&str, Failure> {
+fn loopback_host(headers: &HeaderMap) -> Result<&str, RequestError> {
     let host = single_header(headers, &HOST)?.filter(|host| is_loopback(host));
-    host.ok_or_else(|| Failure::new(Code::Forbidden, "the Host header is not a loopback address"))
+    host.ok_or_else(|| {
+        RequestError::new(
+            Code::Forbidden,
+            CauseCode::WRONG_ORIGIN,
+            "the Host header is not a loopback address",
+        )
+    })
 }
 
 /// Extracts the token from an `Authorization` header. The scheme is case-insensitive and may be
@@ -102,16 +121,15 @@ fn bearer(value: &str) -> Option<&str> {
 fn single_header<'a>(
     headers: &'a HeaderMap,
     name: &HeaderName,
-) -> Result<Option<&'a str>, Failure> {
+) -> Result<Option<&'a str>, RequestError> {
     let mut values = headers.get_all(name).iter();
     let first = values.next();
     let text = first.map(|value| value.to_str()).transpose();
     match (text, values.next()) {
         (Ok(text), None) => Ok(text),
-        (Ok(_) | Err(_), _) => Err(Failure::new(
-            Code::BadRequest,
-            format!("the header {name} is repeated or not ASCII"),
-        )),
+        (Ok(_) | Err(_), _) => {
+            Err(RequestError::invalid(format!("the header {name} is repeated or not ASCII")))
+        }
     }
 }
 

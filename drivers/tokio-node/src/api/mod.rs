@@ -20,7 +20,7 @@ use bitcraps_host::api::route::CONNECTIONS;
 pub use bitcraps_host::api::{
     AccountView, AwayView, BanView, BetView, BlockView, BlocksView, Cause, ChatRequest, ChatView,
     CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
-    EventView, Failure, FailureBody, GatewayProblem, GatewayView, HandLine, HeaderView, HealthView,
+    ErrorBody, EventView, GatewayProblem, GatewayView, HandLine, HeaderView, HealthView,
     HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest, InvitationView, LedgerView,
     LineView, LinesView, MemberView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, Path,
     PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView, ReceiptView, RelayView,
@@ -32,6 +32,9 @@ pub use bitcraps_host::api::{
     ActivityEvent, ActivityView, EscrowedSupply, HistoryCursor, HistoryPageView, HostedSummary,
     HostedTable, HostingView,
 };
+pub use bitcraps_host::api::{CauseCode, RequestError};
+#[expect(deprecated, reason = "released paths")]
+pub use bitcraps_host::api::{Failure, FailureBody};
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::data_dir::{DataDir, write_whole};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::api::{Answer, Guest, IdempotencyKey, Route, Service};
+use bitcraps_host::api::{Answer, ApiRequest, Call, Caller, Guest, IdempotencyKey, Service};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -28,7 +28,7 @@ impl ThrottledPlugin {
     pub(super) async fn answer(
         &self,
         service: &Service,
-        route: Route,
+        request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
         wait: Duration,
@@ -37,22 +37,14 @@ impl ThrottledPlugin {
         sleep_until(*due).await;
         let started = Instant::now();
         *due = started + MIN_PAUSE;
-        // These routes mostly wait, which costs the node nothing.
-        let waits = matches!(
-            route,
-            Route::Submit
-                | Route::Transaction { .. }
-                | Route::Events
-                | Route::Follow(_)
-                | Route::Life
-        );
-        if waits {
+        let call = Call::new(Caller::Plugin(&self.guest), body).key(key);
+        if request.is_mostly_idle() {
             drop(due);
-            return service.answer_guest_with_key(&self.guest, route, body, key, sleep(wait)).await;
+            return service.respond(request, call, sleep(wait)).await;
         }
         // Applies if the plugin disconnects, because the work that it started continues.
         *due = started + MAX_PAUSE;
-        let answer = service.answer_guest(&self.guest, route, body, sleep(wait)).await;
+        let answer = service.respond(request, call, sleep(wait)).await;
         *due = Instant::now() + (PAUSE_FACTOR * started.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE);
         answer
     }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bitcraps_host::api::route::{
-    BODY_BYTES, BODY_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, body_broken, body_too_long,
-    body_too_slow,
+    BODY_BYTES, BODY_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body, slow_body,
+    truncated_body,
 };
 use bitcraps_host::api::{
-    ActiveRequest, Answer, Body, Connection, Failure, IdempotencyKey, Lines, NIGHT_PATH, Route,
-    Service,
+    ActiveRequest, Answer, ApiRequest, Body, Call, Caller, Connection, IdempotencyKey, Lines,
+    RequestError, Service,
 };
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
@@ -21,7 +21,7 @@ use hyper::header::{
     ACCEPT, ACCESS_CONTROL_ALLOW_ORIGIN, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER,
     WWW_AUTHENTICATE,
 };
-use hyper::{Method, Request, Response, StatusCode};
+use hyper::{Request, Response, StatusCode};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -92,24 +92,22 @@ impl Server {
         connection: &Connection,
     ) -> Result<(Answer, ActiveRequest), Answer> {
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
-        let is_night =
-            self.plugin.is_none() && request.method() == Method::POST && target == NIGHT_PATH;
-        // That request has the limits of a transaction.
-        let route =
-            if is_night { Route::Submit } else { Route::of(request.method().as_str(), target)? };
-        let route = route.heeding(header(ACCEPT), header(LAST_EVENT_ID))?;
+        let route = ApiRequest::parse(request.method().as_str(), target)?;
+        let route = route.with_headers(header(ACCEPT), header(LAST_EVENT_ID))?;
         let keys = request.headers().get_all(IdempotencyKey::HEADER);
-        let key = IdempotencyKey::from_headers(keys.iter().map(HeaderValue::as_bytes))?;
+        let key = IdempotencyKey::parse_headers(keys.iter().map(HeaderValue::as_bytes))?;
         let content_type = header(CONTENT_TYPE);
         let body = match route.takes_body(content_type)? {
             true => read_body(request.into_body()).await?,
             false => Bytes::new(),
         };
-        let active = connection.begin(&route)?;
+        let active = connection.start(&route)?;
         let (key, wait) = (key.as_ref(), active.wait_limit());
         let answer = match &self.plugin {
-            None if is_night => self.service.answer_night(&body, sleep(wait)).await,
-            None => self.service.answer_with_key(route, &body, key, sleep(wait)).await,
+            None => {
+                let call = Call::new(Caller::Owner, &body).key(key);
+                self.service.respond(route, call, sleep(wait)).await
+            }
             Some(plugin) => plugin.answer(&self.service, route, &body, key, wait).await,
         };
         Ok((answer, active))
@@ -117,10 +115,10 @@ impl Server {
 }
 
 /// Reads a request body, with a size limit and a timeout.
-pub(crate) async fn read_body(body: Incoming) -> Result<Bytes, Failure> {
+pub(crate) async fn read_body(body: Incoming) -> Result<Bytes, RequestError> {
     let collected = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES).collect()).await;
-    let body = collected.map_err(|_| body_too_slow())?.map_err(|error| {
-        if error.is::<LengthLimitError>() { body_too_long() } else { body_broken() }
+    let body = collected.map_err(|_| slow_body())?.map_err(|error| {
+        if error.is::<LengthLimitError>() { oversized_body() } else { truncated_body() }
     })?;
     Ok(body.to_bytes())
 }

@@ -10,7 +10,7 @@ mod built;
 use std::io;
 
 use bitcraps_host::Links;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::gateway::{IROH_TRANSPORT, IrohEndpoint};
 use bitcraps_host::net::tcp::Limits;
@@ -68,10 +68,10 @@ pub(crate) struct InternetConfig<'a> {
 /// Checks the settings as a start does, without contacting anybody. Returns a description of the
 /// gateways, or `None` if the node uses none.
 pub(crate) fn preflight(
-    config: &Config,
+    config: &Settings,
     data_dir: &DataDir,
 ) -> Result<Option<String>, InternetError> {
-    let via = Via::of(config, data_dir)?;
+    let via = Via::load(config, data_dir, &[])?;
     let is_named = config.via.value.as_ref().is_some_and(|via| !via.is_empty());
     // A ticket's gateways are optional, because its TCP addresses may work.
     if via.gateways.is_empty() || !(IS_BUILT || is_named) {

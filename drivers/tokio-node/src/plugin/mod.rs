@@ -11,13 +11,15 @@ use std::time::{Duration, Instant};
 use bitcraps_host::Handle;
 use bitcraps_host::api::{EventId, Guest, PluginView, Service};
 use bitcraps_host::clock::unix_ms;
-use bitcraps_host::config::{Config, Plugin};
+use bitcraps_host::config::{Plugin, Settings};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::child::Ended;
 use crate::api::{Api, ApiError};
+#[allow(deprecated, reason = "the released path stays")]
+pub use crate::compat::missing;
 use crate::sys::{DEFAULT_PATH, check_executable, executables};
 
 /// The plugins' parent directory within the data directory.
@@ -37,7 +39,11 @@ pub(crate) struct Plugins {
 }
 
 impl Plugins {
-    pub(crate) fn start(config: &Config, api: &mut Api, handle: &Handle) -> Result<Self, ApiError> {
+    pub(crate) fn start(
+        config: &Settings,
+        api: &mut Api,
+        handle: &Handle,
+    ) -> Result<Self, ApiError> {
         let (stop, stopped) = watch::channel(false);
         let (mut tasks, failing) = (JoinSet::new(), Arc::default());
         for plugin in &config.plugins.value {
@@ -168,7 +174,7 @@ fn program(plugin: &Plugin, directory: &Path) -> PathBuf {
 }
 
 /// Returns an error message for each enabled plugin whose program is missing or not executable.
-pub fn missing(config: &Config) -> Vec<String> {
+pub fn missing_programs(config: &Settings) -> Vec<String> {
     let enabled = config.plugins.value.iter().filter(|plugin| plugin.enabled);
     let errors = enabled.filter_map(|plugin| {
         let directory = config.data_dir.value.join(PLUGINS_DIR).join(&plugin.name);

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bitcraps_host::Identity;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::DataDir;
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::LaunchError;
@@ -56,7 +56,7 @@ pub(crate) type SharedOffer = Arc<Mutex<Offer>>;
 
 /// Bootstraps the network of `config` with the other founders, or joins it if it already exists.
 pub(crate) async fn found(
-    config: &Config,
+    config: &Settings,
     passphrase: Option<&Passphrase>,
     shared: &SharedOffer,
 ) -> Result<(), RunError> {

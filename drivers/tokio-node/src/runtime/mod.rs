@@ -1,6 +1,7 @@
 //! An embeddable node: [`Running`] starts and stops the node of a data directory together with its
 //! links, local API, LAN discovery and backups.
 
+mod compat;
 mod found;
 mod monitor;
 mod preflight;
@@ -14,17 +15,19 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::audit::Auditor;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 pub use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
+use bitcraps_host::launch::Launched;
 pub use bitcraps_host::launch::group::{ClaimReport, ClaimState, GroupClaim};
-use bitcraps_host::launch::preflight::{Purpose, Role, role};
-use bitcraps_host::launch::{Launched, mesh_policy};
+use bitcraps_host::launch::preflight::{Purpose, Role};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig, public_address};
-pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
-use bitcraps_host::redeem::{claim, take_chips};
+use bitcraps_host::redeem::redeem_ticket;
+#[expect(deprecated, reason = "released paths")]
+pub use bitcraps_host::redeem::{Chips, TakeError};
+pub use bitcraps_host::redeem::{Claim, ClaimError};
 use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
@@ -35,12 +38,14 @@ use tokio::time::sleep;
 
 use self::found::found;
 use self::monitor::Monitor;
-pub use self::preflight::preflight;
+pub use self::preflight::check_start;
 use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::watch::watch_target;
 use crate::backup::{Backups, FinalBackup, Source};
+#[allow(deprecated, reason = "the released path stays")]
+pub use crate::compat::preflight;
 use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
@@ -58,7 +63,7 @@ const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// stops the node: links and API are aborted and the data directory is unlocked, so that another
 /// node can start there. The drop blocks its thread for at most 100 ms; a node that is still
 /// writing to a slow disk unlocks the directory when it finishes. Dropping the future of
-/// [`start`](Self::start) or [`relay`](Self::relay) stops the node too.
+/// [`launch`](Self::launch) or [`launch_relay`](Self::launch_relay) stops the node too.
 pub struct Running {
     data_dir: DataDir,
     address: Address,
@@ -146,13 +151,13 @@ impl Running {
     /// higher difficulty. `passphrase` is required if the identity is encrypted. With
     /// `accept_lost_journal`, a validator whose journal was lost votes immediately, without asking
     /// its peers how far it had voted; it may equivocate and be penalized.
-    pub async fn start(
-        config: &Config,
+    pub async fn launch(
+        config: &Settings,
         passphrase: Option<Passphrase>,
         accept_lost_journal: bool,
     ) -> Result<Self, RunError> {
         let began = Instant::now();
-        preflight(config, role(config), passphrase.as_ref(), Purpose::Start).into_result()?;
+        check_start(config, config.role(), passphrase.as_ref(), Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         if let Some(monitor) = monitor.as_ref().filter(|_| !config.found.value.is_empty()) {
             found(config, passphrase.as_ref(), &monitor.founding).await?;
@@ -169,7 +174,7 @@ impl Running {
             };
             move || {
                 let passphrase = passphrase.as_ref();
-                Launched::reporting(&config, passphrase, accept_lost_journal, has_keys)
+                Launched::start(&config, passphrase, accept_lost_journal, has_keys)
             }
         };
         let mut launched = blocking(launch).await?;
@@ -191,7 +196,7 @@ impl Running {
             Ok(plugins) => plugins,
             Err(error) => return abort_start(launched.host, error).await,
         };
-        if let Err(error) = launched.start_audit(&handle, config, services.listens_on) {
+        if let Err(error) = launched.open_audit_log(&handle, config, services.listens_on) {
             return abort_start(launched.host, error).await;
         }
         let Launched {
@@ -220,13 +225,13 @@ impl Running {
     }
 
     /// Starts a relay, which forwards the encrypted traffic of the network in `ticket`.
-    pub async fn relay(
-        config: &Config,
+    pub async fn launch_relay(
+        config: &Settings,
         ticket: &Ticket,
         identity: Identity,
     ) -> Result<Self, RunError> {
         let began = Instant::now();
-        preflight(config, Role::Relay, None, Purpose::Start).into_result()?;
+        check_start(config, Role::Relay, None, Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         let data_dir = DataDir::new(&config.data_dir.value);
         let address = identity.address();
@@ -235,7 +240,7 @@ impl Running {
             work_bits: ticket.work_bits,
             keypair: identity.keypair.clone(),
             proof: identity.proof,
-            mesh: mesh_policy(config),
+            mesh: config.mesh_policy(),
         };
         let host = Host::start_relay(data_dir.directory(), options).map_err(LaunchError::from)?;
         let handle = host.handle();
@@ -266,15 +271,15 @@ impl Running {
     }
 
     async fn start_services(
-        config: &Config,
+        config: &Settings,
         data_dir: &DataDir,
         handle: &Handle,
         keypair: &Keypair,
         auditor: Auditor,
     ) -> Result<Services, RunError> {
-        let addresses = Addresses::of(config, data_dir)?;
+        let addresses = Addresses::prepare(config, data_dir)?;
         let at = config.listen.value;
-        let limits = Limits::of(config);
+        let limits = Limits::from_settings(config);
         let tcp = TcpConfig { limits: limits.clone(), ..addresses.tcp(at) };
         let tcp = Tcp::start(handle.links(), tcp);
         let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
@@ -284,7 +289,7 @@ impl Running {
         addresses.tell(&handle.links(), listens_on);
         let status = handle.status();
         let internet = InternetConfig {
-            via: Via::of(config, data_dir)?,
+            via: Via::load(config, data_dir, &[])?,
             keypair,
             network: status.network,
             peers: addresses.iroh_peers().to_vec(),
@@ -311,7 +316,7 @@ impl Running {
         if !config.chat.value {
             api.service().mutes_chat();
         }
-        let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
+        let lan = listens_on.and_then(|address| Lan::launch(config, handle, address));
         let radio = Radio::start(config, handle)?;
         Ok(Services { tcp, internet, lan, radio, listens_on, own_hint, api, limits })
     }
@@ -383,16 +388,9 @@ impl Running {
     }
 
     /// Redeems the chips of the ticket this node joined with, once they are on chain. Cancel-safe.
-    pub async fn take_chips(&self) -> Result<Chips, TakeError> {
+    pub async fn redeem_ticket(&self) -> Result<Claim, ClaimError> {
         let hub = self.services.api.service().hub();
-        take_chips(&self.data_dir, self.handle(), hub, self.address, sleep).await
-    }
-
-    /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node redeemed
-    /// earlier from chips that someone else redeemed.
-    pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
-        let hub = self.services.api.service().hub();
-        claim(&self.data_dir, self.handle(), hub, self.address, sleep).await
+        redeem_ticket(&self.data_dir, self.handle(), hub, self.address, sleep).await
     }
 
     /// Returns the claim of the group ticket that this node joined with, unless it has a final
@@ -469,7 +467,7 @@ impl Running {
 
 /// Starts the links through gateways, and remembers the settings once they have proved usable.
 async fn start_internet(
-    config: &Config,
+    config: &Settings,
     data_dir: &DataDir,
     handle: &Handle,
     internet: InternetConfig<'_>,
@@ -479,12 +477,12 @@ async fn start_internet(
         return Err(InternetError::NotBuilt);
     }
     let internet = internet::start(handle.links(), internet).await?;
-    Via::remember(config, data_dir)?;
+    Via::store(config, data_dir)?;
     Ok(internet)
 }
 
 /// Returns the page for invitation links, if the node has gateways and it is not the node's own.
-fn link_page(config: &Config, handle: &Handle) -> Option<String> {
+fn link_page(config: &Settings, handle: &Handle) -> Option<String> {
     let gateways = handle.gateways().with_tokens();
     let is_proxied = config.web.value.is_some() && config.web_url.value.is_some();
     let served = gateways.iter().find(|it| it.serves_page() && !is_proxied).map(|it| it.url());
@@ -498,7 +496,7 @@ async fn abort_start(host: Host, error: impl Into<RunError>) -> Result<Running, 
 }
 
 /// Starts the monitor before the node, so that a slow start is distinguishable from a dead node.
-fn start_monitor(config: &Config) -> Result<Option<Monitor>, RunError> {
+fn start_monitor(config: &Settings) -> Result<Option<Monitor>, RunError> {
     let founds = !config.found.value.is_empty();
     let listen = |at| Monitor::start(at, founds).map_err(|source| RunError::Listen { at, source });
     config.monitor.value.map(listen).transpose()

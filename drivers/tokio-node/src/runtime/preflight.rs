@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 
 use bitcraps_host::api::SOCKET_NAME;
-use bitcraps_host::config::{Config, Source};
+use bitcraps_host::config::{Settings, Source};
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report, Role};
@@ -22,13 +22,13 @@ use crate::radio;
 use crate::sys::{PORT_IN_USE, check_socket, is_foreign_to_root};
 
 /// Checks everything that can prevent the node of `config` from starting in this `role`.
-pub fn preflight(
-    config: &Config,
+pub fn check_start(
+    config: &Settings,
     role: Role,
     passphrase: Option<&Passphrase>,
     purpose: Purpose,
 ) -> Report<RunError> {
-    let mut report = Report::of(config, role, passphrase, purpose);
+    let mut report = Report::check(config, role, passphrase, purpose);
     let data_dir = &config.data_dir.value;
     let api = socket(data_dir).and_then(|()| api::check_tcp(data_dir, config.api.value));
     report.require("api", api.map(|()| "can be served".into()), FIX_PERMISSIONS);
@@ -40,7 +40,7 @@ pub fn preflight(
         report.require("bluetooth", supported, "install a build with Bluetooth, or turn it off");
     }
     let files = DataDir::new(data_dir);
-    if let Err(error) = Via::check_remember(config, &files) {
+    if let Err(error) = Via::check_store(config, &files) {
         report.require("via", Err::<String, _>(error), FIX_PERMISSIONS);
     } else if let Some(usable) = internet::preflight(config, &files).transpose() {
         report.require("via", usable, "fix `via` or `via_roots`, or start with --via off");
@@ -62,7 +62,7 @@ fn socket(directory: &Path) -> Result<(), ApiError> {
 }
 
 /// Binds all addresses at once, in the order of a start, so that a port used twice is found too.
-fn ports(config: &Config, role: Role) -> Result<String, RunError> {
+fn ports(config: &Settings, role: Role) -> Result<String, RunError> {
     let bind = |at| listen(at).map_err(|source| RunError::Listen { at, source });
     let _monitor = config.monitor.value.map(bind).transpose()?;
     let _peers = config.listen.value.map(bind).transpose()?;
@@ -72,7 +72,7 @@ fn ports(config: &Config, role: Role) -> Result<String, RunError> {
     Ok("free".into())
 }
 
-fn plugins(config: &Config, purpose: Purpose, report: &mut Report<RunError>) {
+fn plugins(config: &Settings, purpose: Purpose, report: &mut Report<RunError>) {
     let enabled: Vec<_> = config.plugins.value.iter().filter(|plugin| plugin.enabled).collect();
     if enabled.is_empty() {
         return;
@@ -87,7 +87,7 @@ fn plugins(config: &Config, purpose: Purpose, report: &mut Report<RunError>) {
     }
     let folder = config.data_dir.value.join(PLUGINS_DIR);
     let sockets = enabled.iter().try_for_each(|plugin| socket(&folder.join(&plugin.name)));
-    let missing = plugin::missing(config);
+    let missing = plugin::missing_programs(config);
     if sockets.is_ok() && !missing.is_empty() {
         let next = "install the program, or fix `run` in the configuration file";
         return report.degrade("plugins", missing.join("; "), next);
@@ -109,7 +109,7 @@ fn check_owner(file: &Path) -> Result<(), DataDirError> {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_host::config::{Flags, load};
+    use bitcraps_host::config::{Overrides, Settings};
 
     use super::*;
 
@@ -118,12 +118,12 @@ mod tests {
         let check = |directory: &str| {
             let home = tempfile::tempdir().unwrap();
             std::fs::create_dir(home.path().join(directory)).unwrap();
-            let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+            let mut flags = Overrides::in_dir(home.path());
             flags.layer.api = Some("127.0.0.1:0".into());
             flags.layer.via = Some(vec!["off".into()]);
             flags.layer.via_roots = Some("roots.pem".into());
-            let config = load(flags, []).unwrap().config;
-            preflight(&config, Role::Relay, None, Purpose::Start).into_result()
+            let config = Settings::load(flags, []).unwrap().settings;
+            check_start(&config, Role::Relay, None, Purpose::Start).into_result()
         };
         check("unrelated").unwrap();
         let replaced = ["events.token", "via", "via-roots", "peers"];

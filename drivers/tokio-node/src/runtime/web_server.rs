@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bitcraps_host::Links;
 use bitcraps_host::api::Service;
-use bitcraps_host::config::Config;
+use bitcraps_host::config::Settings;
 use bitcraps_host::launch::Launched;
 use bitcraps_host::net::tcp::{Addresses, Limits};
 use tokio::task::JoinSet;
@@ -30,13 +30,13 @@ pub(super) struct WebServer {
 
 impl WebServer {
     pub(super) fn start(
-        config: &Config,
+        config: &Settings,
         launched: &Launched,
         service: &Arc<Service>,
         limits: Limits,
     ) -> Result<Option<Self>, RunError> {
         let Some(at) = config.web.value else { return Ok(None) };
-        let addresses = Addresses::of(config, &launched.home)?;
+        let addresses = Addresses::prepare(config, &launched.home)?;
         service.keeps_key_copies(launched.home.directory(), &launched.keypair);
         service.serves_key_copies_at_gateways();
         let own = config.web_url.value.clone();

@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::route::WAIT;
-use bitcraps_host::api::{Answer, Code, Failure, Service};
+use bitcraps_host::api::{
+    Answer, ApiRequest, Call, Caller, CauseCode, Code, RequestError, Service,
+};
 use bitcraps_host::user_file;
 use bitcraps_protocol::wire::Hash;
 use hyper::Request;
@@ -109,7 +111,7 @@ impl Routes {
         route: PageRoute,
         request: Request<Incoming>,
         Sender { source, is_own_page, is_local, is_nearby }: Sender,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, RequestError> {
         let (head, body) = request.into_parts();
         check_headers(&head.headers, is_own_page)?;
         let admit = |limit: &Mutex<RateLimit>| {
@@ -122,26 +124,26 @@ impl Routes {
             admit(&self.guests)?;
             let message =
                 "this host link is not valid here; get one with `bitcraps game host-link`";
-            Err(Failure::new(Code::Unauthorized, message))
+            Err(RequestError::new(Code::Unauthorized, CauseCode::INVALID_TOKEN, message))
         };
+        let page = Caller::Page { address: source, admit: &|| admit(&self.guests) };
         match route {
             PageRoute::ShortCode if !is_nearby => {
                 let message = "codes work only on the host's local network: ask for the link";
-                Err(Failure::new(Code::NotFound, message))
+                Err(RequestError::new(Code::NotFound, CauseCode::WRONG_ORIGIN, message))
             }
             PageRoute::ShortCode => {
                 admit(&self.codes)?;
-                self.service.answer_short_code(&read_body(body).await?, source).await
+                Ok(self.respond(ApiRequest::ShortCode, page, &read_body(body).await?).await)
             }
             PageRoute::Keys => {
-                let body = read_body(body).await?;
-                self.service.answer_page_from(source, &body, || admit(&self.guests)).await
+                Ok(self.respond(ApiRequest::PageKeys, page, &read_body(body).await?).await)
             }
             PageRoute::HostState => {
                 authorize()?;
                 admit(&self.hosts)?;
                 let request = user_file::json::<StateRequest>(&read_body(body).await?);
-                let request = request.map_err(|cause| Failure::new(Code::BadRequest, cause))?;
+                let request = request.map_err(RequestError::invalid)?;
                 self.next_state(request.after, authorize).await
             }
             PageRoute::HostTools => {
@@ -150,20 +152,24 @@ impl Routes {
                 let body = read_body(body).await?;
                 let _running = self.tool.lock().await;
                 authorize()?;
-                self.service.use_host_tool(&body, sleep(WAIT)).await
+                Ok(self.respond(ApiRequest::HostTool, Caller::Owner, &body).await)
             }
         }
+    }
+
+    async fn respond(&self, request: ApiRequest, caller: Caller<'_>, body: &[u8]) -> Answer {
+        self.service.respond(request, Call::new(caller, body), sleep(WAIT)).await
     }
 
     /// Waits for a state other than `after`. A link that is replaced meanwhile gets none.
     async fn next_state(
         &self,
         after: Option<String>,
-        authorize: impl Fn() -> Result<(), Failure>,
-    ) -> Result<Answer, Failure> {
+        authorize: impl Fn() -> Result<(), RequestError>,
+    ) -> Result<Answer, RequestError> {
         let began = Instant::now();
         loop {
-            let state = self.service.host_state().await?;
+            let state = self.service.host_page_state().await?;
             authorize()?;
             let tag = Hash::of_bytes("bitcraps 2026 host state", state.to_string().as_bytes());
             let tag = tag.to_string();
@@ -176,13 +182,21 @@ impl Routes {
 }
 
 /// Refuses requests that a page of another site could make.
-fn check_headers(headers: &HeaderMap, is_own_page: bool) -> Result<(), Failure> {
+fn check_headers(headers: &HeaderMap, is_own_page: bool) -> Result<(), RequestError> {
     if !is_own_page {
-        return Err(Failure::new(Code::Forbidden, "cross-origin requests are not allowed"));
+        return Err(RequestError::new(
+            Code::Forbidden,
+            CauseCode::WRONG_ORIGIN,
+            "cross-origin requests are not allowed",
+        ));
     }
     if single_header(headers, &CONTENT_TYPE) != Some("application/json") {
         let message = "send the header \"Content-Type: application/json\"";
-        return Err(Failure::new(Code::UnsupportedMediaType, message));
+        return Err(RequestError::new(
+            Code::UnsupportedMediaType,
+            CauseCode::WRONG_CONTENT_TYPE,
+            message,
+        ));
     }
     Ok(())
 }
@@ -203,14 +217,18 @@ impl RateLimit {
         Self { began: now, counts: BTreeMap::new() }
     }
 
-    fn admit(&mut self, source: IpAddr, now: Instant) -> Result<(), Failure> {
+    fn admit(&mut self, source: IpAddr, now: Instant) -> Result<(), RequestError> {
         if now.duration_since(self.began) >= WINDOW {
             *self = Self::new(now);
         }
         let has_room = self.counts.len() < MAX_SOURCES || self.counts.contains_key(&Some(source));
         let count = self.counts.entry(has_room.then_some(source)).or_default();
         if *count == REQUESTS_PER_WINDOW {
-            return Err(Failure::new(Code::Busy, "too many requests; retry in a few seconds"));
+            return Err(RequestError::new(
+                Code::Busy,
+                CauseCode::TOO_MANY_REQUESTS,
+                "too many requests; retry in a few seconds",
+            ));
         }
         *count += 1;
         Ok(())

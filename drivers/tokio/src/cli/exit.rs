@@ -2,12 +2,12 @@
 
 use std::process::ExitCode;
 
-use bitcraps_host::api::{Code, Failure, FailureBody};
-use bitcraps_host::exit::{self, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
+use bitcraps_host::api::{Cause, CauseCode, Code, ErrorBody, RequestError};
+use bitcraps_host::exit::{self, DISK, DISK_FULL, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
 pub(crate) use bitcraps_host::exit::{Stopped, Usage};
+use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::backup::Unusable;
 use bitcraps_tokio::backup::target::TargetError;
-use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::fetch::FetchError;
 use bitcraps_tokio::runtime::RunError;
 
@@ -28,6 +28,11 @@ pub(crate) struct No(pub(crate) String);
 #[error("interrupted")]
 pub(crate) struct Interrupted;
 
+/// Returns the error for a request that a command refuses itself, with exit code [`NO`].
+pub(crate) fn refusal(cause: impl Into<Cause>, message: impl Into<String>) -> ClientError {
+    RequestError::new(Code::Failed, cause, message).into()
+}
+
 /// Prints an error and returns its exit code.
 pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     if let Some(error) = error.downcast_ref::<std::io::Error>()
@@ -42,18 +47,29 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     let (code, text) = (exit::code(error.chain(), code_of), sentence(error));
     aside(&format!("error: {text}"));
     if output.json && !error.is::<No>() {
-        let failure = match error.downcast_ref::<ClientError>() {
+        let failure = match error.downcast_ref() {
             Some(ClientError::Refused(failure)) => failure.clone(),
-            _ => Failure::new(api_code(code), text),
+            _ => RequestError::new(api_code(code), cause(error), text),
         };
         // If printing fails, the exit code still reports the error.
-        let _ = output.answer(&FailureBody { error: failure }, String::new);
+        let _ = output.answer(&ErrorBody::from(failure), String::new);
     }
     ExitCode::from(code)
 }
 
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     exit::sentence(error.chain())
+}
+
+/// Returns the error's own cause, or else that of its exit code.
+pub(crate) fn cause(error: &anyhow::Error) -> Cause {
+    let refusal = match error.downcast_ref() {
+        Some(ClientError::Refused(refusal)) => Some(refusal),
+        _ => error.downcast_ref(),
+    };
+    let own =
+        refusal.map(|it| it.cause.clone()).or_else(|| error.downcast_ref().map(Stopped::to_cause));
+    own.unwrap_or_else(|| cause_code(exit::code(error.chain(), code_of)).into())
 }
 
 fn api_code(code: u8) -> Code {
@@ -64,15 +80,26 @@ fn api_code(code: u8) -> Code {
     }
 }
 
+fn cause_code(code: u8) -> CauseCode {
+    match code {
+        USAGE => CauseCode::INVALID_USAGE,
+        UNREACHABLE => CauseCode::NODE_UNREACHABLE,
+        UNSAFE => CauseCode::UNSAFE_TO_CONTINUE,
+        DISK_FULL => CauseCode::DISK_FULL,
+        DISK => CauseCode::STORAGE_ERROR,
+        _ => CauseCode::COMMAND_FAILED,
+    }
+}
+
 fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
     if let Some(error) = error.downcast_ref::<ClientError>() {
         return Some(match error {
-            ClientError::Unreachable { .. } | ClientError::Broken(_) => UNREACHABLE,
             ClientError::Refused(failure) => match failure.code {
                 Code::BadRequest => USAGE,
                 Code::Halted | Code::Unreachable => UNREACHABLE,
                 _ => NO,
             },
+            _ => UNREACHABLE,
         });
     }
     if error.is::<FetchError>() {

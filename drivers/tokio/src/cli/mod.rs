@@ -22,15 +22,14 @@ mod sys;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use bitcraps_host::api::table_named;
+use bitcraps_host::api::{CauseCode, Code, RequestError, table_named};
 use bitcraps_host::log;
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::{self, Config, Loaded};
+use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::config::{LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
-use self::exit::Usage;
 use self::host::{advice, game, invite, standings, table};
 use self::network::{change, export_page, nearby};
 use self::operate::{
@@ -104,12 +103,12 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         }
         _ => {}
     }
-    let Loaded { config, warnings } = load_settings(&cli, flags)?;
+    let LoadedSettings { settings: config, warnings, .. } = load_settings(&cli, flags)?;
     let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
     if is_server(&cli.command) {
-        log::start_queued(&config, is_quiet.then_some(QUIET_LOG))?;
+        log::init_queued(&config, is_quiet.then_some(QUIET_LOG))?;
     } else {
-        log::start(&config, None);
+        log::init(&config, None);
     }
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
@@ -117,10 +116,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     if let Command::Game(GameCommand::Restore { target, .. }) = &cli.command {
         backup::warn_of_target(&config, target.as_deref());
     }
-    // The released configuration types have no room for it, so it is stored like the node's role.
-    if let Some(choice) = cli.node_flags().and_then(|flags| flags.remove_dealers.as_deref()) {
-        DataDir::new(&config.data_dir.value).set_removes_dealers(choice == "on")?;
-    }
+    config.remember_flags()?;
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
         let command = if tables.is_empty() {
@@ -142,18 +138,18 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
 }
 
 /// Loads the settings. A command that needs a full node overrides a remembered light role.
-fn load_settings(cli: &Cli, flags: config::Flags) -> Result<Loaded, config::Problems> {
-    let loaded = config::load(flags, variables())?;
+fn load_settings(cli: &Cli, flags: Overrides) -> Result<LoadedSettings, Problems> {
+    let loaded = Settings::load(flags, variables())?;
     let needs_full_node = matches!(
         cli.command,
         Command::Host(_) | Command::Join(args::JoinAs { validate: true, .. })
     );
-    if !needs_full_node || !loaded.config.has_remembered_role() {
+    if !needs_full_node || !loaded.settings.has_remembered_role() {
         return Ok(loaded);
     }
     let mut flags = cli.flags();
     flags.layer.light = Some("off".into());
-    config::load(flags, variables())
+    Settings::load(flags, variables())
 }
 
 fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
@@ -164,12 +160,19 @@ async fn table_numbers(client: &Client, names: &[String]) -> anyhow::Result<BTre
     let tables = client.tables().await?;
     let mut table_numbers = BTreeMap::new();
     for name in names {
-        table_numbers.insert(name.clone(), table_named(&tables, name).map_err(Usage)?);
+        let number = table_named(&tables, name).map_err(|message| {
+            ClientError::from(RequestError::new(
+                Code::BadRequest,
+                CauseCode::NO_SUCH_TABLE,
+                message,
+            ))
+        })?;
+        table_numbers.insert(name.clone(), number);
     }
     Ok(table_numbers)
 }
 
-async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::Result<()> {
+async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     let session = Session { client: Client::new(data_dir.directory()), output };
     match command {
@@ -183,10 +186,10 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
             network::gateway::run(data_dir.directory(), arguments, output).await
         }
         #[cfg(not(feature = "internet"))]
-        Command::Gateway(_) => {
-            Err(Usage("this build has no gateway; install it with `--features internet`".into())
-                .into())
-        }
+        Command::Gateway(_) => Err(exit::Usage(
+            "this build has no gateway; install it with `--features internet`".into(),
+        )
+        .into()),
         Command::ExportPage { directory } => export_page::run(&directory, output),
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{
-    Code, Failure, OperationRequest, PlayedView, TransactionState, TransactionView,
+    CauseCode, Code, OperationRequest, PlayedView, RequestError, TransactionState, TransactionView,
 };
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 
@@ -173,14 +173,18 @@ pub(crate) async fn wait_until_final(client: &Client, id: &str) -> Result<Played
         let view = client.played(id, true).await?;
         match view.transaction.state {
             TransactionState::Waiting { .. } => {}
-            TransactionState::Failed { reason } => {
-                return Err(Failure::new(Code::Failed, reason).into());
+            TransactionState::Final { .. } | TransactionState::Failed { .. } => {
+                return view.error().map_or(Ok(view), |error| Err(error.into()));
             }
-            TransactionState::Final { .. } => return Ok(view),
             TransactionState::Unknown => {
                 let message = "the node no longer tracks this transaction, which may or may not \
                                be final: check `bitcraps history` before you repeat it";
-                return Err(Failure::new(Code::NotFound, message).into());
+                return Err(RequestError::new(
+                    Code::NotFound,
+                    CauseCode::UNKNOWN_TRANSACTION,
+                    message,
+                )
+                .into());
             }
         }
     }

@@ -11,8 +11,8 @@ use bitcraps_host::api::{
 };
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::identity::Address;
-use bitcraps_tokio::client::{Client, ClientError};
-use bitcraps_tokio::runtime::{Chips, Running};
+use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::runtime::{Claim, Running};
 use bitcraps_tokio::ticket::Ticket;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
@@ -35,7 +35,7 @@ impl Node {
         let directory = tempfile::tempdir().unwrap();
         let (data_dir, address) = crate::support::one_validator(directory.path());
         let running =
-            Running::start(&crate::support::config(&data_dir), None, false).await.unwrap();
+            Running::launch(&crate::support::config(&data_dir), None, false).await.unwrap();
         let client = Client::new(&data_dir);
         // Making the dice key changes the state without anybody's asking.
         until("there is a dice key", async || client.status().await.unwrap().dice.version).await;
@@ -231,11 +231,17 @@ async fn a_ticket_carries_chips_that_only_the_first_reader_gets() {
 
     let home = bitcraps_tokio::data_dir::DataDir::new(&node.data_dir);
     home.accept(&ticket).unwrap();
-    let taken = timeout(TIMEOUT, node.running.take_chips()).await.unwrap().unwrap();
-    assert_eq!(taken, Chips::Received(100));
-    assert_eq!(node.running.take_chips().await.unwrap(), Chips::None);
+    let taken = timeout(TIMEOUT, node.running.redeem_ticket()).await.unwrap().unwrap();
+    assert_eq!(taken, Claim::Received(100));
+    assert_eq!(node.running.redeem_ticket().await.unwrap(), Claim::None);
     home.accept(&ticket).unwrap();
-    assert_eq!(node.running.take_chips().await.unwrap(), Chips::TakenBefore);
+    assert_eq!(node.running.redeem_ticket().await.unwrap(), Claim::ReceivedBefore(100));
+    home.accept(&ticket).unwrap();
+    #[expect(deprecated, reason = "it must keep working")]
+    {
+        use bitcraps_tokio::runtime::Chips;
+        assert_eq!(node.running.take_chips().await.unwrap(), Chips::TakenBefore);
+    }
     node.is_well().await;
     node.running.stop().await;
 }

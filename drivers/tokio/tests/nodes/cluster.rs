@@ -11,7 +11,7 @@ use bitcraps_host::api::{
     Code, EventView, OperationRequest, SupplyView, TransactionState, TransactionView,
 };
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::process::Child;
 use tokio::time::{sleep, timeout};
 

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use bitcraps_host::api::night::{HoldKind, STOPPED};
+use bitcraps_host::api::night::{BREAK, BREAKS_OFF, HoldKind, STOPPED};
 use bitcraps_host::api::{GameView, OperationRequest};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
@@ -120,6 +120,41 @@ async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again()
     std::fs::remove_dir_all(host.home.join("journal")).unwrap();
     answer(&host.home, &["game", "restore"]).await;
     assert_eq!(std::fs::read_to_string(&nights).unwrap(), stored, "a restore keeps the goal");
+}
+
+#[tokio::test]
+async fn host_turns_breaks_off_and_on_again() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let usual = arguments(directory, 600_000, &free_place(), "--rolls 40");
+    let mut host = start(directory, &[&usual[..], &["--breaks=off".into()]].concat());
+    let link = host.link().await;
+    let own = host.key().await;
+    let anna = Terminal::join(directory, "anna", &link, &["--light"]);
+    anna.prints("your name is").await;
+    anna.runs(&["sit", "1"]).await;
+    assert!(fails(&anna.home, &["break"]).await.contains("the host has turned breaks off"));
+    assert!(host.runs(&["status"]).await.contains("40 of 40 rolls left; no breaks"));
+    let game = game_when(&anna, &own, |it| it.plan.as_ref().is_some_and(|it| it.goal.is_some()));
+    assert!(game.await.plan.unwrap().breaks_off);
+
+    anna.runs(&["chat", "1", BREAK]).await;
+    until("the host replies", async || {
+        let lines = anna.client.lines_of(Some(1), None).await.ok()?.lines;
+        let mut since_request = lines.into_iter().rev().take_while(|it| it.text != BREAK);
+        since_request.find(|it| it.text == BREAKS_OFF)
+    })
+    .await;
+    assert!(roll(1, &[&anna]).await);
+    assert!(!host.client.game(&own).await.unwrap().paused);
+
+    host.types("quit").await;
+    assert!(host.process.wait().await.unwrap().success());
+    let host = start(directory, &usual);
+    host.link().await;
+    game_when(&anna, &own, |game| game.plan.as_ref().is_some_and(|plan| !plan.breaks_off)).await;
+    anna.runs(&["break"]).await;
+    host.prints("anna has called a break").await;
 }
 
 #[tokio::test]

@@ -8,8 +8,8 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::api::{OperationRequest, TransactionState, TransactionView};
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::{Config, Flags, Layer, load};
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Exit, Identity, Running};
 use tokio::runtime::Builder;
@@ -19,26 +19,37 @@ use crate::cluster::until;
 const BITS: u8 = 4;
 
 /// The configuration of a data directory whose node is a network by itself.
-fn single_validator(data_dir: &Path) -> Config {
+fn single_validator(data_dir: &Path) -> Settings {
     let (identity, _) = Identity::load_or_create(data_dir, BITS, None).unwrap();
     let cards = vec![ValidatorCard::new(&identity.keypair, identity.proof)];
     let accounts = vec![(identity.address(), Chips(10_000))];
     let genesis = Genesis::new(Text::new("alone").unwrap(), cards, accounts, BlockTime(1), BITS);
     DataDir::new(data_dir).adopt(&genesis.unwrap()).unwrap();
-    let off = || Some("off".to_owned());
-    let layer = Layer { listen: off(), lan: off(), ..Layer::default() };
-    load(Flags { data_dir: Some(data_dir.to_owned()), layer, ..Flags::default() }, [])
-        .unwrap()
-        .config
+    let mut flags = Overrides::in_dir(data_dir);
+    flags.layer.listen = Some("off".into());
+    flags.layer.lan = Some("off".into());
+    Settings::load(flags, []).unwrap().settings
 }
 
 /// Starts the node as soon as its data directory is free.
-async fn start(config: &Config) -> Running {
+async fn start(config: &Settings) -> Running {
     until("the data directory is free", async || {
-        let started = Running::start(config, None, false).await;
+        let started = Running::launch(config, None, false).await;
         started.map_err(|error| assert!(error.to_string().contains("is in use by"), "{error}")).ok()
     })
     .await
+}
+
+#[tokio::test]
+#[allow(deprecated, reason = "programs for earlier releases start a node this way")]
+async fn released_config_starts_a_node() {
+    let directory = tempfile::tempdir().unwrap();
+    single_validator(directory.path());
+    let mut config = bitcraps_tokio::config::Config::embedded(directory.path());
+    config.api.value = Some(([127, 0, 0, 1], 0).into());
+    let node = Running::start(&config, None, false).await.unwrap();
+    assert!(node.api_tcp_addr().is_some() && node.listens_on().is_none());
+    assert_eq!(node.stop().await, Exit::Stopped);
 }
 
 #[tokio::test]
@@ -76,7 +87,7 @@ fn cancelled_start_releases_the_data_directory() {
         // While the only blocking thread is occupied, the start cannot finish.
         let (release, released) = std::sync::mpsc::channel();
         tokio::task::spawn_blocking(move || released.recv());
-        let abandoned = Running::start(&config, None, false);
+        let abandoned = Running::launch(&config, None, false);
         assert!(tokio::time::timeout(Duration::ZERO, abandoned).await.is_err());
         release.send(()).unwrap();
         assert_eq!(start(&config).await.stop().await, Exit::Stopped);

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{ChangesView, OperationRequest};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::time::sleep;
 
 use crate::cli::{BITCRAPS, answer, command};

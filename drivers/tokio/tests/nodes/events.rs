@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{EventView, OperationRequest, TableView};
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use bitcraps_host::api::{BANKROLL, OperationRequest, TableView, TransactionState};
 use bitcraps_protocol::craps::{Rules, VigWhen};
-use bitcraps_tokio::client::ClientError;
+use bitcraps_tokio::api_client::ClientError;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use bitcraps_host::api::OperationRequest;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bitcraps_tokio::api::{HistoryQuery, OperationRequest};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::runtime::{Exit, Running};
 use serde_json::Value;
 
@@ -45,14 +45,14 @@ async fn yesterdays_session_can_be_looked_up_and_proved_after_a_restart() {
     let (data_dir, address) = crate::support::one_validator(directory.path());
     let config = crate::support::config(&data_dir);
     let client = Client::new(&data_dir);
-    let node = Running::start(&config, None, false).await.unwrap();
+    let node = Running::launch(&config, None, false).await.unwrap();
     play(&client).await;
     // At once after the last answer.
     let before = client.history(&HistoryQuery::default()).await.unwrap();
     assert_eq!(before.account.entries.last().unwrap().event, "stand");
     assert_eq!(node.stop().await, Exit::Stopped);
 
-    let node = Running::start(&config, None, false).await.unwrap();
+    let node = Running::launch(&config, None, false).await.unwrap();
     let balance = client.account(&address.to_string()).await.unwrap().balance;
     let (text, code) = ask(&data_dir, &["history", "1", "--last", "10000", "--json"]);
     assert_eq!(code, 0, "{text}");

@@ -26,7 +26,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, VERSION, decode, encode};
-use bitcraps_tokio::client::Events;
+use bitcraps_tokio::api_client::Events;
 use bitcraps_tokio::data_dir::DataDir;
 use bytes::{Buf as _, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use bitcraps_host::api::{Code, OperationRequest, TransactionState, TransactionView};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::join_all;
 
 use crate::cli::{BITCRAPS, answer};

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use bitcraps_host::api::{OperationRequest, TransactionState};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::process::Child;
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bitcraps_host::api::{OperationRequest, TableView};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;

@@ -33,14 +33,14 @@ fn a_node_on_the_local_network_is_found_and_one_on_loopback_is_not() {
     let network = DataDir::new(&data_dir).genesis().unwrap().network();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
 
-    let hidden = runtime.block_on(Running::start(&config, None, false)).unwrap();
+    let hidden = runtime.block_on(Running::launch(&config, None, false)).unwrap();
     let found = look_around(Duration::from_secs(2)).unwrap();
     assert!(found.iter().all(|one| one.network != network.to_string()), "{found:?}");
     runtime.block_on(hidden.stop());
 
     config.listen.value = Some(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
     config.listen.source = Source::Flag;
-    let running = runtime.block_on(Running::start(&config, None, false)).unwrap();
+    let running = runtime.block_on(Running::launch(&config, None, false)).unwrap();
     let port = running.listens_on().unwrap().port();
     let one = crate::cluster::block_until("the node is found", || {
         let found = look_around(Duration::from_secs(2)).unwrap();

@@ -7,7 +7,7 @@ use crate::cli::{BITCRAPS, answer, command, command_for, fails, json, run};
 use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
 use crate::process::{send_sigterm, spawn_ready};
 use bitcraps_host::api::{OperationRequest, StatusView};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::process::Child;
 use tokio::time::timeout;
 

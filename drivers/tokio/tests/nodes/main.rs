@@ -9,6 +9,7 @@ mod alerts;
 mod api;
 #[cfg(feature = "s3")]
 mod bucket;
+mod causes;
 mod chat;
 mod cli;
 mod closing;

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
 use bitcraps_host::api::{GameView, OperationRequest, TableView};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
 use tokio::process::Child;
 

@@ -165,7 +165,6 @@ fn a_connection_lasts_no_longer_than_a_session_may() {
     }
 }
 
-/// Each value and where it comes from, in all the ways in which it can be set.
 #[test]
 fn the_choice_of_removing_dealers_is_remembered() {
     let directory = tempfile::tempdir().unwrap();
@@ -181,8 +180,52 @@ fn the_choice_of_removing_dealers_is_remembered() {
     let starts = [&[][..], &["--remove-dealers", "off"], &[], &["--remove-dealers", "on"], &[]];
     assert_eq!(starts.map(is_off), [false, true, true, false, false]);
     assert_eq!(run(&home, &["node", "--remove-dealers", "no"]).status.code(), Some(2));
+
+    assert!(is_off(&["--remove-dealers", "off"]));
+    let target = directory.path().join("backups");
+    let target = target.to_str().unwrap();
+    json(&home, &["backup", "create", "--target", target]);
+    std::fs::remove_file(home.join("remove-dealers")).unwrap();
+    json(&home, &["backup", "restore", "--replace", "--target", target]);
+    assert!(is_off(&[]), "a restore brings the choice back");
 }
 
+#[test]
+fn removal_of_dealers_follows_flag_variable_file_and_remembered_flag() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    // An empty variable counts as unset.
+    let with = |variable: &str, arguments: &[&str]| {
+        let mut command = command(&home, arguments);
+        command.env("BITCRAPS_REMOVE_DEALERS", variable);
+        command
+    };
+    let is_off = |variable: &str, flags: &[&str]| {
+        let mut node = with(variable, &["node", "--listen", "off", "--lan", "off"]);
+        let mut node = Process::spawn_ready(node.args(flags).stderr(Stdio::piped()));
+        node.signal(Signal::TERM);
+        node.read_stderr().contains("not removed automatically")
+    };
+    let assert_applies = |variable: &str, value: &str, origin: &str| {
+        let view = crate::cli::blocking::json_of(&mut with(variable, &["config", "show"]));
+        let mut settings = view["settings"].as_array().unwrap().iter();
+        let shown = settings.find(|it| it["name"] == "remove_dealers").unwrap();
+        assert_eq!(shown["value"], value);
+        assert!(shown["origin"].as_str().unwrap().ends_with(origin), "{shown}");
+        assert_eq!(is_off(variable, &[]), value == "off", "{shown}");
+    };
+    assert_applies("off", "off", "BITCRAPS_REMOVE_DEALERS");
+    assert_applies("", "on", "default");
+    // As release 0.5.0 wrote it.
+    std::fs::write(home.join("remove-dealers"), "off\n").unwrap();
+    assert_applies("", "off", "remove-dealers");
+    std::fs::write(home.join("bitcraps.toml"), "remove_dealers = true").unwrap();
+    assert_applies("", "on", "bitcraps.toml");
+    assert_applies("off", "off", "BITCRAPS_REMOVE_DEALERS");
+    assert!(is_off("on", &["--remove-dealers", "off"]));
+}
+
+/// Each value and where it comes from, in all the ways in which it can be set.
 #[test]
 fn the_settings_say_where_they_come_from() {
     let directory = tempfile::tempdir().unwrap();

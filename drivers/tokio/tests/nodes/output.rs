@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use bitcraps_host::lock::Lock;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use rustix::process::Signal;
 use serde_json::Value;
 

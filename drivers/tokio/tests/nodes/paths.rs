@@ -82,7 +82,6 @@ fn mistaken_target_is_reported_and_the_node_starts() {
     for (setting, cause) in [
         ("'smb://localhost/backups'", "the address of a server"),
         (r#""D:\backups""#, "a control character"),
-        ("'backups'", "depends on the working directory"),
         (&format!("'{}/backups'", link.display()), "is a link to unmounted"),
     ] {
         fs::write(home.join("bitcraps.toml"), format!("backup = {setting}")).unwrap();
@@ -91,6 +90,42 @@ fn mistaken_target_is_reported_and_the_node_starts() {
         assert!(check.status.success() && text(&check.stderr).contains(cause), "{check:?}");
     }
     assert!(!directory.path().join("smb:").exists());
+}
+
+#[test]
+fn relative_target_is_a_failure_only_once_it_leads_elsewhere() {
+    const REMARK: &str = "depends on the working directory; to be safe, use its full path";
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    let usual = directory.path().canonicalize().unwrap();
+    let other = tempfile::tempdir().unwrap();
+    fs::write(home.join("bitcraps.toml"), "backup = 'backups'").unwrap();
+    let run_in = |directory: &Path, arguments: &[&str]| {
+        command(&home, arguments).current_dir(directory).output().unwrap()
+    };
+    let assert_remarked = |directory: &Path| {
+        let doctor = run_in(directory, &["doctor"]);
+        let report = text(&doctor.stdout);
+        let is_remark = |line: &str| line.starts_with("ok     backups:") && line.contains(REMARK);
+        assert!(report.lines().any(is_remark), "{report}");
+        doctor.status.code()
+    };
+    assert_eq!(text(&run_in(&usual, &["backup", "create"]).stderr), "");
+    assert!(text(&run_in(&usual, &["config", "check"]).stderr).contains(REMARK));
+
+    let mut node = command(&home, &NODE);
+    let mut node = Process::spawn_ready(node.current_dir(&usual).stderr(Stdio::piped()));
+    block_until("the target is recorded", || home.join("backup-target").exists().then_some(()));
+    assert!(pay(&home).status.success());
+    assert_eq!(json(&home, &["status"])["life"]["reasons"], Value::Array(Vec::new()));
+    assert_eq!([assert_remarked(&usual), assert_remarked(other.path())], [Some(0); 2]);
+    node.signal(Signal::TERM);
+    let log = node.read_stderr();
+    assert!(log.contains(REMARK), "{log}");
+    assert_remarked(&usual);
+
+    let earlier = format!("earlier backups are in {}", usual.join("backups").display());
+    assert_reported(&home, other.path(), &earlier);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{Code, OperationRequest, PluginView, StatusView};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

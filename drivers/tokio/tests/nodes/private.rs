@@ -9,7 +9,7 @@ use crate::process::spawn_ready;
 use bitcraps_host::api::{NewKeyRequest, NewKeyView, RelayView, StatusView};
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::List;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::ticket::Ticket;
 use tokio::process::Child;
 

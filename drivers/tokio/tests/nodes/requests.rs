@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use bitcraps_host::api::CauseCode;
 use serde_json::json;
 
 use crate::http::{JSON, request, unix};
@@ -28,6 +29,8 @@ pub(crate) async fn bad_ones_get_typed_answers(socket: &Path) {
         (request("GET /v1/transactions/xyz?hurry=true", "", ""), 400, "bad_request"),
         (request("DELETE /v1/status", "", ""), 405, "method_not_allowed"),
         (request("GET /v1/transactions", "", ""), 405, "method_not_allowed"),
+        (request("GET /v1/night", "", ""), 405, "method_not_allowed"),
+        (request("POST /v1/night?", JSON, r#"{"type":"play_again"}"#), 409, "refused"),
         (request(post, "", &sit), 415, "unsupported_media_type"),
         (request(post, "Content-Type: text/plain\r\n", &sit), 415, "unsupported_media_type"),
         (request(post, JSON, ""), 400, "bad_request"),
@@ -43,6 +46,8 @@ pub(crate) async fn bad_ones_get_typed_answers(socket: &Path) {
         let shown = String::from_utf8_lossy(&request).chars().take(200).collect::<String>();
         let (answered, body) = unix(socket, &request).await;
         assert_eq!((answered, body["error"]["code"].as_str()), (status, Some(code)), "{shown}");
+        let cause = body["error"]["cause"]["code"].as_str();
+        assert!(CauseCode::ALL.iter().any(|known| Some(known.as_str()) == cause), "{body}");
         assert!(body["error"]["message"].as_str().is_some_and(|text| !text.is_empty()));
     }
     for garbage in [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03"[..], b"GET\r\n\r\n", &[0; 100_000]]

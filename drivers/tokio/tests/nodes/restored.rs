@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
+use serde_json::Value;
 
 use crate::cli::blocking::{json, run};
 use crate::cli::{answer, fails};
@@ -57,6 +58,10 @@ async fn returning_nodes_explain_a_restore_and_continue_after_a_reset() {
         for command in ["status", "play"] {
             assert!(fails(home, &[command]).await.contains(MESSAGE), "{command}");
         }
+        let printed: Value =
+            serde_json::from_slice(&run(home, &["status", "--json"]).stdout).unwrap();
+        let cause = serde_json::json!({ "code": "halted", "value": "game_restored" });
+        assert_eq!(printed["error"]["cause"], cause);
         assert!(String::from_utf8_lossy(&run(home, &["doctor"]).stdout).contains(MESSAGE));
 
         let aside = home.join("journal.replaced-1");

@@ -186,7 +186,8 @@ async fn last_screenful_has_the_invitation_and_a_qr_code_that_scans_in_both_sche
     // Three lines of news must not push any of it off the screen.
     terminal.press(&["Enter", "Enter", "Enter", "typing"]).await;
     let screen = terminal.wait_for("typing").await;
-    let current = bitcraps_tokio::client::Client::new(&home).current_invitation().await.unwrap();
+    let current =
+        bitcraps_tokio::api_client::Client::new(&home).current_invitation().await.unwrap();
     let short = current.short_code.unwrap();
     for expected in [&web, &short.code, "with approval", "Type help", "last-hand", "this TV"] {
         assert!(screen.contains(expected), "no {expected} in:\n{screen}");

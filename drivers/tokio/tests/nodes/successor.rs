@@ -14,7 +14,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::ticket::Ticket;
 
@@ -113,14 +113,18 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     let again = ["network", "successor", "join", file, "--into", refused.to_str().unwrap()];
     let said = fails(&homes[1], &[&again[..], &["--network", &old]].concat()).await;
     assert!(said.contains("already joined") && !refused.exists(), "{said}");
-    let gateways =
-        [("via", "a.test?token=A\n"), ("via-roots", "/a.pem"), ("ticket-gateways", "b.test\n")];
-    for (name, text) in gateways {
+    let remembered = [
+        ("via", "a.test?token=A\n"),
+        ("via-roots", "/a.pem"),
+        ("ticket-gateways", "b.test\n"),
+        ("remove-dealers", "off\n"),
+    ];
+    for (name, text) in remembered {
         fs::write(homes[1].with_extension("old").join(name), text).unwrap();
     }
     let said = answer(&homes[1].with_extension("old"), &again).await;
     assert!(said.contains("--accept-lost-journal") && said.contains("KEY@GATEWAY"), "{said}");
-    for (name, text) in gateways {
+    for (name, text) in remembered {
         assert_eq!(fs::read_to_string(refused.join(name)).unwrap(), text);
     }
     let [renewed] = &tickets[..] else { panic!("{tickets:?}") };

@@ -10,7 +10,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::Address;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::config::{self, Config, Flags, Layer};
+use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::blocking::{json, run};
@@ -55,17 +55,13 @@ pub(crate) fn one_validator(directory: &Path) -> (PathBuf, Address) {
 }
 
 /// The configuration of a node that listens on a free loopback port, with its API on another.
-pub(crate) fn config(data_dir: &Path) -> Config {
+pub(crate) fn config(data_dir: &Path) -> Settings {
     // Such a node runs in this process, which macOS allows only 256 open files by default.
     bitcraps_host::sys::open_files::raise_limit(4096);
-    let layer = Layer {
-        listen: Some("127.0.0.1:0".into()),
-        api: Some("127.0.0.1:0".into()),
-        ..Layer::default()
-    };
-    let flags =
-        Flags { data_dir: Some(data_dir.into()), config: None, without_data_dir: false, layer };
-    config::load(flags, []).unwrap().config
+    let mut flags = Overrides::in_dir(data_dir);
+    flags.layer.listen = Some("127.0.0.1:0".into());
+    flags.layer.api = Some("127.0.0.1:0".into());
+    Settings::load(flags, []).unwrap().settings
 }
 
 /// Like [`one_validator`], but made with the real commands and a dealt dice key.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use bitcraps_host::api::ApplicationStage;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::process::Child;
 
 use crate::cli::{answer, command, fails};

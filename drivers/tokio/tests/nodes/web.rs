@@ -9,10 +9,10 @@ use bitcraps_host::api::{InvitationRequest, OperationRequest};
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::runtime::Running;
-use bitcraps_web::{Happened, Output, Page, PageRequest, Setup};
+use bitcraps_web::{Happened, Page, PageOutput, PageRequest, Setup};
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -36,13 +36,13 @@ struct Site {
 }
 
 impl Site {
-    async fn start(change: impl FnOnce(&mut Config)) -> Self {
+    async fn start(change: impl FnOnce(&mut Settings)) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let (data_dir, _) = crate::support::one_validator(directory.path());
         let mut config = crate::support::config(&data_dir);
         config.web.value = Some(SocketAddr::from(([127, 0, 0, 1], 0)));
         change(&mut config);
-        let running = Running::start(&config, None, false).await.unwrap();
+        let running = Running::launch(&config, None, false).await.unwrap();
         let client = Client::new(&data_dir);
         let url = client.condition().await.unwrap().web.unwrap();
         let at = running.page_addr().unwrap();
@@ -213,7 +213,7 @@ impl Browser {
             endpoint: at.to_string(),
             ..Setup::default()
         };
-        let page = Page::new(setup, Time::ZERO).unwrap();
+        let page = Page::start(setup, Time::ZERO).unwrap();
         let socket = socket(at, &format!("http://{at}")).await.unwrap();
         let began = Instant::now();
         let mut browser = Self { began, page, socket, at, link: LinkId(1), number: 0 };
@@ -246,25 +246,25 @@ impl Browser {
         self.number += 1;
         let (now, request): (_, PageRequest) =
             (self.now(), serde_json::from_value(request).unwrap());
-        self.page.ask(now, self.number, request).unwrap();
+        self.page.request(now, self.number, request).unwrap();
         timeout(TIMEOUT, self.answer()).await.unwrap()
     }
 
     async fn answer(&mut self) -> Result<Value, String> {
         loop {
-            while let Some(output) = self.page.poll() {
+            while let Some(output) = self.page.poll_output() {
                 match output {
-                    Output::Send { link, frame } if link == self.link => {
+                    PageOutput::Send { link, frame } if link == self.link => {
                         self.socket.send(Message::Binary(frame)).await.unwrap();
                         self.page.handle(self.now(), Happened::Sent { link });
                     }
-                    Output::Close { link, .. } if link == self.link => {
+                    PageOutput::Close { link, .. } if link == self.link => {
                         self.socket =
                             socket(self.at, &format!("http://{}", self.at)).await.unwrap();
                         self.link = LinkId(link.0 + 1);
                         self.page.handle(self.now(), Happened::Up { link: self.link });
                     }
-                    Output::Answer { question: request, answer } if request == self.number => {
+                    PageOutput::Answer { question: request, answer } if request == self.number => {
                         return answer.map_err(|failure| failure.message);
                     }
                     _ => {}

@@ -55,7 +55,9 @@ export function holdEntries(game) {
   const { night, seat } = game;
   if (!night.terms || !seat?.seated || seat.hosting?.closing) return [];
   if (night.hold?.kind === 'break') return [{ label: text.end, open: () => endHold(game), place: 'top' }];
-  return seat.hosting?.paused ? [] : [{ label: text.ask, open: () => askForBreak(game), place: 'top' }];
+  return seat.hosting?.paused || night.breaksOff
+    ? []
+    : [{ label: text.ask, open: () => askForBreak(game), place: 'top' }];
 }
 
 /** @param {Game} game */
@@ -65,7 +67,8 @@ async function askForBreak(game) {
   const { night, node, seat } = game;
   const next = night.terms?.next_break;
   const allowedAt = next?.players[node.key.peer] ?? 0;
-  if (next && seat && seat.round < next.round) game.tell(text.tooSoon, true);
+  if (night.breaksOff) game.tell(text.off, true);
+  else if (next && seat && seat.round < next.round) game.tell(text.tooSoon, true);
   else if (node.condition.time_ms < allowedAt) game.tell(say(text.tooOften, { time: clock(allowedAt) }), true);
   else await request(game, BREAK, true);
 }
@@ -82,7 +85,7 @@ async function request(game, line, isPaused) {
   const { id, node } = game;
   if (id === null || isSending) return;
   if (game.seat?.hosting?.muted.includes(node.key.peer)) return game.tell(text.muted, true);
-  const isDone = () => game.id !== id || game.seat?.hosting?.paused === isPaused;
+  const isDone = () => game.id !== id || game.seat?.hosting?.paused === isPaused || (isPaused && game.night.breaksOff);
   isSending = true;
   try {
     await node.say(id, line);

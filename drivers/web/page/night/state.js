@@ -10,15 +10,18 @@
  */
 
 import { hasCode, sleep } from '../node/server.js';
+import { words } from '../text/night.js';
 
 /** @typedef {import('../../types.js').NightTerms} NightTerms */
 /** @typedef {import('./record.js').NightRecord} NightRecord */
 
 /** The start of the host's announcements. */
 const NOTICE = '[night] ';
-const STOPPED = `${NOTICE}the host has stopped`;
+export const STOPPED = `${NOTICE}the host has stopped`;
 const PLAN =
   /^\[night\] (?:no goal, limit or break; |(?:(\d+) rolls?, through roll (\d+); )?(?:\d+ re-buys? each; )?(?:(break) until somebody says \/back; |play (rests) until a player with bets is back; )?)$/;
+/** The start of the host's messages about breaks, which are apart from the other terms. */
+export const BREAKS = '[breaks] the host has turned breaks ';
 /** The chat lines with which players start and end a break. */
 export const [BREAK, BACK] = ['/break', '/back'];
 /** The delays before the retries of a request. The host's program learns of a block a moment after the page. */
@@ -28,7 +31,7 @@ const STOPPING_MS = 3000;
 
 /** Whether a chat line is meant for programs. @param {{from: string, text: string}} line @param {string} host */
 export const isSignal = ({ from, text }, host) =>
-  text === BREAK || text === BACK || (from === host && text.startsWith(NOTICE));
+  text === BREAK || text === BACK || (from === host && (text.startsWith(NOTICE) || text.startsWith(BREAKS)));
 
 /**
  * The terms that a notice states, or `null` if it is not a plan (`formats.md`, Night notices).
@@ -67,6 +70,8 @@ export class NightState extends EventTarget {
   #occasion = '';
   #requests = 0;
   #firstRound = 1;
+  /** Whether the player has asked for a break since the host's last message about breaks. */
+  #hasAsked = false;
 
   /** @param {import('../table/game.js').Game} game */
   constructor(game) {
@@ -82,7 +87,11 @@ export class NightState extends EventTarget {
     });
     game.node.addEventListener('event', (event) => {
       const { type, from, text } = /** @type {CustomEvent} */ (event).detail;
-      if (type === 'said' && from === this.record?.host && text.startsWith(NOTICE)) this.#hear(text);
+      if (type !== 'said') return;
+      if (from === game.node.key.peer) this.#hasAsked ||= text.trim().toLowerCase() === BREAK;
+      if (from !== this.record?.host) return;
+      if (text.startsWith(NOTICE)) this.#hear(text);
+      else if (text.startsWith(BREAKS)) this.#hearOfBreaks(text);
     });
   }
 
@@ -110,6 +119,17 @@ export class NightState extends EventTarget {
   /** The break or rest for which the table is paused. */
   get hold() {
     return (this.#game.seat?.hosting?.paused && this.terms?.hold) || null;
+  }
+
+  /** Whether the host has turned breaks off. */
+  get breaksOff() {
+    const { record } = this;
+    if (!record || this.#terms) return Boolean(this.terms?.breaks_off);
+    const { table, started_ms: startedMs } = record.night;
+    const latest = this.#game.node
+      .chat(table)
+      .findLast(({ from, text }) => from === record.host && text.startsWith(BREAKS));
+    return latest?.text === `${BREAKS}off` && latest.at_ms >= startedMs;
   }
 
   /** Whether play has ceased because the host has stopped. With other validators, it may go on. */
@@ -187,6 +207,14 @@ export class NightState extends EventTarget {
       this.#clearStop();
       void this.refresh();
     }
+  }
+
+  /** @param {string} message */
+  #hearOfBreaks(message) {
+    const isOff = message === `${BREAKS}off`;
+    if (this.#terms) this.#terms.breaks_off = isOff;
+    if (isOff && this.#hasAsked) this.#game.tell(words.hold.off, true);
+    this.#hasAsked = false;
   }
 
   #clearStop() {

@@ -69,7 +69,7 @@ export class Core {
   call(name, numbers, input) {
     const refuses = this.run(name, numbers, input) !== 0;
     const answer = this.json();
-    if (refuses) throw new Refused(answer.code, answer.message);
+    if (refuses) throw new Refused(answer.code, answer.message, answer.cause);
     return answer;
   }
 

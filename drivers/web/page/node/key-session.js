@@ -134,7 +134,7 @@ export class KeySession {
       const answer = await this.#send(body).finally(
         () => (this.#idle = setTimeout(() => this.#open?.channel.close(), IDLE_MS)),
       );
-      if (answer?.error) throw new Refused(answer.error.code, answer.error.message);
+      if (answer?.error) throw new Refused(answer.error.code, answer.error.message, answer.error.cause);
       return answer;
     });
     this.#queue = response.catch(() => {});

@@ -544,8 +544,8 @@ export class PageNode extends EventTarget {
     if ('question' in message) {
       const waiting = this.#waiting.get(message.question);
       this.#waiting.delete(message.question);
-      const { failure, cause } = message;
-      if (failure) waiting?.reject(new Refused(failure.code, failure.message, cause));
+      const { failure } = message;
+      if (failure) waiting?.reject(new Refused(failure.code, failure.message, failure.cause));
       else waiting?.resolve(message.answer);
       this.#hasResponse ||= !failure;
     } else if ('event' in message) {

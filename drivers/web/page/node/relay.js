@@ -55,7 +55,7 @@ function openSocket(url, protocols, listener) {
 }
 
 /**
- * Classifies a denial by the phrases of `drivers/gateway/src/access.rs`. A timeout is an ordinary failure.
+ * Classifies a denial by the phrases in `protocol/docs/formats.md`. A timeout is an ordinary failure.
  *
  * @param {Uint8Array} body The reason's length and text.
  * @returns {Refusal | undefined}

@@ -50,7 +50,7 @@ export async function post(path, body, secret) {
   }
   const answer = await response?.json().catch(() => undefined);
   if (!response || answer === undefined) throw new Refused('unreachable', joinText.unreachable);
-  if (!response.ok) throw new Refused(answer.error?.code, answer.error?.message);
+  if (!response.ok) throw new Refused(answer.error?.code, answer.error?.message, answer.error?.cause);
   return answer;
 }
 

@@ -7,7 +7,6 @@
 
 import { nameOf } from '../felt/bets.js';
 import { chips, clock, listNames, say } from '../text/format.js';
-import { explainSteps } from '../text/proof.js';
 import { trouble, words } from '../text/social.js';
 import { save } from '../ui/device.js';
 import { h, put } from '../ui/dom.js';
@@ -48,7 +47,7 @@ const trust = (...facts) =>
   );
 
 /** @param {Verdict} verdict */
-function steps({ passed, failed }) {
+function steps({ passed, failed, explanations }) {
   const step = (/** @type {boolean} */ holds, /** @type {string} */ name, /** @type {string} */ found) =>
     h(
       'li',
@@ -67,7 +66,7 @@ function steps({ passed, failed }) {
     h(
       'ol',
       { class: 'steps' },
-      ...explainSteps(passed).map(({ step: name, found }) => step(true, name, found)),
+      ...passed.map(({ step: name, found }, index) => step(true, name, explanations?.[index] ?? found)),
       failed && step(false, failed.step, failed.why),
     ),
   );

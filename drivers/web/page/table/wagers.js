@@ -145,8 +145,7 @@ export class Wagers extends EventTarget {
     if (!seat) return words.status.connecting;
     if (isRolling) return words.did.rolling;
     const closed = seat.closed.find(({ bets }) => bets.includes(bet));
-    // The node's message is the only place where a closed bet's price is named.
-    const needed = closed?.cause?.code === 'insufficient_funds' && /needs (\d+)/.exec(closed.why)?.[1];
+    const needed = closed?.cause?.code === 'insufficient_funds' && closed.cause.value;
     if (closed && !needed) return plain(closed.why, closed.cause);
     if (!seat.balance && !seat.seated) return words.status.noChips;
     if (!this.#spendable) return words.did.noChipsLeft;

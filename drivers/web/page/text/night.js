@@ -32,6 +32,7 @@ export const words = {
     },
     until: 'It ends by itself at {time}.',
     muted: 'The host has muted you. Ask another player, or the host.',
+    off: 'The host has turned breaks off. Ask the host to pause.',
     tooSoon: 'The table has just had a break. Ask again after the next roll.',
     tooOften: 'You can ask for another break at {time}. Until then, another player can.',
     unanswered: 'The host’s computer did not respond. Try again, or ask the host.',

@@ -55,7 +55,7 @@ impl PageFixture {
         if let Some(link) = self.link.take() {
             self.net.deliver(0, Event::LinkDown { link });
         }
-        self.page = Page::new(Setup { seed, entropy, ticket, ..setup }, self.net.now).unwrap();
+        self.page = Page::start(Setup { seed, entropy, ticket, ..setup }, self.net.now).unwrap();
         let unix_ms = self.net.unix_ms();
         self.page.handle(self.net.now, Happened::Clock { unix_ms });
         self.claim()
@@ -117,9 +117,9 @@ fn waiting_player_survives_a_reload_and_a_renewal_and_learns_the_answer() {
 fn network_key_of_a_ticket_is_stored_for_a_reload() {
     let key = NetworkKey::first(&mut Rng::new([1; 32]));
     let ticket = Ticket { key: Some(key.clone()), ..ticket(&genesis()) };
-    let mut page = Page::new(setup(&ticket), Time::ZERO).unwrap();
+    let mut page = Page::start(setup(&ticket), Time::ZERO).unwrap();
     let value = json!(bitcraps_api::hex(&StoredKeys::nothing().with(key).encode()));
-    assert_eq!(page.poll(), Some(Output::Keep { name: "keys", value }));
+    assert_eq!(page.poll_output(), Some(PageOutput::Keep { name: "keys", value }));
 }
 
 #[test]

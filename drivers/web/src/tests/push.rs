@@ -14,8 +14,8 @@ impl PageFixture {
         let mut fixture = Self::new();
         if !wants_pushes {
             fixture.reconnect();
-            let page =
-                Page::new(setup(&ticket(fixture.net.node(0).genesis())), fixture.net.now).unwrap();
+            let page = Page::start(setup(&ticket(fixture.net.node(0).genesis())), fixture.net.now)
+                .unwrap();
             fixture.page = page.without_pushes();
         }
         fixture.ask(json!({"ask": "claim"})).unwrap();
@@ -62,9 +62,9 @@ impl PageFixture {
 
     /// Sends a request that must be answered at once and without traffic.
     fn ask_locally(&mut self, request: Value) -> Value {
-        self.page.ask(self.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
-        let outputs: Vec<_> = std::iter::from_fn(|| self.page.poll()).collect();
-        let [Output::Answer { answer: Ok(answer), .. }] = &outputs[..] else {
+        self.page.request(self.net.now, 0, serde_json::from_value(request).unwrap()).unwrap();
+        let outputs: Vec<_> = std::iter::from_fn(|| self.page.poll_output()).collect();
+        let [PageOutput::Answer { answer: Ok(answer), .. }] = &outputs[..] else {
             panic!("{outputs:?}")
         };
         answer.clone()

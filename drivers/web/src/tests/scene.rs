@@ -4,7 +4,7 @@ use core::cell::Cell;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
-use bitcraps_api::proved::{TablePage, table_page};
+use bitcraps_api::proofs::{TablePage, table_page};
 use bitcraps_protocol::chain::{StateEntry, StateKey};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::light::{Proven, Query};

@@ -10,7 +10,7 @@ use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
 
 use crate::api::submitter::roll_of;
-use crate::api::{Failure, Hub, ask, latest_account};
+use crate::api::{Hub, RequestError, ask, latest_account};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 
@@ -30,7 +30,7 @@ pub(super) async fn sign(
     operation: Operation,
     lifetime: u64,
     stored: Nonce,
-) -> Result<(SignedTransaction, Height), Failure> {
+) -> Result<(SignedTransaction, Height), RequestError> {
     if !handle.status().light {
         let sign =
             move |node: &Node| Ok((node.presign(operation, lifetime)?, node.header().height));
@@ -48,7 +48,7 @@ pub(super) async fn sign(
 }
 
 /// The last nonce that this node's account has used, as of the returned final block.
-pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), Failure> {
+pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), RequestError> {
     let (height, account) = latest_account(handle, handle.status().peer).await?;
     Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
 }
@@ -59,7 +59,7 @@ pub(super) async fn search(
     id: TransactionId,
     wanted: &Transaction,
     mut after: Height,
-) -> Result<Search, Failure> {
+) -> Result<Search, RequestError> {
     let passes_nonce = |signed: &&SignedTransaction| {
         signed
             .read()
@@ -95,7 +95,7 @@ pub(super) async fn restore(
     id: TransactionId,
     transaction: Transaction,
     height: Height,
-) -> Result<(), Failure> {
+) -> Result<(), RequestError> {
     ask::query(handle, move |node| {
         let Transaction { sender, operation, .. } = transaction;
         let mut table = None;

@@ -1,12 +1,10 @@
 //! The header `Idempotency-Key`, and the identity of a request that has it.
 
-use std::str::FromStr;
-
 use bitcraps_protocol::wire::Hash;
 use serde::{Deserialize, Serialize};
 
+use crate::api::RequestError;
 use crate::api::answer::json;
-use crate::api::{Code, Failure};
 
 const KEY_BYTES: usize = 255;
 
@@ -37,14 +35,14 @@ impl IdempotencyKey {
     /// # Errors
     ///
     /// If the header is repeated or invalid.
-    pub fn from_headers<'a>(
+    pub fn parse_headers<'a>(
         mut values: impl Iterator<Item = &'a [u8]>,
-    ) -> Result<Option<Self>, Failure> {
+    ) -> Result<Option<Self>, RequestError> {
         let Some(value) = values.next() else { return Ok(None) };
         if values.next().is_some() {
-            return Err(Failure::new(Code::BadRequest, "send only one Idempotency-Key header"));
+            return Err(RequestError::invalid("send only one Idempotency-Key header"));
         }
-        String::from_utf8_lossy(value).parse().map(Some)
+        Self::parse(&String::from_utf8_lossy(value)).map(Some)
     }
 
     /// The key as text.
@@ -63,16 +61,15 @@ impl IdempotencyKey {
     }
 }
 
-impl FromStr for IdempotencyKey {
-    type Err = Failure;
-
-    fn from_str(text: &str) -> Result<Self, Failure> {
+impl IdempotencyKey {
+    /// Parses a key.
+    pub fn parse(text: &str) -> Result<Self, RequestError> {
         // Clients send the key with or without quotes.
         let key = text.trim_matches([' ', '\t', '"']);
         if (1..=KEY_BYTES).contains(&key.len()) && key.bytes().all(|it| matches!(it, b' '..=b'~')) {
             return Ok(Self(key.into()));
         }
         let message = format!("an idempotency key has 1 to {KEY_BYTES} printable ASCII characters");
-        Err(Failure::new(Code::BadRequest, message))
+        Err(RequestError::invalid(message))
     }
 }

@@ -22,7 +22,7 @@ pub use self::key::IdempotencyKey;
 pub(super) use self::key::{KeyedRequest, ScopedKey};
 use self::store::{Change, Doubt, Record, State, Store};
 use super::submitter::{Accepted, Prepared, roll_of};
-use super::{Code, Failure, Hub, Outcome, ask};
+use super::{CauseCode, Code, Hub, Outcome, RequestError, ask};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::StdArc;
@@ -60,7 +60,7 @@ impl Deduplicator {
     pub(super) async fn resume(
         &mut self,
         request: &KeyedRequest,
-    ) -> Result<Option<Accepted>, Failure> {
+    ) -> Result<Option<Accepted>, RequestError> {
         Ok(match self.look_up(request).await? {
             Lookup::Free => None,
             Lookup::Tracked(record) => Some(record.into()),
@@ -77,7 +77,7 @@ impl Deduplicator {
         &mut self,
         request: &KeyedRequest,
         mut prepared: Prepared,
-    ) -> Result<Accepted, Failure> {
+    ) -> Result<Accepted, RequestError> {
         let reserved = prepared.reserved.take();
         let accepted = match self.look_up(request).await? {
             Lookup::Free => self.sign_and_send(request, prepared).await?,
@@ -117,16 +117,16 @@ impl Deduplicator {
     }
 
     /// Records that a new transaction may take the nonce of one that is not pending here.
-    pub(super) fn before_signing(&mut self) -> Result<(), Failure> {
+    pub(super) fn before_signing(&mut self) -> Result<(), RequestError> {
         self.mark_nonces_reused(false)
     }
 
     /// Records that cancellations will take the nonces of pending transactions.
-    pub(super) fn before_cancel(&mut self) -> Result<(), Failure> {
+    pub(super) fn before_cancel(&mut self) -> Result<(), RequestError> {
         self.mark_nonces_reused(true)
     }
 
-    fn mark_nonces_reused(&mut self, also_pending: bool) -> Result<(), Failure> {
+    fn mark_nonces_reused(&mut self, also_pending: bool) -> Result<(), RequestError> {
         // A full node reads blocks instead, and an unreadable store answers no retries.
         if !self.is_light || self.store().is_err() {
             return Ok(());
@@ -144,7 +144,7 @@ impl Deduplicator {
         self.commit(changes.collect())
     }
 
-    async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, Failure> {
+    async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
         let Some(record) = self.store()?.get(&request.key).cloned() else {
             return Ok(Lookup::Free);
         };
@@ -157,11 +157,19 @@ impl Deduplicator {
                 "this idempotency key belongs to a different request (transaction {id}): repeat that \
                  request exactly, including its round, or use a new key"
             );
-            return Err(Failure::new(Code::BadRequest, message));
+            return Err(RequestError::new(
+                Code::BadRequest,
+                CauseCode::IDEMPOTENCY_KEY_REUSED,
+                message,
+            ));
         }
         let (signed, after, doubt) = match record.state.clone() {
             State::Cancelled => {
-                return Err(Failure::new(Code::Failed, Rejection::Withdrawn.to_string()));
+                return Err(RequestError::new(
+                    Code::Failed,
+                    CauseCode::WITHDRAWN,
+                    Rejection::Withdrawn.to_string(),
+                ));
             }
             State::Final { height, table, roll } => {
                 if let Some((table, round, dice)) = roll {
@@ -204,10 +212,14 @@ impl Deduplicator {
         &mut self,
         request: &KeyedRequest,
         prepared: Prepared,
-    ) -> Result<Accepted, Failure> {
+    ) -> Result<Accepted, RequestError> {
         if !self.store()?.has_room_for(&request.key) {
             let message = "too many idempotency keys were used in 24 hours: wait until some expire";
-            return Err(Failure::new(Code::Refused, message));
+            return Err(RequestError::new(
+                Code::Refused,
+                CauseCode::TOO_MANY_IDEMPOTENCY_KEYS,
+                message,
+            ));
         }
         self.before_signing()?;
         let stored = self.store()?.highest_open_nonce();
@@ -238,7 +250,7 @@ impl Deduplicator {
         key: &ScopedKey,
         record: Record,
         signed: SignedTransaction,
-    ) -> Result<Accepted, Failure> {
+    ) -> Result<Accepted, RequestError> {
         self.commit(vec![(key.clone(), Some(with_doubt(&record, None)))])?;
         let Err(refusal) = self.send(key, signed).await else { return Ok(record.into()) };
         if self.is_light && (refusal == SubmitError::Silence || is_nonce_conflict(&refusal)) {
@@ -263,12 +275,12 @@ impl Deduplicator {
         record: Record,
         signed: SignedTransaction,
         is_nonce_used: bool,
-    ) -> Result<Accepted, Failure> {
+    ) -> Result<Accepted, RequestError> {
         if was_refused(&record) {
             return self.send_first(key, record, signed).await;
         }
         let Err(refusal) = self.send(key, signed).await else { return Ok(record.into()) };
-        let (id, failure) = (record.id, Failure::from(refusal.clone()));
+        let (id, failure) = (record.id, RequestError::from(refusal.clone()));
         Err(if is_nonce_used {
             outcome_unknown(id)
         } else if is_nonce_conflict(&refusal) || failure.retry_after().is_some() {
@@ -276,7 +288,7 @@ impl Deduplicator {
         } else {
             let message =
                 format!("{failure} (other nodes may still hold the earlier attempt, {id})");
-            Failure::new(failure.code, message)
+            RequestError::new(failure.code, failure.cause, message)
         })
     }
 
@@ -293,11 +305,11 @@ impl Deduplicator {
         Ok(())
     }
 
-    fn commit(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
+    fn commit(&mut self, changes: Vec<Change>) -> Result<(), RequestError> {
         self.store()?.commit(changes).map_err(|error| self.unusable(&error))
     }
 
-    fn store(&mut self) -> Result<&mut Store, Failure> {
+    fn store(&mut self) -> Result<&mut Store, RequestError> {
         let mut store = match self.store.take() {
             Some(store) => store,
             None => Store::open(&self.path).map_err(|error| self.unusable(&error))?,
@@ -306,8 +318,12 @@ impl Deduplicator {
         Ok(self.store.insert(store))
     }
 
-    fn unusable(&self, error: &io::Error) -> Failure {
-        Failure::new(Code::Refused, format!("cannot use {}: {error}", self.path.display()))
+    fn unusable(&self, error: &io::Error) -> RequestError {
+        RequestError::new(
+            Code::Refused,
+            CauseCode::STORAGE_ERROR,
+            format!("cannot use {}: {error}", self.path.display()),
+        )
     }
 }
 
@@ -333,16 +349,16 @@ fn is_nonce_conflict(refusal: &SubmitError) -> bool {
     matches!(refusal, SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. })))
 }
 
-fn undecided(id: TransactionId) -> Failure {
+fn undecided(id: TransactionId) -> RequestError {
     let message =
         format!("transaction {id} is not decided yet: retry with the same idempotency key");
-    Failure::new(Code::Busy, message)
+    RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message)
 }
 
-fn outcome_unknown(id: TransactionId) -> Failure {
+fn outcome_unknown(id: TransactionId) -> RequestError {
     let message = format!(
         "this node lacks the blocks to tell whether transaction {id} took effect, and will not pay \
          again under this idempotency key: check the account's history on a full node"
     );
-    Failure::new(Code::NotFound, message)
+    RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message)
 }

@@ -10,7 +10,7 @@ use std::str::FromStr;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::Hash;
 
-use crate::api::{Code, Failure};
+use crate::api::RequestError;
 
 /// Crockford's base32.
 const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -55,15 +55,15 @@ impl fmt::Display for ReturnCode {
 }
 
 impl FromStr for ReturnCode {
-    type Err = Failure;
+    type Err = RequestError;
 
     /// Ignores case, spaces and dashes, and reads `O` as 0 and `I` and `L` as 1.
-    fn from_str(text: &str) -> Result<Self, Failure> {
+    fn from_str(text: &str) -> Result<Self, RequestError> {
         let text = text.to_uppercase().replace('O', "0").replace(['I', 'L'], "1");
         let symbols = text.chars().filter(|it| it.is_alphanumeric()).map(|it| ALPHABET.find(it));
         let symbols = symbols.collect::<Option<Vec<_>>>().filter(|it| it.len() == SYMBOLS);
         let message = "a code has nine letters and digits, such as K7Q-M2X-PD4";
-        let symbols = symbols.ok_or_else(|| Failure::new(Code::BadRequest, message))?;
+        let symbols = symbols.ok_or_else(|| RequestError::invalid(message))?;
         Ok(Self(symbols.into_iter().fold(0, |code, symbol| (code << 5) | symbol as u64)))
     }
 }

@@ -9,7 +9,7 @@ use bitcraps_api::key_copy::Recipient;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_store::data_dir::write_whole;
 
-use crate::api::{Code, Failure, hex, unhex};
+use crate::api::{CauseCode, Code, RequestError, hex, unhex};
 
 const NAME: &str = "key-copies";
 const HEADER: &str = "bitcraps key copies 1";
@@ -55,10 +55,18 @@ impl CopyFile {
     }
 
     /// Stores or removes a player's copy. Nothing changes unless the file was written.
-    pub(super) fn set(&mut self, player: PeerId, message: Option<&[u8]>) -> Result<(), Failure> {
+    pub(super) fn set(
+        &mut self,
+        player: PeerId,
+        message: Option<&[u8]>,
+    ) -> Result<(), RequestError> {
         let failed = |cause: &dyn std::fmt::Display| {
             tracing::warn!(%cause, "cannot store key copies");
-            Failure::new(Code::Failed, "the host's computer cannot store key copies")
+            RequestError::new(
+                Code::Failed,
+                CauseCode::STORAGE_ERROR,
+                "the host's computer cannot store key copies",
+            )
         };
         if let Some(error) = &self.error {
             return Err(failed(error));

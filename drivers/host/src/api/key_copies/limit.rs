@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use bitcraps_api::gateway::RelayKey;
 
-use crate::api::{Code, Failure};
+use crate::api::{CauseCode, Code, RequestError};
 
 /// Shorter than the time for which a page retries a refused request.
 const WINDOW_SECONDS: u64 = 5;
@@ -49,7 +49,7 @@ pub(super) struct GuessLimit {
 
 impl GuessLimit {
     /// Counts a guess at `now`, in seconds, or refuses it.
-    pub(super) fn admit(&mut self, source: Source, now: u64) -> Result<(), Failure> {
+    pub(super) fn admit(&mut self, source: Source, now: u64) -> Result<(), RequestError> {
         let window = now / WINDOW_SECONDS;
         if window > self.window {
             *self = Self { window, ..Self::default() };
@@ -59,7 +59,7 @@ impl GuessLimit {
         let allowance = if self.total < OVERALL { PER_SOURCE } else { 1 };
         if *count >= allowance {
             let message = "too many requests for spare keys; try again in a few seconds";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::TOO_MANY_REQUESTS, message));
         }
         *count += 1;
         self.total += 1;

@@ -27,7 +27,7 @@ pub(super) use self::code::ReturnCode;
 use self::file::CopyFile;
 use self::limit::GuessLimit;
 pub(super) use self::limit::Source;
-use super::{Code, Failure, hex};
+use super::{CauseCode, Code, RequestError, hex};
 
 /// While this file exists in the data directory, no new copies are stored.
 const OFF_FILE: &str = "key-copies.off";
@@ -129,7 +129,7 @@ impl KeyCopies {
     }
 
     /// Allows or stops new copies. Existing ones can still be returned and removed.
-    pub(super) fn set_enabled(&self, is_enabled: bool) -> Result<(), Failure> {
+    pub(super) fn set_enabled(&self, is_enabled: bool) -> Result<(), RequestError> {
         let done = if is_enabled {
             let error = fs::remove_file(&self.off_file).err();
             error.filter(|it| it.kind() != io::ErrorKind::NotFound).map(|it| it.to_string())
@@ -137,7 +137,9 @@ impl KeyCopies {
             write_whole(&self.off_file, b"").err().map(|it| it.to_string())
         };
         let path = self.off_file.display();
-        done.map_or(Ok(()), |it| Err(Failure::new(Code::Failed, format!("{path}: {it}"))))
+        done.map_or(Ok(()), |it| {
+            Err(RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, format!("{path}: {it}")))
+        })
     }
 
     pub(super) fn problem(&self) -> Option<String> {
@@ -163,22 +165,34 @@ impl KeyCopies {
     }
 
     /// Returns the player whose key is in a deposit.
-    pub(super) fn depositor(&self, message: &[u8]) -> Result<PeerId, Failure> {
+    pub(super) fn depositor(&self, message: &[u8]) -> Result<PeerId, RequestError> {
         let deposit = self.recipient.open_deposit(message).ok_or_else(unreadable)?;
         Ok(Keypair::from_seed(*deposit.seed).peer())
     }
 
     /// Stores or removes a copy, as the deposit requests. `standing` is that of its depositor.
-    pub(super) fn deposit(&mut self, message: &[u8], standing: Standing) -> Result<(), Failure> {
+    pub(super) fn deposit(
+        &mut self,
+        message: &[u8],
+        standing: Standing,
+    ) -> Result<(), RequestError> {
         let deposit = self.recipient.open_deposit(message).ok_or_else(unreadable)?;
         let player = Keypair::from_seed(*deposit.seed).peer();
         let id = Hash::of_bytes("bitcraps 2026 key copy id", message);
         if deposit.challenge != self.challenge || self.used.contains(&id) {
-            return Err(Failure::new(Code::Busy, "the request is outdated; try again"));
+            return Err(RequestError::new(
+                Code::Busy,
+                CauseCode::OUTDATED_REQUEST,
+                "the request is outdated; try again",
+            ));
         }
         let is_stored = self.file.get(player).is_some();
         if standing == Standing::NoAccount && !is_stored {
-            return Err(Failure::new(Code::Refused, "this key has no account; join a game first"));
+            return Err(RequestError::new(
+                Code::Refused,
+                CauseCode::NO_ACCOUNT,
+                "this key has no account; join a game first",
+            ));
         }
         self.used.insert(id);
         if self.used.len() >= MAX_USED {
@@ -199,7 +213,7 @@ impl KeyCopies {
         }
     }
 
-    fn check_room(&self, standing: Standing) -> Result<(), Failure> {
+    fn check_room(&self, standing: Standing) -> Result<(), RequestError> {
         let limit = if standing == Standing::Member { MAX_COPIES } else { MAX_OTHERS };
         let message = if !self.is_enabled() {
             "this host keeps no key copies; save your return link instead"
@@ -208,11 +222,11 @@ impl KeyCopies {
         } else {
             return Ok(());
         };
-        Err(Failure::new(Code::Refused, message))
+        Err(RequestError::new(Code::Refused, CauseCode::KEY_COPY_REFUSED, message))
     }
 
     /// Counts a guess, or refuses it.
-    pub(super) fn admit(&mut self, source: Source, now: u64) -> Result<(), Failure> {
+    pub(super) fn admit(&mut self, source: Source, now: u64) -> Result<(), RequestError> {
         self.guesses.admit(source, now)
     }
 
@@ -223,7 +237,7 @@ impl KeyCopies {
         source: Source,
         request: &ReturnRequest,
         now: u64,
-    ) -> Result<Return, Failure> {
+    ) -> Result<Return, RequestError> {
         let ReturnRequest { player, to, since, token: ref given } = *request;
         let since =
             since.filter(|since| *since <= now && now - since < CODE_SECONDS).unwrap_or(now);
@@ -232,7 +246,13 @@ impl KeyCopies {
         if !given.as_ref().is_some_and(|given| given.as_bytes().ct_eq(token.as_bytes()).into()) {
             self.admit(source, now)?;
         }
-        let no_copy = || Failure::new(Code::NotFound, "the host has no copy of this player's key");
+        let no_copy = || {
+            RequestError::new(
+                Code::NotFound,
+                CauseCode::NO_KEY_COPY,
+                "the host has no copy of this player's key",
+            )
+        };
         let stored = self.file.get(player).ok_or_else(no_copy)?;
         let code = ReturnCode::new(&self.code_secret, player, &to, since);
         let approval = self.approvals.get_mut(&player).filter(|it| {
@@ -264,6 +284,6 @@ impl KeyCopies {
     }
 }
 
-fn unreadable() -> Failure {
-    Failure::new(Code::BadRequest, "the message or its key is invalid")
+fn unreadable() -> RequestError {
+    RequestError::invalid("the message or its key is invalid")
 }

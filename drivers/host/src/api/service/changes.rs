@@ -1,6 +1,7 @@
 //! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
 
 use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{Operation, TransactionId, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
@@ -8,7 +9,7 @@ use bitcraps_protocol::node::Node;
 use super::super::application::Phase;
 use super::super::hub::Timeout;
 use super::super::{ask, changes};
-use super::{Code, Failure, Outcome, Service};
+use super::{CauseCode, Code, Outcome, RequestError, Service};
 use crate::sys::sync::lock;
 
 /// The maximum number of transactions for one request.
@@ -18,7 +19,7 @@ const MAX_STEPS: usize = 16;
 type Pending = Option<TransactionId>;
 
 impl Service {
-    pub(super) async fn changes(&self) -> Result<ChangesView, Failure> {
+    pub(super) async fn changes(&self) -> Result<ChangesView, RequestError> {
         let application = self.application.clone();
         let view = move |node: &Node| {
             let mut view = changes(node);
@@ -32,10 +33,10 @@ impl Service {
         &self,
         request: ChangeRequest,
         timeout: Timeout<'_>,
-    ) -> Result<ChangesView, Failure> {
+    ) -> Result<ChangesView, RequestError> {
         let pending = match request {
             ChangeRequest::Propose { .. } | ChangeRequest::Approve { .. } => {
-                let command = move |node: &Node| request.command(node.state());
+                let command = move |node: &Node| request.into_command(node.state());
                 self.execute(ask::query(&self.handle, command).await??, timeout).await?
             }
             ChangeRequest::Upgrade {} => self.upgrade(timeout).await?,
@@ -43,15 +44,15 @@ impl Service {
                 if lock(&self.application).is_wanted() {
                     let message = "an applicant's node would approve again; withdraw the \
                                    application instead: bitcraps network apply --withdraw";
-                    return Err(Failure::new(Code::Refused, message));
+                    return Err(RequestError::new(Code::Refused, CauseCode::HAS_APPLIED, message));
                 }
                 let operation =
-                    self.inspect(move |it| it.withdrawal(proposer.as_deref())).await??;
+                    self.inspect(move |it| it.plan_withdrawal(proposer.as_deref())).await??;
                 self.execute(Command::Operate(operation), timeout).await?
             }
             ChangeRequest::Apply { withdraw: false } => {
-                self.inspect(|it| it.may_apply()).await??;
-                let card = self.handle.card().ok_or_else(Failure::halted)?;
+                self.inspect(|it| it.check_eligible()).await??;
+                let card = self.handle.card().ok_or_else(RequestError::halted)?;
                 // Recorded first, or an earlier withdrawal would remove the new application.
                 self.request(Phase::New)?;
                 let applied = self.pursue(Goal::Apply(Box::new(card)), timeout).await;
@@ -63,20 +64,24 @@ impl Service {
             ChangeRequest::Apply { withdraw: true } => {
                 let own = self.handle.status().peer;
                 let (goal, is_listed) =
-                    self.inspect(move |it| (it.remove(own), it.has(&own))).await?;
+                    self.inspect(move |it| (it.plan_removal(own), it.has(&own))).await?;
                 let goal = goal?;
                 if !is_listed && !lock(&self.application).is_wanted() {
-                    return Err(Failure::new(Code::NotFound, "this node has not applied"));
+                    return Err(RequestError::new(
+                        Code::NotFound,
+                        &GameRejection::NoApplication,
+                        "this node has not applied",
+                    ));
                 }
                 self.request(Phase::Ending)?;
                 self.pursue(goal, timeout).await?
             }
             ChangeRequest::Confirm { applicants } => {
-                let goal = self.inspect(move |it| it.confirm(&applicants)).await??;
+                let goal = self.inspect(move |it| it.plan_confirmation(&applicants)).await??;
                 self.pursue(goal, timeout).await?
             }
             ChangeRequest::Decline { applicant } => {
-                let goal = self.inspect(move |it| it.decline(&applicant)).await??;
+                let goal = self.inspect(move |it| it.plan_decline(&applicant)).await??;
                 self.pursue(goal, timeout).await?
             }
         };
@@ -85,7 +90,7 @@ impl Service {
         Ok(view)
     }
 
-    async fn upgrade(&self, timeout: Timeout<'_>) -> Result<Pending, Failure> {
+    async fn upgrade(&self, timeout: Timeout<'_>) -> Result<Pending, RequestError> {
         let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
         // In release 0.2.0, the request succeeds on any node of a network with rules 2.
         let has_no_vote = |node: &Node| {
@@ -107,7 +112,7 @@ impl Service {
         }
         match self.hub.settled(id, timeout).await {
             Outcome::Failed { reason } if !ask::query(&self.handle, is_done).await? => {
-                Err(Failure::new(Code::Failed, reason))
+                Err(self.hub.failure(id, reason))
             }
             Outcome::Waiting => Ok(Some(id)),
             Outcome::Failed { .. } | Outcome::Final { .. } | Outcome::Unknown => Ok(None),
@@ -115,8 +120,8 @@ impl Service {
     }
 
     /// Sends transactions until this node has done its part of `goal`, or the wait times out.
-    async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<Pending, Failure> {
-        let mut failed: Option<(Operation, Failure)> = None;
+    async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<Pending, RequestError> {
+        let mut failed: Option<(Operation, RequestError)> = None;
         for _ in 0..MAX_STEPS {
             let goal = goal.clone();
             let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {
@@ -132,15 +137,23 @@ impl Service {
                 Err(failure) => failed = Some((operation, failure)),
             }
         }
-        Err(Failure::new(Code::Busy, "the proposals keep changing: repeat the request"))
+        Err(RequestError::new(
+            Code::Busy,
+            CauseCode::OUTDATED_REQUEST,
+            "the proposals keep changing: repeat the request",
+        ))
     }
 
     /// Submits a transaction and waits for its outcome.
-    async fn execute(&self, command: Command, timeout: Timeout<'_>) -> Result<Pending, Failure> {
+    async fn execute(
+        &self,
+        command: Command,
+        timeout: Timeout<'_>,
+    ) -> Result<Pending, RequestError> {
         let id = ask::submit(&self.handle, command).await?;
         self.hub.expect(id, None);
         match self.hub.settled(id, timeout).await {
-            Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
+            Outcome::Failed { reason } => Err(self.hub.failure(id, reason)),
             Outcome::Final { .. } => Ok(None),
             Outcome::Waiting | Outcome::Unknown => Ok(Some(id)),
         }
@@ -149,12 +162,14 @@ impl Service {
     async fn inspect<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Applications<'_>) -> T + Send + 'static,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, RequestError> {
         ask::query(&self.handle, |node| read(&Applications::of(node))).await
     }
 
-    fn request(&self, phase: Phase) -> Result<(), Failure> {
+    fn request(&self, phase: Phase) -> Result<(), RequestError> {
         let stored = lock(&self.application).request(phase);
-        stored.map_err(|error| Failure::new(Code::Failed, error.to_string()))
+        stored.map_err(|error| {
+            RequestError::new(Code::Failed, CauseCode::STORAGE_ERROR, error.to_string())
+        })
     }
 }

@@ -7,7 +7,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
 
-use super::{Code, Failure, IdempotencyKey, Outcome, Service, Timeout};
+use super::{CauseCode, Code, IdempotencyKey, Outcome, RequestError, Service, Timeout};
 use crate::api::submitter::{Accepted, Prepared};
 use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
 use crate::sys::clock::unix_ms;
@@ -23,7 +23,7 @@ impl Service {
         request: GroupRenewal,
         key: Option<&IdempotencyKey>,
         mut timeout: Timeout<'_>,
-    ) -> Result<GroupInvitationView, Failure> {
+    ) -> Result<GroupInvitationView, RequestError> {
         check(&request)?;
         let keeps = request.keep_current && !request.new_link;
         let _guard = if keeps { None } else { Some(self.renewals.begin()?) };
@@ -43,7 +43,7 @@ impl Service {
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
         let Some((pass, current)) = pass.zip(current) else {
             let message = "the link was revoked or its secret is lost: create a new one";
-            return Err(Failure::new(Code::NotFound, message));
+            return Err(RequestError::new(Code::NotFound, CauseCode::NO_INVITATION, message));
         };
         // The ticket names no table, so it stays the same when the game moves to another one.
         let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await?;
@@ -60,7 +60,7 @@ impl Service {
         game: Option<&Game>,
         table: TableId,
         mut timeout: Timeout<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         let key = key.map(|key| key.of(None, &request));
         let data_dir = &self.renewals.data_dir;
         let current = game.and_then(|game| game.invitation.as_ref());
@@ -103,7 +103,7 @@ impl Service {
     pub(super) async fn settled_game(
         &self,
         mut timeout: Timeout<'_>,
-    ) -> Result<Option<Game>, Failure> {
+    ) -> Result<Option<Game>, RequestError> {
         let read = |node: &Node| {
             let pending = node.withdrawals().pop().map(|(id, _)| id);
             (node.state().game(&node.address().peer).cloned(), pending)
@@ -116,20 +116,25 @@ impl Service {
                 || self.hub.settled(id, timeout.as_mut()).await == Outcome::Waiting
             {
                 let message = "an earlier transaction of this node is not final yet: try again";
-                return Err(Failure::new(Code::Busy, message));
+                return Err(RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message));
             }
         }
     }
 
-    async fn expect_final(&self, id: TransactionId, timeout: Timeout<'_>) -> Result<(), Failure> {
-        let reason = match self.hub.settled(id, timeout).await {
-            Outcome::Final { .. } => return Ok(()),
-            Outcome::Failed { reason } => reason,
+    async fn expect_final(
+        &self,
+        id: TransactionId,
+        timeout: Timeout<'_>,
+    ) -> Result<(), RequestError> {
+        match self.hub.settled(id, timeout).await {
+            Outcome::Final { .. } => Ok(()),
+            Outcome::Failed { reason } => Err(self.hub.failure(id, reason)),
             Outcome::Waiting | Outcome::Unknown => {
-                "the invitation is not final yet: check `bitcraps status`, then try again".into()
+                let message =
+                    "the invitation is not final yet: check `bitcraps status`, then try again";
+                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
             }
-        };
-        Err(Failure::new(Code::Failed, reason))
+        }
     }
 }
 
@@ -137,7 +142,7 @@ fn prepared(operation: GameOperation) -> Prepared {
     Prepared { operation: operation.into(), reserved: None, invitation: None }
 }
 
-fn check(request: &GroupRenewal) -> Result<(), Failure> {
+fn check(request: &GroupRenewal) -> Result<(), RequestError> {
     let GroupRenewal { places, expires_in_seconds, .. } = *request;
     let message = if places.is_some_and(|places| !(1..=MEMBERS).contains(&usize::from(places))) {
         format!("an invitation needs between 1 and {MEMBERS} places")
@@ -146,10 +151,10 @@ fn check(request: &GroupRenewal) -> Result<(), Failure> {
     } else {
         return Ok(());
     };
-    Err(Failure::new(Code::BadRequest, message))
+    Err(RequestError::invalid(message))
 }
 
-fn table(request: &GroupRenewal, game: Option<&Game>) -> Result<TableId, Failure> {
+fn table(request: &GroupRenewal, game: Option<&Game>) -> Result<TableId, RequestError> {
     let message = match (game, request.table.map(TableId)) {
         (Some(game), Some(table)) if table != game.table => format!(
             "your game is at table {}: omit the table. Only the API can move a game to table {}, \
@@ -160,5 +165,5 @@ fn table(request: &GroupRenewal, game: Option<&Game>) -> Result<TableId, Failure
         (None, Some(table)) => return Ok(table),
         (None, None) => "you host no game yet: name one of your tables to start one there".into(),
     };
-    Err(Failure::new(Code::Refused, message))
+    Err(RequestError::new(Code::Refused, CauseCode::WRONG_TABLE, message))
 }

@@ -1,10 +1,9 @@
 //! Handles the requests of plugins, which have restricted rights; see [`Guest`].
 
-use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bitcraps_api::no_table;
+use bitcraps_api::table_not_found;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::node::Node;
@@ -12,8 +11,8 @@ use bitcraps_protocol::node::Node;
 use super::super::purse::{Reserved, Wanted};
 use super::super::{After, PluginView, ask};
 use super::{
-    Answer, Code, EventId, EventStream, Failure, Follow, Guest, IdempotencyKey, Route, Service,
-    parse, spawn_blocking,
+    Answer, ApiRequest, CauseCode, Code, EventId, EventStream, Follow, Guest, IdempotencyKey,
+    RequestError, Service, Timeout, parse, spawn_blocking,
 };
 use crate::sys::sync::{StdArc, lock};
 
@@ -31,37 +30,20 @@ impl Service {
     }
 
     /// Handles a plugin's request, within its rights.
-    pub async fn answer_guest(
+    pub(super) async fn dispatch_guest(
         &self,
         guest: &Guest,
-        route: Route,
-        body: &[u8],
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Answer {
-        self.answer_guest_with_key(guest, route, body, None, timeout).await
-    }
-
-    /// As [`answer_guest`](Self::answer_guest), with the request's `Idempotency-Key`. Each program
-    /// has its own keys.
-    pub async fn answer_guest_with_key(
-        &self,
-        guest: &Guest,
-        route: Route,
+        request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Answer {
-        let timeout = pin!(timeout);
-        let found = async {
-            guest.admit(&route)?;
-            match route {
-                Route::Events => self.follow(Follow::default(), guest.hears_chat()).await,
-                Route::Follow(follow) => self.follow(follow, guest.hears_chat()).await,
-                Route::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
-                other => self.dispatch(other, body, None, timeout).await,
-            }
-        };
-        found.await.unwrap_or_else(Answer::from)
+        timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
+        guest.admit(request.policy().permission)?;
+        match request {
+            ApiRequest::Events(follow) => self.follow(follow, guest.hears_chat()).await,
+            ApiRequest::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
+            other => self.dispatch(other, body, None, timeout).await,
+        }
     }
 
     /// Opens a plugin's event stream, which resumes after `after` if that is possible.
@@ -83,20 +65,25 @@ impl Service {
         id: TableId,
         bet: Bet,
         amount: Chips,
-    ) -> Result<Reserved, Failure> {
+    ) -> Result<Reserved, RequestError> {
         let (purse, history) =
             guest.purse().cloned().zip(self.handle.history()).ok_or_else(|| {
-                Failure::new(Code::Refused, "only a full node can count the budget of a plugin")
+                RequestError::new(
+                    Code::Refused,
+                    CauseCode::NEEDS_FULL_NODE,
+                    "only a full node can count the budget of a plugin",
+                )
             })?;
         let find = move |node: &Node| {
-            let table = &node.state().table(id).ok_or_else(|| no_table(id))?.table;
+            let table = &node.state().table(id).ok_or_else(|| table_not_found(id))?.table;
             let (player, height) = (node.address().peer, node.header().height.0);
             let me = Player(player.0);
             let price = table.price(me, bet, amount);
-            let price = price.map_err(|why| Failure::new(Code::Refused, why.to_string()))?.0;
+            let price =
+                price.map_err(|why| RequestError::new(Code::Refused, &why, why.to_string()))?.0;
             let own = table.bets().filter(|(whose, ..)| *whose == me);
             let stakes = own.map(|(.., stake)| stake.0).sum();
-            Ok::<_, Failure>(Wanted { player, table: id.0, price, stakes, height })
+            Ok::<_, RequestError>(Wanted { player, table: id.0, price, stakes, height })
         };
         let wanted = ask::query(&self.handle, find).await??;
         let reserve = || {

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::pin;
 
 use bitcraps_api::names::visible;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
 use bitcraps_protocol::craps::{Phase, Player, Table};
 use bitcraps_protocol::identity::PeerId;
@@ -17,13 +17,13 @@ use bitcraps_protocol::node::Node;
 use subtle::ConstantTimeEq as _;
 
 use super::keys::no_page;
-use super::{Answer, Code, Failure, Outcome, Service, Timeout, parse};
+use super::{Answer, CauseCode, Code, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::night_link::{bank_name, own_name};
 use crate::api::page::{HostState, HostTool, HostedGame, Shortage};
 use crate::api::submitter::Accepted;
 use crate::api::{
     GroupRenewal, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest, PersonView,
-    ask, hex, peer,
+    ask, hex, parse_peer,
 };
 use crate::sys::sync::lock;
 
@@ -40,12 +40,16 @@ pub(super) struct HostLinks {
 }
 
 impl HostLinks {
-    fn issue(&mut self, page: &str, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
+    fn issue(
+        &mut self,
+        page: &str,
+        request: &HostLinkRequest,
+    ) -> Result<HostLinkView, RequestError> {
         // A remote link must be asked for: guests can see the screen that shows the group link.
         if self.loopback.is_none() && !request.remote {
             let message = "the page does not listen on a loopback address, so its host link would \
                            work on any device; to get one, repeat the command with --remote";
-            return Err(Failure::new(Code::Refused, message));
+            return Err(RequestError::new(Code::Refused, CauseCode::PAGE_NOT_LOCAL, message));
         }
         if request.new_link {
             (self.local, self.remote) = (None, None);
@@ -55,7 +59,9 @@ impl HostLinks {
             None => (page.to_owned(), &mut self.remote, true),
         };
         let mut fresh = [0; 16];
-        getrandom::fill(&mut fresh).map_err(|it| Failure::new(Code::Failed, it.to_string()))?;
+        getrandom::fill(&mut fresh).map_err(|it| {
+            RequestError::new(Code::Failed, CauseCode::INTERNAL_ERROR, it.to_string())
+        })?;
         let secret = slot.get_or_insert_with(|| hex(&fresh));
         Ok(HostLinkView { link: format!("{page}#host={secret}"), remote })
     }
@@ -77,7 +83,10 @@ impl Service {
     }
 
     /// `POST /v1/host-links`
-    pub(super) fn host_link(&self, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
+    pub(super) fn host_link(
+        &self,
+        request: &HostLinkRequest,
+    ) -> Result<HostLinkView, RequestError> {
         lock(&self.host_links).issue(&self.current_page().ok_or_else(no_page)?, request)
     }
 
@@ -89,7 +98,7 @@ impl Service {
 
     /// Returns the state that a host's page shows. The caller must check
     /// [`is_host_secret`](Self::is_host_secret).
-    pub async fn host_state(&self) -> Result<serde_json::Value, Failure> {
+    pub async fn host_page_state(&self) -> Result<serde_json::Value, RequestError> {
         let read = |node: &Node| {
             let game = node.state().game(&node.address().peer);
             (game.and_then(|game| game.invitation.clone()), hosted_game(node), host_name(node))
@@ -109,14 +118,12 @@ impl Service {
         Ok(serde_json::to_value(state).expect("the state is plain data"))
     }
 
-    /// Runs one of the host's tools, and responds once it is final. The caller must check
-    /// [`is_host_secret`](Self::is_host_secret), and run one tool at a time.
-    pub async fn use_host_tool(
+    /// Runs one of the host's tools, and responds once it is final.
+    pub(super) async fn host_tool(
         &self,
         body: &[u8],
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Result<Answer, Failure> {
-        let mut timeout: Timeout<'_> = pin!(timeout);
+        mut timeout: Timeout<'_>,
+    ) -> Result<Answer, RequestError> {
         let tool: HostTool = parse(body)?;
         if let Some(request) = tool.night_request() {
             self.night.request(request, timeout).await?;
@@ -127,7 +134,13 @@ impl Service {
         }
         // A repeated tap must see the result of the first, or it would pay a second re-buy.
         let game = self.settled_game(timeout.as_mut()).await?;
-        let no_game = || Failure::new(Code::Refused, "start a game with `bitcraps host` first");
+        let no_game = || {
+            RequestError::new(
+                Code::Refused,
+                &GameRejection::NoGame,
+                "start a game with `bitcraps host` first",
+            )
+        };
         let game = game.ok_or_else(no_game)?;
         if let HostTool::Renew { new_link } = tool {
             let renewal = GroupRenewal { new_link, ..GroupRenewal::default() };
@@ -135,17 +148,18 @@ impl Service {
             return Ok(Answer::of(&()));
         }
         if let HostTool::Skip { player } = tool {
-            self.skip_shooter(game.table, peer(&player)?, timeout).await?;
+            self.skip_shooter(game.table, parse_peer(&player)?, timeout).await?;
             return Ok(Answer::of(&()));
         }
         // The host's program is about to decline such a request.
         if let HostTool::Rebuy { player } = &tool
             && let Some(limit) = self.night.state().and_then(|state| state.plan.rebuys)
-            && let Some(member) = game.members.get(&peer(player)?)
+            && let Some(member) = game.members.get(&parse_peer(player)?)
             && !limit.allows(member.bought_tonight.0, game.buy_in.0)
         {
-            return Err(Failure::new(
+            return Err(RequestError::new(
                 Code::Refused,
+                CauseCode::REBUY_LIMIT,
                 "this player has had all re-buys of the night",
             ));
         }
@@ -164,21 +178,21 @@ impl Service {
             }
             _ => operation(tool, &game)?,
         };
-        let accepted = self.submitter.submit_now(operation.operation()?).await;
+        let accepted = self.submitter.submit_now(operation.into_operation()?).await;
         self.wait_for(accepted, timeout).await?;
         Ok(Answer::of(&()))
     }
 
     /// Refuses to forget anybody whom the page does not offer, so that a leaked host link cannot
     /// erase the standings.
-    async fn check_absent(&self, player: &str) -> Result<(), Failure> {
+    async fn check_absent(&self, player: &str) -> Result<(), RequestError> {
         let shortage = ask::query(&self.handle, hosted_game).await?.and_then(|game| game.shortage);
         if shortage.is_some_and(|it| it.absent.iter().any(|member| member.player.peer == player)) {
             return Ok(());
         }
         let message = "the page forgets only the members who have been away longest, while the \
                        game is short of room; for others, run `bitcraps game forget PLAYER`";
-        Err(Failure::new(Code::Refused, message))
+        Err(RequestError::new(Code::Refused, CauseCode::NOT_ABSENT, message))
     }
 
     /// Passes the dice on from `player`. Only the shooter has an operation for that, so the player
@@ -189,72 +203,83 @@ impl Service {
         table: TableId,
         player: PeerId,
         mut timeout: Timeout<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         let shooter = Player(player.0);
         let read = move |node: &Node| node.state().table(table).map(|entry| entry.table.clone());
-        if let Some(why) = skip_refusal(ask::query(&self.handle, read).await?.as_ref(), shooter) {
-            return Err(Failure::new(Code::Refused, why));
+        let current = ask::query(&self.handle, read).await?;
+        if let Some((cause, why)) = skip_refusal(current.as_ref(), shooter) {
+            return Err(RequestError::new(Code::Refused, cause, why));
         }
         let [removal, readmission] =
             [TableAction::Remove { player }, TableAction::Readmit { player }]
                 .map(|action| self.submitter.submit_now(Operation::Manage { table, action }));
         self.wait_for(removal.await, timeout.as_mut()).await?;
         self.wait_for(readmission.await, timeout).await.map_err(
-            |Failure { code, message, .. }| {
-                Failure::new(
+            |RequestError { code, message, cause, .. }| {
+                RequestError::new(
                     code,
+                    cause,
                     format!("{message}; if the player stays removed, let them back in"),
                 )
             },
         )?;
         // A table unseats nobody during a roll, and one may have begun meanwhile.
         match ask::query(&self.handle, read).await?.and_then(|table| table.shooter()) {
-            Some(now) if now == shooter => Err(Failure::new(Code::Refused, ROLLING)),
+            Some(now) if now == shooter => {
+                Err(RequestError::new(Code::Refused, CauseCode::ROLLING, ROLLING))
+            }
             Some(_) | None => Ok(()),
         }
     }
 
     async fn wait_for(
         &self,
-        accepted: Result<Accepted, Failure>,
+        accepted: Result<Accepted, RequestError>,
         timeout: Timeout<'_>,
-    ) -> Result<(), Failure> {
-        let reason = match self.hub.settled(accepted?.id, timeout).await {
-            Outcome::Final { .. } => return Ok(()),
-            Outcome::Failed { reason } => reason,
-            Outcome::Waiting | Outcome::Unknown => "it is still waiting for the network".into(),
-        };
-        Err(Failure::new(Code::Failed, reason))
+    ) -> Result<(), RequestError> {
+        let id = accepted?.id;
+        match self.hub.settled(id, timeout).await {
+            Outcome::Final { .. } => Ok(()),
+            Outcome::Failed { reason } => Err(self.hub.failure(id, reason)),
+            Outcome::Waiting | Outcome::Unknown => {
+                let message = "it is still waiting for the network";
+                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
+            }
+        }
     }
 }
 
 /// Returns the reason why the dice cannot be passed on from `shooter`, if there is one.
-fn skip_refusal(table: Option<&Table>, shooter: Player) -> Option<&'static str> {
+fn skip_refusal(table: Option<&Table>, shooter: Player) -> Option<(CauseCode, &'static str)> {
     let Some(table) = table.filter(|table| table.shooter() == Some(shooter)) else {
-        return Some("the dice have already passed on");
+        return Some((CauseCode::CANNOT_SKIP, "the dice have already passed on"));
     };
     if matches!(table.phase(), Phase::Rolling { .. }) {
-        return Some(ROLLING);
+        return Some((CauseCode::ROLLING, ROLLING));
     }
     let is_alone = table.seats().iter().all(|seat| seat.leaving || seat.player == shooter);
-    is_alone.then_some("nobody else is seated to take the dice")
+    is_alone.then_some((CauseCode::NOBODY_ELSE, "nobody else is seated to take the dice"))
 }
 
-fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
+fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, RequestError> {
     let table = game.table.0;
     Ok(match tool {
         HostTool::Admit { player } => OperationRequest::Admit { player },
         HostTool::Decline { player } => OperationRequest::Decline { player },
         HostTool::Rebuy { player } => {
-            if !game.members.get(&peer(&player)?).is_some_and(|member| member.wants_rebuy) {
-                return Err(Failure::new(Code::Refused, "this player is not asking for a re-buy"));
+            if !game.members.get(&parse_peer(&player)?).is_some_and(|member| member.wants_rebuy) {
+                return Err(RequestError::new(
+                    Code::Refused,
+                    &GameRejection::NoRequest,
+                    "this player is not asking for a re-buy",
+                ));
             }
             OperationRequest::Grant { player, amount: game.buy_in.0 }
         }
         HostTool::Give { player } => {
-            if !game.members.contains_key(&peer(&player)?) {
+            if !game.members.contains_key(&parse_peer(&player)?) {
                 let message = "this player is not in your game: send them the invitation";
-                return Err(Failure::new(Code::Refused, message));
+                return Err(RequestError::new(Code::Refused, &GameRejection::NotAMember, message));
             }
             OperationRequest::Grant { player, amount: game.buy_in.0 }
         }
@@ -288,7 +313,7 @@ fn host_name(node: &Node) -> Option<String> {
 
 fn hosted_game(node: &Node) -> Option<HostedGame> {
     let (state, host) = (node.state(), node.address().peer);
-    let view = bitcraps_api::game(state, host, node.header().time).ok()?;
+    let view = bitcraps_api::find_game(state, host, node.header().time).ok()?;
     let labels = bitcraps_api::names::Directory::of(state);
     let table = state.table(state.game(&host)?.table).map(|entry| &entry.table);
     let seats = table.into_iter().flat_map(Table::seats);

@@ -1,6 +1,5 @@
 //! Key copies: the requests of web pages, `/v1/key-copies` and `/v1/key-returns`.
 
-use std::net::IpAddr;
 use std::path::Path;
 use std::time::Instant;
 
@@ -11,11 +10,13 @@ use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
 
 use super::relayed_keys::SessionSigner;
-use super::{Answer, Code, Failure, Service, parse};
+use super::{Answer, CauseCode, Code, RequestError, Service, parse};
 use crate::api::blocking::spawn_blocking;
 use crate::api::key_copies::{KeyCopies, ReturnCode, ReturnRequest, Source, Standing};
 use crate::api::page::KeyRequest;
-use crate::api::{KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, peer, unhex};
+use crate::api::{
+    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, parse_peer, unhex,
+};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The maximum number of players that a search by name returns. A full label finds a player
@@ -73,13 +74,13 @@ impl Holder {
 }
 
 impl Search {
-    fn new(who: &str) -> Result<Self, Failure> {
+    fn new(who: &str) -> Result<Self, RequestError> {
         if who.len() > MAX_SEARCH_BYTES {
             let message = format!("the name is too long: use at most {MAX_SEARCH_BYTES} bytes");
-            return Err(Failure::new(Code::BadRequest, message));
+            return Err(RequestError::invalid(message));
         }
         let text = visible(who).to_lowercase();
-        Ok(Self { key: peer(&text).ok(), text })
+        Ok(Self { key: parse_peer(&text).ok(), text })
     }
 
     /// Returns the matches: exact ones first, then members, then the oldest copies.
@@ -93,7 +94,7 @@ impl Search {
 
     /// Returns the only match. The code must not choose among namesakes, because an impostor with
     /// the same name could have requested it for the other's key.
-    fn one<'a>(&self, holders: &'a [Holder]) -> Result<&'a Holder, Failure> {
+    fn one<'a>(&self, holders: &'a [Holder]) -> Result<&'a Holder, RequestError> {
         let (found, who) = (self.all(holders), &self.text);
         let exact = found.iter().filter(|it| self.is_exact(it)).count();
         let message = match found.first().copied() {
@@ -112,7 +113,9 @@ impl Search {
                 format!("there is no key copy for {who:?}: `bitcraps game key-copies` lists them")
             }
         };
-        Err(Failure::new(Code::Refused, message))
+        let cause =
+            if found.is_empty() { CauseCode::NO_KEY_COPY } else { CauseCode::AMBIGUOUS_PLAYER };
+        Err(RequestError::new(Code::Refused, cause, message))
     }
 
     /// Whether this is the holder's label or key.
@@ -139,28 +142,21 @@ impl Service {
         let _ = self.keys.set(keys);
     }
 
-    /// Handles the request about key copies of a web page at `address`, and rate-limits guesses.
-    /// `admit` is called before a request that may write to disk, and can refuse it.
-    pub async fn answer_page_from(
-        &self,
-        address: IpAddr,
-        body: &[u8],
-        admit: impl FnOnce() -> Result<(), Failure> + Send,
-    ) -> Result<Answer, Failure> {
-        self.answer_key_request(address.into(), body, admit).await
-    }
-
+    /// Handles a page's request about key copies, and rate-limits guesses. `admit` is called before
+    /// a request that may write to disk, and can refuse it.
     pub(super) async fn answer_key_request(
         &self,
         source: Source,
         body: &[u8],
-        admit: impl FnOnce() -> Result<(), Failure> + Send,
-    ) -> Result<Answer, Failure> {
+        admit: impl FnOnce() -> Result<(), RequestError> + Send,
+    ) -> Result<Answer, RequestError> {
         let keys = self.keys()?;
-        let invalid = || Failure::new(Code::BadRequest, "a key or message is not valid hex");
+        let invalid = || RequestError::invalid("a key or message is not valid hex");
         Ok(match parse(body)? {
-            KeyRequest::Night { host } => self.night_for_page(peer(&host)?).await?,
-            KeyRequest::Terms { player } => Answer::of(&lock(&keys.copies).terms(peer(&player)?)),
+            KeyRequest::Night { host } => self.night_for_page(parse_peer(&host)?).await?,
+            KeyRequest::Terms { player } => {
+                Answer::of(&lock(&keys.copies).terms(parse_peer(&player)?))
+            }
             KeyRequest::Deposit { message } => {
                 admit()?;
                 Answer::of(&self.deposit(unhex(&message).ok_or_else(invalid)?).await?)
@@ -174,19 +170,19 @@ impl Service {
             }
             KeyRequest::Return { player, to, since, token } => {
                 let to = unhex(&to).and_then(|to| to.try_into().ok()).ok_or_else(invalid)?;
-                let request = ReturnRequest { player: peer(&player)?, to, since, token };
+                let request = ReturnRequest { player: parse_peer(&player)?, to, since, token };
                 Answer::of(&lock(&keys.copies).request(source, &request, keys.now())?)
             }
         })
     }
 
     /// Counts a request against the rate limit for guesses.
-    pub(super) fn admit_key_request(&self, source: Source) -> Result<(), Failure> {
+    pub(super) fn admit_key_request(&self, source: Source) -> Result<(), RequestError> {
         let keys = self.keys()?;
         lock(&keys.copies).admit(source, keys.now())
     }
 
-    async fn deposit(&self, message: Vec<u8>) -> Result<(), Failure> {
+    async fn deposit(&self, message: Vec<u8>) -> Result<(), RequestError> {
         let keys = self.keys()?;
         let player = lock(&keys.copies).depositor(&message)?;
         let standing = move |node: &Node| {
@@ -204,7 +200,7 @@ impl Service {
     }
 
     /// `GET /v1/key-copies`
-    pub(super) async fn key_copies(&self) -> Result<KeyCopiesView, Failure> {
+    pub(super) async fn key_copies(&self) -> Result<KeyCopiesView, RequestError> {
         let (keys, holders) = (self.keys()?, self.holders().await?);
         let copies = lock(&keys.copies);
         let waiting = holders.iter().filter(|it| copies.is_waiting(it.key, keys.now()));
@@ -220,7 +216,7 @@ impl Service {
     pub(super) async fn set_key_copies(
         &self,
         request: KeyCopiesRequest,
-    ) -> Result<KeyCopiesView, Failure> {
+    ) -> Result<KeyCopiesView, RequestError> {
         let copies = self.keys()?.copies.clone();
         spawn_blocking(move || lock(&copies).set_enabled(request.enabled)).await?;
         self.key_copies().await
@@ -230,7 +226,7 @@ impl Service {
     pub(super) async fn return_key(
         &self,
         request: KeyReturnRequest,
-    ) -> Result<PersonView, Failure> {
+    ) -> Result<PersonView, RequestError> {
         let (keys, holders) = (self.keys()?, self.holders().await?);
         let code = request.code.parse::<ReturnCode>()?;
         let holder = Search::new(&request.player)?.one(&holders)?;
@@ -239,13 +235,13 @@ impl Service {
                 "that code is not for the chips of {}: check it on the player's own screen",
                 holder.person.called
             );
-            return Err(Failure::new(Code::Refused, message));
+            return Err(RequestError::new(Code::Refused, CauseCode::WRONG_CODE, message));
         }
         tracing::info!(player = %holder.key, "approved the return of a key");
         Ok(holder.person.clone())
     }
 
-    async fn holders(&self) -> Result<StdArc<Vec<Holder>>, Failure> {
+    async fn holders(&self) -> Result<StdArc<Vec<Holder>>, RequestError> {
         let (keys, height) = (self.keys()?, self.handle.status().height);
         let players = lock(&keys.copies).players();
         let cached = lock(&keys.holders).clone();
@@ -269,13 +265,17 @@ impl Service {
         Ok(holders)
     }
 
-    fn keys(&self) -> Result<&Keys, Failure> {
+    fn keys(&self) -> Result<&Keys, RequestError> {
         self.keys.get().ok_or_else(no_page)
     }
 }
 
-pub(super) fn no_page() -> Failure {
-    Failure::new(Code::Refused, "this node does not serve the web page; start it with --web")
+pub(super) fn no_page() -> RequestError {
+    RequestError::new(
+        Code::Refused,
+        CauseCode::NO_PAGE,
+        "this node does not serve the web page; start it with --web",
+    )
 }
 
 #[cfg(test)]

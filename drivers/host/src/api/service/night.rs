@@ -1,7 +1,6 @@
 //! Adds the [night's state](crate::api::NightState) to games, for programs and for pages.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 
 use bitcraps_api::night::NightPlan;
 use bitcraps_api::shown;
@@ -11,9 +10,9 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{LightNode, Node};
 use serde::Serialize;
 
-use super::{Answer, Code, Failure, Service, parse};
+use super::{Answer, Code, RequestError, Service};
 use crate::api::night_link::{NightLink, NightState};
-use crate::api::{Body, GameView, StandingsView, ask, games};
+use crate::api::{Body, GameView, StandingsView, ask};
 use crate::sys::sync::StdArc;
 
 /// The response to a page's `night` request. Players are given by key.
@@ -38,25 +37,15 @@ impl Service {
         &self.night
     }
 
-    /// Handles `POST` [`NIGHT_PATH`](crate::api::NIGHT_PATH), which is not open to plugins.
-    pub async fn answer_night(
-        &self,
-        body: &[u8],
-        timeout: impl Future<Output = ()> + Send,
-    ) -> Answer {
-        let settings = async { self.night.request(parse(body)?, pin!(timeout)).await };
-        settings.await.map_or_else(Answer::from, |settings| Answer::of(&settings))
-    }
-
     /// `GET /v1/games/{host}`
-    pub(super) async fn game(&self, host: PeerId) -> Result<GameView, Failure> {
+    pub(super) async fn game(&self, host: PeerId) -> Result<GameView, RequestError> {
         Ok(self.game_with_state(host).await?.0)
     }
 
     /// Handles a page's request for the night of `host`.
-    pub(super) async fn night_for_page(&self, host: PeerId) -> Result<Answer, Failure> {
+    pub(super) async fn night_for_page(&self, host: PeerId) -> Result<Answer, RequestError> {
         if self.night.is_stopping() {
-            return Err(Failure::halted());
+            return Err(RequestError::halted());
         }
         let status = self.handle.status();
         if host == status.peer
@@ -92,8 +81,8 @@ impl Service {
     async fn game_with_state(
         &self,
         host: PeerId,
-    ) -> Result<(GameView, Option<StdArc<NightState>>), Failure> {
-        let mut game = games::find(&self.handle, host).await?;
+    ) -> Result<(GameView, Option<StdArc<NightState>>), RequestError> {
+        let mut game = crate::api::games::find(&self.handle, host).await?;
         let state = self.night.state().filter(|state| {
             host == self.handle.status().peer && state.results.started_ms == game.started_ms
         });

@@ -5,13 +5,14 @@ use std::sync::OnceLock;
 use std::time::Instant;
 
 use bitcraps_api::ticket::{GroupPass, RoutedTicket};
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::Hash;
 use serde::Deserialize;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
 
-use super::{Answer, Code, Failure, Service, parse};
+use super::{Answer, CauseCode, Code, RequestError, Service, parse};
 use crate::api::short_code::{GuessLimit, ShortCode};
 use crate::api::{GroupInvitationView, InvitationWithCode, ShortCodeView, ask};
 use crate::sys::clock::unix_ms;
@@ -54,8 +55,13 @@ impl Service {
 
     /// Handles a page's request about the short code. The caller must check that it comes directly
     /// from `source`, on the local network.
-    pub async fn answer_short_code(&self, body: &[u8], source: IpAddr) -> Result<Answer, Failure> {
-        let (request, no_code) = (parse(body)?, || Failure::new(Code::NotFound, NO_CODE));
+    pub(super) async fn short_code(
+        &self,
+        body: &[u8],
+        source: IpAddr,
+    ) -> Result<Answer, RequestError> {
+        let (request, no_code) =
+            (parse(body)?, || RequestError::new(Code::NotFound, CauseCode::NO_INVITATION, NO_CODE));
         let address = self.short_address().ok_or_else(no_code)?;
         let read = |node: &Node| node.state().game(&node.address().peer)?.invitation.clone();
         let current = ask::query(&self.handle, read).await?.ok_or_else(no_code)?;
@@ -73,7 +79,7 @@ impl Service {
                 self.check_code(&code.parse()?, &pass, source)?;
                 if has_expired {
                     let message = "this code has expired: ask the host to renew the invitation";
-                    return Err(Failure::new(Code::Refused, message));
+                    return Err(RequestError::new(Code::Refused, &GameRejection::Expired, message));
                 }
                 Ok(Answer::of(&json!({ "ticket": ticket.to_string() })))
             }
@@ -109,13 +115,22 @@ impl Service {
         unix_ms().max(self.handle.status().time.as_millis()) >= expires_ms
     }
 
-    fn check_code(&self, code: &ShortCode, pass: &GroupPass, from: IpAddr) -> Result<(), Failure> {
+    fn check_code(
+        &self,
+        code: &ShortCode,
+        pass: &GroupPass,
+        from: IpAddr,
+    ) -> Result<(), RequestError> {
         let is_right = code.is_for(pass);
         if code.is_spoken() {
             lock(&self.short_codes.guesses).admit(from.to_canonical(), is_right, Instant::now())?;
         }
         let message = "this code is wrong or out of date: check it with the host";
-        if is_right { Ok(()) } else { Err(Failure::new(Code::Forbidden, message)) }
+        if is_right {
+            Ok(())
+        } else {
+            Err(RequestError::new(Code::Forbidden, CauseCode::WRONG_CODE, message))
+        }
     }
 }
 

@@ -4,12 +4,12 @@ use bitcraps_api::{rounding, saved_text};
 use bitcraps_protocol::chain::{Operation, TableAction};
 use serde::de::DeserializeOwned;
 
-use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Service, Timeout, parse};
+use super::{Answer, Guest, IdempotencyKey, Outcome, RequestError, Service, Timeout, parse};
 use crate::api::submitter::{Accepted, Prepared};
 use crate::api::{InvitationRequest, OperationRequest, TransactionRequest};
 
 /// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded.
-pub(super) fn parse_spending<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+pub(super) fn parse_spending<T: DeserializeOwned>(body: &[u8]) -> Result<T, RequestError> {
     let request = parse(body)?;
     // The parsed request no longer shows whether an amount was a number or a string.
     if let Some(warning) = rounding::warning_in(body) {
@@ -19,7 +19,7 @@ pub(super) fn parse_spending<T: DeserializeOwned>(body: &[u8]) -> Result<T, Fail
 }
 
 /// Like [`parse_spending`], and also warns of a repeated key in house rules.
-pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, Failure> {
+pub(super) fn parse_transaction(body: &[u8]) -> Result<TransactionRequest, RequestError> {
     let request: TransactionRequest = parse_spending(body)?;
     if matches!(request.operation, OperationRequest::OpenTable { .. })
         && let Some(warning) = saved_text::repeated_key_warning(body)
@@ -37,7 +37,7 @@ impl Service {
         request: TransactionRequest,
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, RequestError> {
         let TransactionRequest { operation, wait } = request;
         if let Some(guest) = guest {
             guest.admit_operation(&operation)?;
@@ -47,7 +47,7 @@ impl Service {
             self.admit_game(&operation).await?;
             // Resolved after the idempotency check, so a retry cannot pay a name's next owner.
             let operation = self.labeller.operation(operation).await?;
-            let operation = self.with_odds_named(operation).await?.operation()?;
+            let operation = self.with_odds_named(operation).await?.into_operation()?;
             if let Operation::Manage { table, action: TableAction::Pause { paused: true } } =
                 operation
             {
@@ -62,7 +62,7 @@ impl Service {
         let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
         let outcome = self.outcome(id, wait, timeout).await;
         if let Outcome::Failed { reason } = outcome {
-            return Err(Failure::new(Code::Failed, reason));
+            return Err(self.hub.failure(id, reason));
         }
         Ok(self.transaction_response(id, outcome).await)
     }
@@ -74,7 +74,7 @@ impl Service {
         request: InvitationRequest,
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, RequestError> {
         if request.chips == 0 {
             return Ok(Answer::of(&self.inviter.invite(&self.handle, request).await?.0));
         }
@@ -89,7 +89,7 @@ impl Service {
             Outcome::Final { .. } | Outcome::Waiting | Outcome::Unknown => {
                 Ok(Answer::of(&invitation))
             }
-            Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
+            Outcome::Failed { reason } => Err(self.hub.failure(id, reason)),
         }
     }
 }

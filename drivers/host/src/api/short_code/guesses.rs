@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use crate::api::{Code, Failure};
+use crate::api::{CauseCode, Code, RequestError};
 
 const TOTAL: Rate = Rate { burst: 60, interval: Duration::from_secs(10) };
 /// A sixth of the total, so that one address cannot block the others.
@@ -32,14 +32,14 @@ impl GuessLimit {
         source: IpAddr,
         is_right: bool,
         now: Instant,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), RequestError> {
         self.addresses.retain(|_, full_at| *full_at > now);
         let own = PER_ADDRESS.take(self.addresses.get(&source).copied(), now);
         let (Some(own), Some(total)) = (own, TOTAL.take(self.total, now)) else {
             self.warn(source, now);
             let message = "too many wrong codes were tried: wait a minute, scan the QR code, or \
                            ask the host for the link";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(RequestError::new(Code::Busy, CauseCode::TOO_MANY_REQUESTS, message));
         };
         if !is_right {
             self.addresses.insert(source, own);

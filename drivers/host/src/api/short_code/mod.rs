@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 
 pub(super) use self::guesses::GuessLimit;
-use super::{Code, Failure, GroupInvitationView};
+use super::{GroupInvitationView, RequestError};
 
 /// Letters and digits without the look-alikes `0OQ`, `1IL`, `2Z`, `5S`, `8B`, `G` and `UV`.
 const ALPHABET: &[u8] = b"34679ACDEFHJKMNPRTWXY";
@@ -97,10 +97,10 @@ impl ShortCode {
 }
 
 impl FromStr for ShortCode {
-    type Err = Failure;
+    type Err = RequestError;
 
     /// Ignores case, spaces and punctuation. Of a short link, it reads the last path segment.
-    fn from_str(text: &str) -> Result<Self, Failure> {
+    fn from_str(text: &str) -> Result<Self, RequestError> {
         let text = text.trim().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         let code: String =
             text.to_uppercase().chars().filter(|symbol| symbol.is_alphanumeric()).collect();
@@ -112,7 +112,7 @@ impl FromStr for ShortCode {
         } else {
             return Ok(Self(code));
         };
-        Err(Failure::new(Code::BadRequest, message))
+        Err(RequestError::invalid(message))
     }
 }
 

@@ -7,7 +7,7 @@ use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::{REMIND, TcpConfig, endpoint_of};
-use crate::config::{Config, Source};
+use crate::config::{Settings, Source};
 use crate::net::interfaces::{NetworkKind, local_addresses};
 use crate::observe::audit;
 use crate::runtime::Links;
@@ -32,7 +32,7 @@ pub struct Addresses {
 
 impl Addresses {
     /// Collects the addresses from the settings, the accepted invitation and earlier runs.
-    pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+    pub fn prepare(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
             // The next start may omit them. Failing to store them is not fatal.
             if let Err(error) = data_dir.remember_given_peers(&config.peers.value) {
@@ -43,11 +43,11 @@ impl Addresses {
                 );
             }
         }
-        Self::read(config, data_dir)
+        Self::load(config, data_dir)
     }
 
-    /// Like [`of`](Self::of), but does not store the given peers for the next start.
-    pub fn read(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+    /// Like [`prepare`](Self::prepare), but does not store the given peers for the next start.
+    pub fn load(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
         let mut peers = config.peers.value.clone();
         peers.extend(data_dir.peers()?);
         peers.extend(data_dir.remembered_peers()?);
@@ -256,7 +256,7 @@ mod tests {
         let iroh = format!("{}@gateway.example:8443", "ab".repeat(32));
         data_dir.remember_peer(&iroh).unwrap();
         data_dir.remember_peer("a.example:1").unwrap();
-        let addresses = Addresses::of(&Config::embedded(home.path()), &data_dir).unwrap();
+        let addresses = Addresses::prepare(&Settings::embedded(home.path()), &data_dir).unwrap();
         assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
         assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
         assert_eq!(addresses.hints(None), ["a.example:1"]);

@@ -2,7 +2,7 @@
 //! peers or browsers can leave storage and the local API without files.
 
 use super::Limits;
-use crate::config::{Config, mesh_policy};
+use crate::config::Settings;
 use crate::sys::open_files;
 
 /// The files that are kept for storage, listeners, plugins and the local API. An idle node has
@@ -15,8 +15,8 @@ const CONNECTIONS_PER_BROWSER: usize = 6;
 impl Limits {
     /// Raises the process's limit on open files to what a node with these settings can use, and
     /// logs a warning if the system allows fewer. Call it before starting the node.
-    pub fn raise_file_limit(config: &Config) {
-        let wanted = Self::default().with_room_for(&mesh_policy(config));
+    pub fn reserve_files(config: &Settings) {
+        let wanted = Self::default().with_room_for(&config.mesh_policy());
         let needed = wanted.files_without_http() + wanted.inbound * CONNECTIONS_PER_BROWSER;
         let files = open_files::raise_limit(needed as u64);
         let allowed = wanted.clone().within_open_files(files).inbound;

@@ -32,7 +32,7 @@ pub use self::connection_limit::{ConnectionLimiter, ConnectionPermit};
 pub use self::frame::FRAME_BYTES;
 pub use self::race::{HEAD_START, race};
 pub use self::rate_limit::RateLimiter;
-use crate::config::{Config, mesh_policy};
+use crate::config::Settings;
 use crate::runtime::LinkSink;
 pub use crate::runtime::endpoint::{TRANSPORT, endpoint_of, peer_of};
 use crate::sys::open_files;
@@ -79,7 +79,7 @@ pub struct Limits {
     /// 64 is enough for a whole test network on one machine.
     pub inbound_per_source: usize,
     /// The maximum number of outbound connections, including pending ones. The default is 80;
-    /// [`Limits::of`] raises it to the node's link limit.
+    /// [`Limits::from_settings`] raises it to the node's link limit.
     pub dials: usize,
     /// The timeout for name resolution and connecting.
     pub connect_timeout: Duration,
@@ -96,11 +96,11 @@ pub struct Limits {
 
 impl Limits {
     /// Returns the limits that the settings describe, lowered to fit the limit on open files.
-    pub fn of(config: &Config) -> Self {
+    pub fn from_settings(config: &Settings) -> Self {
         let pace = || RateLimiter::megabits(config.max_bandwidth_mbps.value);
         let session = config.session_timeout.value;
         let usual = Self { session, sending: pace(), receiving: pace(), ..Self::default() };
-        usual.with_room_for(&mesh_policy(config)).within_open_files(open_files::limit())
+        usual.with_room_for(&config.mesh_policy()).within_open_files(open_files::limit())
     }
 
     /// Raises the limits so that the node can have all links that its mesh allows.

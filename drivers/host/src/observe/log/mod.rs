@@ -13,8 +13,10 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, fmt, registry};
 
+#[allow(deprecated, reason = "the released paths stay")]
+pub use crate::compat::settings::{start, start_queued};
 pub use crate::config::LogFormat as Format;
-use crate::config::{Config, Source};
+use crate::config::{Settings, Source};
 use crate::sys::output;
 use lines::{Lines, SanitizedFields};
 use repeats::{RateLimit, Repeats};
@@ -26,12 +28,12 @@ const QUIET: &str = "iroh=off,noq=off,netwatch=off,n0_dns_resolver=off";
 /// Installs the global logger. `default` replaces the filter if `config` does not set one.
 ///
 /// The thread that logs also writes the line, so a paused terminal or a full pipe blocks the node.
-/// [`start_queued`] avoids that.
+/// [`init_queued`] avoids that.
 ///
 /// # Panics
 ///
 /// Panics if a global logger is already installed.
-pub fn start(config: &Config, default: Option<&str>) {
+pub fn init(config: &Settings, default: Option<&str>) {
     let filter = match default {
         Some(default) if config.log.source == Source::Default => default,
         Some(_) | None => &config.log.value,
@@ -41,7 +43,7 @@ pub fn start(config: &Config, default: Option<&str>) {
     subscriber(filter, config.log_format.value, || Writer, is_colourful()).init();
 }
 
-/// Like [`start`], but the log and [`output::print`] go through bounded queues, so that a blocked
+/// Like [`init`], but the log and [`output::print`] go through bounded queues, so that a blocked
 /// or closed stream only loses lines. It also installs a panic hook that uses them. Call
 /// [`output::flush`] before the process exits.
 ///
@@ -49,10 +51,10 @@ pub fn start(config: &Config, default: Option<&str>) {
 ///
 /// Fails if a thread cannot be started.
 #[doc(hidden)]
-pub fn start_queued(config: &Config, default: Option<&str>) -> io::Result<()> {
+pub fn init_queued(config: &Settings, default: Option<&str>) -> io::Result<()> {
     let format = config.log_format.value;
     output::start(move |dropped| lines::dropped_notice(format, dropped))?;
-    start(config, default);
+    init(config, default);
     Ok(())
 }
 

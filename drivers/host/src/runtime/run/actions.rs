@@ -121,10 +121,11 @@ impl Loop {
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
             self.faults.mark_changed();
         }
-        if let Notice::Halted { reason } = &notice
-            && HaltCause::of(reason) == HaltCause::GameRestored
-        {
-            old_branch::mark(&self.data_dir);
+        if let (Notice::Halted { .. }, Some(halt)) = (&notice, self.machine.halted()) {
+            self.status.halt.get_or_init(|| halt.clone());
+            if halt.cause == HaltCause::GameRestored {
+                old_branch::mark(&self.data_dir);
+            }
         }
         self.metrics.counted.note(&notice);
         self.observers.retain_mut(|observer| observer(&notice).is_continue());

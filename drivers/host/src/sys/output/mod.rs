@@ -1,7 +1,7 @@
 //! Standard output and standard error that cannot stop a node.
 //!
 //! A write blocks while a terminal is paused or a pipe is full, and fails once the terminal is
-//! closed. After [`log::start_queued`](crate::observe::log::start_queued), only dedicated threads
+//! closed. After [`log::init_queued`](crate::observe::log::init_queued), only dedicated threads
 //! write; everything else goes through bounded queues, which count what they drop. Before that, and
 //! in programs that never call it, the functions here write directly.
 

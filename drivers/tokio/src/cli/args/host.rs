@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::network::seconds;
-use super::node::NodeFlags;
+use super::node_flags::NodeFlags;
 use super::table::HouseOptions;
 use super::words::{any_chips, chips};
 use crate::cli::host::director::decide::{MAX_BOTS, MAX_REBUYS, MAX_ROLLS};

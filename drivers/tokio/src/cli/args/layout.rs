@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use clap::builder::StyledStr;
 use clap::{Arg, Args as _, Command};
 
-use super::node::NodeFlags;
+use super::node_flags::NodeFlags;
 
 /// Each group's heading and commands.
 const GROUPS: [(&str, &str); 7] = [

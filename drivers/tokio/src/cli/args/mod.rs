@@ -9,6 +9,7 @@ mod host;
 mod layout;
 mod network;
 mod node;
+mod node_flags;
 mod play;
 mod table;
 mod words;
@@ -16,7 +17,7 @@ mod words;
 use std::path::PathBuf;
 
 use bitcraps_host::api::IdempotencyKey;
-use bitcraps_tokio::config::{Flags, Layer};
+use bitcraps_tokio::config::Overrides;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use help::{
     CHAT_HELP, COMPLETIONS_HELP, EXAMPLES, ODDS_EXAMPLES, PLAY_HELP, RECEIPT_EXAMPLES,
@@ -30,7 +31,7 @@ pub(crate) use network::{
     Confirm, FoundSuccessor, Invite, JoinSuccessor, Network, NewNetwork, Successor, SuccessorFile,
 };
 pub(crate) use node::{
-    Audit, Backup, BackupTarget, Join, JoinAs, Key, NewPassphrase, NodeArgs, Settings, Store,
+    Audit, Backup, BackupTarget, ConfigCommand, Join, JoinAs, Key, NewPassphrase, NodeArgs, Store,
 };
 pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
@@ -62,7 +63,7 @@ impl Cli {
     }
 
     /// Returns the node's options, if the command runs one.
-    pub(crate) fn node_flags(&self) -> Option<&node::NodeFlags> {
+    fn node_flags(&self) -> Option<&node_flags::NodeFlags> {
         match &self.command {
             Command::Host(arguments) => Some(&arguments.flags),
             Command::Node(arguments) => Some(&arguments.flags),
@@ -72,9 +73,9 @@ impl Cli {
     }
 
     /// Returns the settings given on the command line.
-    pub(crate) fn flags(&self) -> Flags {
-        let layer = self.node_flags().map_or_else(Layer::default, node::NodeFlags::layer);
-        let without_data_dir = matches!(
+    pub(crate) fn flags(&self) -> Overrides {
+        let mut flags = Overrides::default();
+        flags.without_data_dir = matches!(
             self.command,
             Command::Dev(_)
                 | Command::Nearby { .. }
@@ -84,16 +85,12 @@ impl Cli {
                 | Command::Completions { .. }
                 | Command::Man { .. }
         ) || matches!(&self.command, Command::Verify(verify) if verify.has_trust_anchor());
-        Flags {
-            data_dir: self.global.data_dir.clone(),
-            config: self.global.config.clone(),
-            without_data_dir,
-            layer: Layer {
-                log: self.global.log.clone(),
-                log_format: self.global.log_format.clone(),
-                ..layer
-            },
-        }
+        flags.data_dir = self.global.data_dir.clone();
+        flags.config = self.global.config.clone();
+        flags.layer = self.node_flags().map(|flags| flags.0.clone()).unwrap_or_default();
+        flags.layer.log = self.global.log.clone();
+        flags.layer.log_format = self.global.log_format.clone();
+        flags
     }
 }
 
@@ -244,7 +241,7 @@ pub(crate) enum Command {
     Backup(Backup),
     /// Show or validate the configuration, or print a template
     #[command(subcommand)]
-    Config(Settings),
+    Config(ConfigCommand),
     /// Verify and read the node's signed audit log
     #[command(subcommand)]
     Audit(Audit),
@@ -282,7 +279,7 @@ pub(crate) struct Chat {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Change {
     /// Idempotency key: requests that repeat it within 24 hours are executed only once
-    #[arg(long, value_name = "KEY")]
+    #[arg(long, value_name = "KEY", value_parser = IdempotencyKey::parse)]
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// Print the transaction id immediately instead of waiting until it is final
     #[arg(long)]
@@ -327,6 +324,8 @@ impl Probe {
 mod tests {
     use clap::CommandFactory as _;
 
+    use bitcraps_tokio::config::{RawSettings, Settings};
+
     use super::*;
 
     #[test]
@@ -336,9 +335,9 @@ mod tests {
 
     #[test]
     fn every_setting_has_a_flag_that_sets_it() {
-        let flags = Flags { without_data_dir: true, ..Flags::default() };
-        for setting in bitcraps_tokio::config::explain(flags, []).1 {
-            let mut expected = Layer::default();
+        let flags = Overrides::without_data_dir();
+        for setting in Settings::explain(flags, []).1 {
+            let mut expected = RawSettings::default();
             // The data directory and the configuration file are not part of a layer.
             if expected.set(&setting.name, "on".into()) {
                 let value = if setting.name == "light" { "" } else { "=on" };
@@ -347,6 +346,18 @@ mod tests {
                 assert_eq!(cli.flags().layer, expected, "{flag}");
             }
         }
+    }
+
+    #[test]
+    fn flags_take_lists_aliases_and_optional_values() {
+        let line = "bitcraps host --peer a:1,b:2 --peers c:3 --web --log-format json --monitor";
+        let mut expected = RawSettings::default();
+        let settings =
+            [("peers", "a:1,b:2,c:3"), ("web", "on"), ("monitor", "on"), ("log_format", "json")];
+        for (name, value) in settings {
+            expected.set(name, value.into());
+        }
+        assert_eq!(Cli::try_parse_from(line.split(' ')).unwrap().flags().layer, expected);
     }
 
     #[test]

@@ -202,7 +202,7 @@ pub(crate) struct Invite {
     #[arg(long)]
     pub(crate) qr: bool,
     /// Idempotency key: requests that repeat it within 24 hours are executed only once
-    #[arg(long, value_name = "KEY")]
+    #[arg(long, value_name = "KEY", value_parser = IdempotencyKey::parse)]
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// Create one ticket for a whole group, or renew it: each player gets the buy-in once. Starts a
     /// game at --table if you host none

@@ -1,179 +1,14 @@
-//! Arguments for operators: node flags, and the commands for keys, journal, audit log and backups.
+//! Arguments for operators: the commands for nodes, keys, journal, audit log and backups.
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::{Failure, OperationRequest};
+use bitcraps_host::api::{OperationRequest, RequestError};
 use bitcraps_tokio::backup::UNFINISHED_HOURS;
-use bitcraps_tokio::config::Layer;
 use clap::{Args, Subcommand};
 
 use super::TicketText;
 use super::help::{IMPORT_HELP, REPAIR_HELP, RESTORE_HELP, SEAL_HELP, SNAPSHOT_HELP};
-
-#[derive(Clone, Debug, Default, Args)]
-pub(crate) struct NodeFlags {
-    /// A preset for other defaults; see `config show`. `mobile` enables Bluetooth, saves power, and
-    /// disables TCP unless --listen or --peers is given [env: BITCRAPS_PROFILE=, or
-    /// BITCRAPS_MOBILE_MODE=true] [default: desktop]
-    #[arg(long, value_name = "desktop|mobile|server|testing")]
-    pub(crate) profile: Option<String>,
-    /// Address to listen on for peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711,
-    /// or after `join` a free port that later starts reuse, or off if mobile]
-    #[arg(long, value_name = "IP:PORT")]
-    pub(crate) listen: Option<String>,
-    /// Initial peers to connect to, comma-separated; with --via also KEY@GATEWAY, as their `status`
-    /// shows it [env: BITCRAPS_PEERS=]
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', alias = "peer")]
-    pub(crate) peers: Option<Vec<String>>,
-    /// Play across the internet through these gateways, comma-separated, each such as example.org
-    /// or 'example.org?token=TOKEN'. `public` selects the public relays of iroh's makers, which are
-    /// for hobby use, rate-limited, and may refuse old versions. `off` selects none. Remembered for
-    /// later starts [env: BITCRAPS_VIA=] [default: those of the ticket]
-    #[arg(long, value_name = "GATEWAY|public|off", value_delimiter = ',')]
-    pub(crate) via: Option<Vec<String>>,
-    /// Also trust the root certificates in this PEM file for gateways. Remembered for later starts
-    /// [env: BITCRAPS_VIA_ROOTS=]
-    #[arg(long, value_name = "FILE")]
-    pub(crate) via_roots: Option<String>,
-    /// Public addresses of this node, comma-separated; included in tickets [env:
-    /// BITCRAPS_ADVERTISE=] [default: the listen address]
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
-    pub(crate) advertise: Option<Vec<String>>,
-    /// Announce this node and discover others on the local network. A node that listens only on
-    /// loopback is never announced [env: BITCRAPS_LAN=] [default: on, or off if mobile]
-    #[arg(long, value_name = "on|off")]
-    pub(crate) lan: Option<String>,
-    /// Also connect over Bluetooth LE; requires a build with `--features bluetooth` [env:
-    /// BITCRAPS_BLUETOOTH=] [default: off, or on if mobile]
-    #[arg(long, value_name = "on|off")]
-    pub(crate) bluetooth: Option<String>,
-    /// Bluetooth adapters to use, comma-separated [env: BITCRAPS_ADAPTERS=] [default: all]
-    #[arg(long, value_name = "NAME", value_delimiter = ',')]
-    pub(crate) adapters: Option<Vec<String>>,
-    /// Maximum size of a Bluetooth frame, 18 to 510 bytes; lower it if an adapter loses long
-    /// frames [env: BITCRAPS_FRAME=] [default: 510]
-    #[arg(long, value_name = "BYTES")]
-    pub(crate) frame: Option<String>,
-    /// Maximum number of connected peers [env: BITCRAPS_LINKS=] [default: 64]
-    #[arg(long, value_name = "N")]
-    pub(crate) links: Option<String>,
-    /// Exchange the addresses of known nodes with peers [env: BITCRAPS_EXCHANGE=] [default: on]
-    #[arg(long, value_name = "on|off")]
-    pub(crate) exchange: Option<String>,
-    /// Peers and addresses to always accept and never ban, even if --deny matches them;
-    /// comma-separated, * is a wildcard [env: BITCRAPS_ALLOW=]
-    #[arg(long, value_name = "peer:HEX|address:HOST", value_delimiter = ',')]
-    pub(crate) allow: Option<Vec<String>>,
-    /// Peers and addresses to reject; same syntax as --allow [env: BITCRAPS_DENY=]
-    #[arg(long, value_name = "peer:HEX|address:HOST", value_delimiter = ',')]
-    pub(crate) deny: Option<Vec<String>>,
-    /// Block retention: all (archive), or at least the latest 131,072 (full) or 4,096 (light).
-    /// Receipts, statistics and exports cover only retained blocks [env: BITCRAPS_HISTORY=]
-    /// [default: archive]
-    #[arg(long, value_name = "archive|full|light")]
-    pub(crate) history: Option<String>,
-    /// Run a light node: it stores no blocks, never votes, and gets proofs of accounts and tables
-    /// from other nodes [env: BITCRAPS_LIGHT=on]
-    #[arg(long)]
-    pub(crate) light: bool,
-    /// Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a
-    /// day. Backups are retained for 30 days [env: BITCRAPS_BACKUP=]
-    #[arg(long, value_name = "TARGET")]
-    pub(crate) backup: Option<String>,
-    /// Also serve the API on this loopback address; clients must send the token in api.token [env:
-    /// BITCRAPS_API=]
-    #[arg(long, value_name = "IP:PORT")]
-    pub(crate) api: Option<String>,
-    /// Serve health checks and metrics on this address, without authentication [env:
-    /// BITCRAPS_MONITOR=] [default: off; 127.0.0.1:7714 if no address is given]
-    #[arg(long, value_name = "IP:PORT", num_args = 0..=1, default_missing_value = "on")]
-    pub(crate) monitor: Option<String>,
-    /// Bootstrap a network with these nodes if there is none yet: the --monitor address of each,
-    /// including this one, comma-separated. Any node that answers there becomes a validator [env:
-    /// BITCRAPS_FOUND=]
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
-    pub(crate) found: Option<Vec<String>>,
-    /// Serve the web page, and accept its WebSocket connections, on this address [env:
-    /// BITCRAPS_WEB=] [default: off; 0.0.0.0:7713 if no address is given]
-    #[arg(long, value_name = "IP:PORT", num_args = 0..=1, default_missing_value = "on")]
-    pub(crate) web: Option<String>,
-    /// Public URL of the web page, such as the HTTPS address of a reverse proxy [env:
-    /// BITCRAPS_WEB_URL=] [default: the --web address]
-    #[arg(long, value_name = "URL")]
-    pub(crate) web_url: Option<String>,
-    /// Reverse proxies whose X-Forwarded-For is believed: IP addresses or ranges such as
-    /// 10.0.0.0/8, comma-separated [env: BITCRAPS_TRUSTED_PROXIES=] [default: this machine, with
-    /// --web-url]
-    #[arg(long, value_name = "RANGE", value_delimiter = ',')]
-    pub(crate) trusted_proxies: Option<Vec<String>>,
-    /// With --via, the URL of the page that links open, such as a copy from `export-page` [env:
-    /// BITCRAPS_LINK_PAGE=] [default: --web-url, or else the first gateway]
-    #[arg(long, value_name = "URL")]
-    pub(crate) link_page: Option<String>,
-    /// Send and show chat messages [env: BITCRAPS_CHAT=] [default: on]
-    #[arg(long, value_name = "on|off")]
-    pub(crate) chat: Option<String>,
-    /// Security level: requirements checked at startup, such as a sealed identity [env:
-    /// BITCRAPS_SECURITY=] [default: development]
-    #[arg(long, value_name = "development|staging|production|high")]
-    pub(crate) security: Option<String>,
-    /// As a validator, vote to remove a validator whose invalid share of the dice key has frozen a
-    /// roll, without waiting for you. Remembered for later starts [default: on]
-    #[arg(long, value_name = "on|off", value_parser = ["on", "off"], hide_possible_values = true)]
-    pub(crate) remove_dealers: Option<String>,
-    /// Maximum open tables that this node may own [env: BITCRAPS_MAX_GAMES=] [default: off]
-    #[arg(long, value_name = "N")]
-    pub(crate) max_games: Option<String>,
-    /// Maximum lifetime of an inbound connection, such as 3600 or 12h; the peer can reconnect [env:
-    /// BITCRAPS_SESSION_TIMEOUT=] [default: off]
-    #[arg(long, value_name = "TIME")]
-    pub(crate) session_timeout: Option<String>,
-    /// Bandwidth limit for all TCP and iroh links together, in megabits per second in each direction
-    /// [env: BITCRAPS_MAX_BANDWIDTH_MBPS=] [default: off]
-    #[arg(long, value_name = "MBPS")]
-    pub(crate) max_bandwidth_mbps: Option<String>,
-}
-
-impl NodeFlags {
-    /// Converts the flags to a configuration layer.
-    pub(super) fn layer(&self) -> Layer {
-        let flags = self.clone();
-        Layer {
-            profile: flags.profile,
-            listen: flags.listen,
-            peers: flags.peers,
-            via: flags.via,
-            via_roots: flags.via_roots,
-            advertise: flags.advertise,
-            api: flags.api,
-            monitor: flags.monitor,
-            web: flags.web,
-            web_url: flags.web_url,
-            trusted_proxies: flags.trusted_proxies,
-            link_page: flags.link_page,
-            chat: flags.chat,
-            plugins: None,
-            lan: flags.lan,
-            bluetooth: flags.bluetooth,
-            adapters: flags.adapters,
-            frame: flags.frame,
-            links: flags.links,
-            exchange: flags.exchange,
-            allow: flags.allow,
-            deny: flags.deny,
-            history: flags.history,
-            light: flags.light.then(|| "on".to_owned()),
-            backup: flags.backup,
-            found: flags.found,
-            security: flags.security,
-            max_games: flags.max_games,
-            session_timeout: flags.session_timeout,
-            max_bandwidth_mbps: flags.max_bandwidth_mbps,
-            log: None,
-            log_format: None,
-        }
-    }
-}
+use super::node_flags::NodeFlags;
 
 #[derive(Debug, Args)]
 pub(crate) struct NodeArgs {
@@ -201,8 +36,8 @@ pub(crate) struct Join {
 }
 
 /// Checks a name before the node starts.
-fn player_name(name: &str) -> Result<String, Failure> {
-    OperationRequest::SetName { name: name.to_owned() }.operation().map(|_| name.to_owned())
+fn player_name(name: &str) -> Result<String, RequestError> {
+    OperationRequest::SetName { name: name.to_owned() }.into_operation().map(|_| name.to_owned())
 }
 
 #[derive(Debug, Args)]
@@ -253,7 +88,7 @@ pub(crate) struct NewPassphrase {
 }
 
 #[derive(Clone, Copy, Debug, Subcommand)]
-pub(crate) enum Settings {
+pub(crate) enum ConfigCommand {
     /// Show every setting and where its value comes from
     Show,
     /// Validate the configuration and list all problems; exit code 2 if there are any

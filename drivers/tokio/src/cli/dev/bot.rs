@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use bitcraps_host::api::{Code, EventView, OperationRequest, TableView, TransactionState};
 use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::rng::Rng;
-use bitcraps_tokio::client::{Client, ClientError, Events};
+use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

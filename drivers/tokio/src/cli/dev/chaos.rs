@@ -16,7 +16,7 @@ use bitcraps_host::journal;
 use bitcraps_protocol::chain::Body;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::rng::Rng;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};

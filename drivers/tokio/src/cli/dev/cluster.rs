@@ -11,8 +11,8 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::client::{Client, ClientError};
-use bitcraps_tokio::config::{self, DEFAULT_WEB, Flags};
+use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::config::{self, DEFAULT_WEB, Overrides, Settings};
 use bitcraps_tokio::data_dir::{DataDir, write_whole};
 use tokio::task::JoinSet;
 
@@ -175,8 +175,8 @@ impl Cluster {
     /// Returns each node's configured listen address and peers.
     pub(super) fn configured(&self) -> anyhow::Result<Vec<(SocketAddr, Vec<String>)>> {
         let read = |directory: &PathBuf| {
-            let flags = Flags { data_dir: Some(directory.clone()), ..Flags::default() };
-            let config = config::load(flags, [])?.config;
+            let flags = Overrides::in_dir(directory.clone());
+            let config = Settings::load(flags, [])?.settings;
             let listen = config.listen.value.context("every `dev` node needs a listen address")?;
             Ok((listen, config.peers.value))
         };
@@ -383,10 +383,10 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
         make_network(std::slice::from_ref(&node), 1, false, &Shared::default()).unwrap();
-        let flags = Flags { data_dir: Some(node), ..Flags::default() };
-        let config = config::load(flags, []).unwrap().config;
-        Limits::raise_file_limit(&config);
-        let limits = Limits::of(&config);
+        let flags = Overrides::in_dir(node);
+        let config = Settings::load(flags, []).unwrap().settings;
+        Limits::reserve_files(&config);
+        let limits = Limits::from_settings(&config);
         assert!(config.links.value >= 99 && limits.dials >= 99);
         for one in 0..100 {
             let others = || (0..100).filter(move |other| *other != one);

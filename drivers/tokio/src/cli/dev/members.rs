@@ -6,8 +6,8 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::{self, Flags, Layer};
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::runtime::Running;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -93,11 +93,14 @@ async fn embedded(
     web: Option<String>,
 ) -> anyhow::Result<Instance> {
     let off = || peers.is_some().then(|| OFF.to_owned());
-    let layer = Layer { exchange: off(), lan: off(), peers, web, ..Layer::default() };
-    let flags = Flags { data_dir: Some(directory.to_owned()), layer, ..Flags::default() };
+    let mut flags = Overrides::in_dir(directory);
+    flags.layer.exchange = off();
+    flags.layer.lan = off();
+    flags.layer.peers = peers;
+    flags.layer.web = web;
     // Environment variables configure `dev` itself, not its nodes.
-    let config = config::load(flags, [])?.config;
-    Ok(Instance::Embedded(Box::new(Running::start(&config, None, false).await?)))
+    let config = Settings::load(flags, [])?.settings;
+    Ok(Instance::Embedded(Box::new(Running::launch(&config, None, false).await?)))
 }
 
 async fn process(

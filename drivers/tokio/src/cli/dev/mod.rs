@@ -18,7 +18,7 @@ use std::io;
 use std::time::Duration;
 
 use anyhow::bail;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::sync::watch;
 use tokio::time::sleep;
 

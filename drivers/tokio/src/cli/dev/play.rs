@@ -11,7 +11,7 @@ use bitcraps_host::api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
 };
 use bitcraps_protocol::craps::Rules;
-use bitcraps_tokio::client::{Client, ClientError, Events};
+use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use bitcraps_tokio::ticket::RoutedTicket;
 use futures_util::future::try_join_all;
 use tokio::sync::watch;

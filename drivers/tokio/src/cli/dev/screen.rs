@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bitcraps_host::api::TableView;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 
 use super::bot_name;

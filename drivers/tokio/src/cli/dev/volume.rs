@@ -1,7 +1,7 @@
 //! Measures the bytes that validators send and store per block.
 
 use bitcraps_host::journal;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;
 
 use super::cluster::Cluster;

@@ -5,16 +5,18 @@ use std::path::Path;
 
 use anyhow::bail;
 use bitcraps_host::Identity;
-use bitcraps_host::api::{CheckView, Code, Failure};
+use bitcraps_host::api::{CauseCode, CheckView, Code, ConditionView, RequestError};
 use bitcraps_host::backup::Target;
 use bitcraps_host::config::Source;
+use bitcraps_host::journal::REPAIR_ADVICE;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::lock::{Lock, LockError};
 use bitcraps_host::rescue::{Advice, Effect, Key, Move, Problem, Site, Start, Step, is_game};
 use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::node::Abstention;
+use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::backup::{target, unix_seconds};
-use bitcraps_tokio::client::ClientError;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -43,7 +45,11 @@ pub(crate) fn check_move(data_dir: &DataDir) -> Result<(), Unsafe> {
 }
 
 /// Fails if `start` would abandon blocks that can be restored, or make a private game public.
-pub(crate) fn check_start(config: &Config, keypair: &Keypair, start: Start) -> anyhow::Result<()> {
+pub(crate) fn check_start(
+    config: &Settings,
+    keypair: &Keypair,
+    start: Start,
+) -> anyhow::Result<()> {
     if !start.hosts && !applies(config) {
         return Ok(());
     }
@@ -65,7 +71,7 @@ pub(crate) fn check_start(config: &Config, keypair: &Keypair, start: Start) -> a
 
 /// Returns the advice for a stopped game, or `None` for other nodes. It needs no prompt, and leaves
 /// errors to the command that asks.
-pub(crate) fn if_stopped(config: &Config) -> Option<Advice> {
+pub(crate) fn if_stopped(config: &Settings) -> Option<Advice> {
     let home = &config.data_dir.value;
     // The journal of a running node is not read.
     if !applies(config) || matches!(Lock::check(home), Err(LockError::Held { .. })) {
@@ -85,7 +91,7 @@ pub(crate) fn if_stopped(config: &Config) -> Option<Advice> {
 
 /// Returns whether the directory has a game, or a sole validator whose backups are the only copy of
 /// its chain. Other nodes get their blocks back from the network.
-fn applies(config: &Config) -> bool {
+fn applies(config: &Settings) -> bool {
     let data_dir = DataDir::new(&config.data_dir.value);
     let is_alone = || match data_dir.genesis() {
         Ok(genesis) => genesis.validators.len() == 1,
@@ -96,7 +102,7 @@ fn applies(config: &Config) -> bool {
 }
 
 /// Examines the data directory of `config` with its configured backup target.
-pub(super) fn examine(config: &Config, key: Key<'_>) -> anyhow::Result<Advice> {
+pub(super) fn examine(config: &Settings, key: Key<'_>) -> anyhow::Result<Advice> {
     let data_dir = DataDir::new(&config.data_dir.value);
     // The start reports a setting that is invalid.
     let target = open(config, None).unwrap_or_default();
@@ -105,7 +111,7 @@ pub(super) fn examine(config: &Config, key: Key<'_>) -> anyhow::Result<Advice> {
 
 /// Opens `place`, or else the configured target.
 pub(super) fn open(
-    config: &Config,
+    config: &Settings,
     place: Option<&str>,
 ) -> anyhow::Result<Option<Box<dyn Target>>> {
     let place = place.or(config.backup.value.as_deref());
@@ -128,7 +134,7 @@ pub(crate) fn warn(advice: &Advice) {
 }
 
 /// Describes the trouble, if any, and ends with the next step.
-pub(crate) fn words(config: &Config, advice: &Advice) -> String {
+pub(crate) fn words(config: &Settings, advice: &Advice) -> String {
     match problem(advice) {
         Some(problem) => format!("{problem}\n{}", next_step(config, advice)).trim_end().to_owned(),
         None => next_step(config, advice),
@@ -150,7 +156,7 @@ fn problem(advice: &Advice) -> Option<String> {
     })
 }
 
-fn next_step(config: &Config, advice: &Advice) -> String {
+fn next_step(config: &Settings, advice: &Advice) -> String {
     match &advice.step {
         Step::Start(start) => start_words(config, advice, *start),
         Step::Restore(place) => {
@@ -164,7 +170,7 @@ fn next_step(config: &Config, advice: &Advice) -> String {
     }
 }
 
-fn start_words(config: &Config, advice: &Advice, Start { hosts, accepts_loss }: Start) -> String {
+fn start_words(config: &Settings, advice: &Advice, Start { hosts, accepts_loss }: Start) -> String {
     let preparation = match advice.validators {
         Some(1) => format!("{ASK_FRIENDS}\n"),
         Some(_) if accepts_loss => {
@@ -181,7 +187,7 @@ fn start_words(config: &Config, advice: &Advice, Start { hosts, accepts_loss }: 
 }
 
 /// Advises an unused directory whose target is in use. One that has a new key cannot take another.
-fn other_key(config: &Config) -> String {
+fn other_key(config: &Settings) -> String {
     let mut home = config.data_dir.value.clone();
     if Identity::outside(&home).is_ok_and(|outside| outside.is_some()) {
         let mut name = home.file_name().unwrap_or_default().to_owned();
@@ -237,19 +243,24 @@ fn flag(name: &str, value: Option<&str>) -> String {
 }
 
 /// Replaces the hint to start a `node` in the error of a stopped game, or of a new directory.
-pub(crate) fn explain_stopped(config: &Config, error: anyhow::Error) -> anyhow::Error {
+pub(crate) fn explain_stopped(config: &Settings, error: anyhow::Error) -> anyhow::Error {
     let home = &config.data_dir.value;
     let is_stopped = matches!(
         error.downcast_ref(),
         Some(ClientError::Unreachable { data_dir, .. }) if data_dir == home
     );
     match is_stopped.then(|| stopped_game(config).or_else(|| no_network(config))).flatten() {
-        Some(text) => ClientError::Refused(Failure::new(Code::Unreachable, text)).into(),
+        Some(text) => ClientError::Refused(RequestError::new(
+            Code::Unreachable,
+            CauseCode::NODE_UNREACHABLE,
+            text,
+        ))
+        .into(),
         None => error,
     }
 }
 
-fn stopped_game(config: &Config) -> Option<String> {
+fn stopped_game(config: &Settings) -> Option<String> {
     let home = &config.data_dir.value;
     let advice = if_stopped(config)?;
     if advice.trouble.is_none() && !is_game(&DataDir::new(home)) {
@@ -260,7 +271,7 @@ fn stopped_game(config: &Config) -> Option<String> {
 }
 
 /// Names the commands that lead to a game, if `node` would fail for want of a network.
-fn no_network(config: &Config) -> Option<String> {
+fn no_network(config: &Settings) -> Option<String> {
     let data_dir = DataDir::new(&config.data_dir.value);
     let needs_genesis = config.found.value.is_empty() && Role::of(&data_dir) != Role::Relay;
     let error = data_dir.genesis().err().filter(|_| needs_genesis)?;
@@ -270,7 +281,7 @@ fn no_network(config: &Config) -> Option<String> {
 
 /// Adds the trouble of a stopped game to the `checks` of `doctor`, and gives its step to the failed
 /// checks that have the same cause.
-pub(crate) fn amend_checks(config: &Config, checks: &mut Vec<CheckView>) {
+pub(crate) fn amend_checks(config: &Settings, checks: &mut Vec<CheckView>) {
     let Some(advice) = if_stopped(config).filter(|it| it.trouble != Some(Problem::OtherKey)) else {
         return;
     };
@@ -287,7 +298,7 @@ pub(crate) fn amend_checks(config: &Config, checks: &mut Vec<CheckView>) {
             let state = "not running, and should not start: see game".into();
             *check = CheckView::failed("node", state, None, &step);
         } else if !check.ok && related.contains(&check.name.as_str()) {
-            check.state = without_hint(&check.state).into();
+            check.state = without_hint(&check.state);
             check.next = Some(step.clone());
         }
     }
@@ -296,18 +307,26 @@ pub(crate) fn amend_checks(config: &Config, checks: &mut Vec<CheckView>) {
 
 /// Removes the hint to run `store repair` from the description of a journal's `damage`, because a
 /// game has a better step.
-pub(crate) fn without_hint(damage: &str) -> &str {
-    damage.split_once(". Nothing was changed").map_or(damage, |(cause, _)| cause)
+pub(crate) fn without_hint(damage: &str) -> String {
+    damage.replace(&format!(". {REPAIR_ADVICE}"), "")
 }
 
-/// Corrects the core's `text` about a validator that abstains. The core knows no backups, and its
-/// flag would make a sole validator without blocks begin again from genesis.
-pub(crate) fn abstention(text: &str, validators: u16, height: u64) -> String {
-    match text.split_once("its journal was lost") {
-        Some((start, _)) if validators == 1 && height == 0 && text.contains(ACCEPT_FLAG) => {
-            format!("{start}its journal was lost, and it has no blocks. {FIND_BACKUP}")
-        }
-        Some(_) | None => text.to_owned(),
+/// Corrects the core's advice in `text` for a validator that abstains with
+/// [`Abstention::JournalLost`]. The core knows no backups, and its flag would make a sole validator
+/// without blocks begin again from genesis.
+pub(crate) fn lost_journal(text: &str, validators: u16, height: u64) -> String {
+    if validators > 1 || height > 0 {
+        return text.to_owned();
+    }
+    let advice = format!("its journal was lost, and it has no blocks. {FIND_BACKUP}");
+    text.replace(Abstention::JournalLost.reason(), &advice)
+}
+
+/// Corrects the core's advice in `text`, which describes the node that has `condition`.
+pub(crate) fn abstention(text: &str, condition: &ConditionView) -> String {
+    match condition.abstains_for(Abstention::JournalLost) {
+        true => lost_journal(text, condition.status.validators, condition.status.height),
+        false => text.to_owned(),
     }
 }
 

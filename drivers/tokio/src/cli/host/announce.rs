@@ -4,15 +4,16 @@ mod layout;
 
 use anyhow::ensure;
 use bitcraps_host::api::{
-    Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
+    CauseCode, Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
     ShortCodeView, TrustView,
 };
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::runtime::Running;
 use serde::Serialize;
 
 use self::layout::{INDENT, Layout};
 use super::{game, invite, night, reach};
+use crate::cli::exit::refusal;
 use crate::cli::output::qr::Qr;
 use crate::cli::output::{aside, grouped, plain};
 use crate::cli::session::Session;
@@ -71,7 +72,13 @@ pub(super) async fn announce(
     let status = client.status().await?;
     let game = client.game(&status.peer).await?;
     // The request below would create one, without the terms that the start is about to set.
-    ensure!(game.invitation.is_some(), "there is no link yet, because the night has not started");
+    ensure!(
+        game.invitation.is_some(),
+        refusal(
+            CauseCode::NO_INVITATION,
+            "there is no link yet, because the night has not started"
+        )
+    );
     let current = night::found(client.current_invitation().await)?;
     let short_code = current.as_ref().and_then(|current| current.short_code.clone());
     let invitation = current.map(|current| current.invitation);

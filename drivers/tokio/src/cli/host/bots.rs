@@ -6,8 +6,8 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_host::api::OperationRequest;
 use bitcraps_host::runtime::old_branch;
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::{self, Flags, Layer};
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use tokio::sync::watch;
@@ -138,12 +138,13 @@ async fn run(seat: &Seat, data_dir: &DataDir, number: u8) -> anyhow::Result<()> 
 /// Runs one bot's node, and plays from night to night until the bot is no longer wanted.
 async fn run_node(seat: &Seat, data_dir: &DataDir, number: u8) -> anyhow::Result<()> {
     let off = || Some("off".to_owned());
-    let peers = Some(vec![seat.peer.to_string()]);
-    let history = Some("light".to_owned());
-    let layer =
-        Layer { listen: off(), lan: off(), exchange: off(), peers, history, ..Layer::default() };
-    let flags = Flags { data_dir: Some(data_dir.directory().into()), layer, ..Flags::default() };
-    let node = Running::start(&config::load(flags, [])?.config, None, false).await?;
+    let mut flags = Overrides::in_dir(data_dir.directory());
+    flags.layer.listen = off();
+    flags.layer.lan = off();
+    flags.layer.exchange = off();
+    flags.layer.peers = Some(vec![seat.peer.to_string()]);
+    flags.layer.history = Some("light".to_owned());
+    let node = Running::launch(&Settings::load(flags, [])?.settings, None, false).await?;
     let client = Client::new(data_dir.directory());
     let address = node.address().to_string();
     let nights = async {

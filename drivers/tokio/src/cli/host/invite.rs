@@ -1,7 +1,7 @@
 //! `invite`: creates tickets.
 
 use bitcraps_host::api::{GroupInvitationView, GroupRenewal, InvitationRequest};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;

@@ -29,15 +29,14 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
+use bitcraps_tokio::config::{DEFAULT_WEB, Settings, Source};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Identity, Running};
 use tokio::sync::watch;
 
 use self::announce::announce;
 use self::console::Console;
-use self::director::Driver;
-use self::director::decide::Settings;
+use self::director::{Driver, decide};
 use self::night::{Night, Rematch};
 use super::args::Host;
 use super::dev::Humans;
@@ -59,7 +58,7 @@ const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
 const SUPPLY: Chips = Chips(100_000_000);
 
-pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> anyhow::Result<()> {
+pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> anyhow::Result<()> {
     if config.light.value {
         bail!(Usage("a host needs a full node: turn the setting `light` off".into()));
     }
@@ -112,8 +111,12 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
             }
             let requests = running.night().requests();
             let rematch = Rematch { host: &host, name: &name, rules: night.rules };
-            let options = Settings { rolls: host.rolls, rebuys: host.rebuys, bots: host.bots };
-            let driver = Driver::start(running, &session.client, &humans, rematch, options).await?;
+            let options =
+                decide::Settings { rolls: host.rolls, rebuys: host.rebuys, bots: host.bots };
+            let breaks_off = !config.breaks.value;
+            let driver =
+                Driver::start(running, &session.client, &humans, rematch, options, breaks_off)
+                    .await?;
             let _bots = bots::start(running, &session.client, driver.bots(), &humans);
             if let Some(link) = announce().await?.filter(|_| host.open) {
                 shell::open_in_browser(&link);

@@ -10,7 +10,7 @@ use bitcraps_host::lock::Lock;
 use bitcraps_host::rescue::{ImportError, Imported, Key, Move, Staging, Start, portable};
 use bitcraps_host::{Identity, backup, files};
 use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -29,7 +29,7 @@ const OWN_EXPORT: &str = "warning: this file has the game as it left this comput
     played elsewhere since, do not start it here, which would undo those nights: export it there, \
     and import that new file first";
 
-pub(crate) fn export(config: &Config, file: &Path, output: Output) -> anyhow::Result<()> {
+pub(crate) fn export(config: &Settings, file: &Path, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if Move::of(&data_dir) == Some(Move::Exported) {
         bail!(Unsafe(format!(
@@ -60,6 +60,12 @@ pub(crate) fn export(config: &Config, file: &Path, output: Output) -> anyhow::Re
         return Err(error).context(format!("cannot write {shown}"));
     }
     staging.finish_export()?;
+    // Releases up to 0.5.0 refuse an export with a file that they do not know.
+    if !config.remove_dealers.value {
+        aside(
+            "note: settings do not move: start once with --remove-dealers off on the new computer",
+        );
+    }
     let view = json!({ "file": shown.to_string(), "height": created.newest.0 });
     output.answer(&view, || {
         format!(
@@ -72,7 +78,7 @@ pub(crate) fn export(config: &Config, file: &Path, output: Output) -> anyhow::Re
     })
 }
 
-pub(crate) fn import(config: &Config, file: &Path, output: Output) -> anyhow::Result<()> {
+pub(crate) fn import(config: &Settings, file: &Path, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     let home = data_dir.directory();
     let shown = file.display();

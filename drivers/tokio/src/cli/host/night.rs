@@ -9,13 +9,13 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::names::visible;
 use bitcraps_host::api::{
-    Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest, PersonView,
-    TableView, TransactionState, bank_name,
+    CauseCode, Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest,
+    PersonView, TableView, TransactionState, bank_name,
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
@@ -25,7 +25,7 @@ use super::game::room;
 use super::invite;
 use super::unseat::{self, unseat};
 use crate::cli::args::Host;
-use crate::cli::exit::Usage;
+use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{absence, aside};
 
@@ -452,11 +452,16 @@ pub(super) async fn execute(
     client: &Client,
     operation: OperationRequest,
 ) -> anyhow::Result<Option<u32>> {
-    match client.execute(operation, |_| {}).await?.state {
+    let view = client.execute(operation, |_| {}).await?;
+    match view.state {
         TransactionState::Final { table, .. } => Ok(table),
-        TransactionState::Failed { reason } => bail!(reason),
+        TransactionState::Failed { reason } => {
+            let error = client.played(&view.id, false).await.ok().and_then(|it| it.error());
+            bail!(refusal(error.map_or(CauseCode::UNKNOWN.into(), |it| it.cause), reason))
+        }
         TransactionState::Waiting { .. } | TransactionState::Unknown => {
-            bail!("the node lost track of a transaction; run the command again")
+            let message = "the node lost track of a transaction; run the command again";
+            bail!(refusal(CauseCode::UNKNOWN_TRANSACTION, message))
         }
     }
 }

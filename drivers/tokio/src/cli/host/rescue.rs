@@ -10,7 +10,7 @@ use bitcraps_host::rescue::{self, Key, Problem, Restored, Site, is_game};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::ticket::RoutedTicket;
 use serde::Serialize;
@@ -44,7 +44,7 @@ struct View {
 
 /// `game restore`.
 pub(crate) fn run(
-    config: &Config,
+    config: &Settings,
     place: Option<&str>,
     link: Option<&str>,
     dry_run: bool,
@@ -131,7 +131,7 @@ fn read_link(link: &str, genesis: &Genesis) -> Result<RoutedTicket, Usage> {
 /// Runs `replace`, which writes the genesis and the journal of `backup restore`, and restores the
 /// rest of the node around it.
 pub(crate) fn with_secrets(
-    config: &Config,
+    config: &Settings,
     (target, genesis, keypair): (&dyn Target, &Genesis, &Keypair),
     dry_run: bool,
     replace: impl FnOnce() -> anyhow::Result<()>,
@@ -160,7 +160,7 @@ pub(crate) fn with_secrets(
 
 /// Tells the host how the configured target brings the game back, and records it for the commands
 /// that are not given it.
-pub(super) fn note_target(config: &Config) {
+pub(super) fn note_target(config: &Settings) {
     let Ok(Some(target)) = advice::open(config, None) else { return };
     let place = target.place();
     aside(&format!(

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::night::NightResults;
-use bitcraps_host::api::{GameView, HistoryQuery, RankView, StandingsView, peer};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_host::api::{GameView, HistoryQuery, RankView, StandingsView, parse_peer};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::data_dir::DataDir;
 use ratatui::text::Span;
 use serde::Serialize;
@@ -112,7 +112,7 @@ pub(super) async fn bettors(
     let mut bettors = BTreeSet::new();
     let search = async {
         for key in players {
-            let (table, since, player) = (Some(table), Some(since_ms), peer(&key).ok());
+            let (table, since, player) = (Some(table), Some(since_ms), parse_peer(&key).ok());
             let query = HistoryQuery { table, since, player, last: None };
             let Ok(history) = client.history(&query).await else { return };
             if history.account.entries.iter().any(|entry| !entry.bets.is_empty()) {

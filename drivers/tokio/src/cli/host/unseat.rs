@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, bail, ensure};
-use bitcraps_host::api::{OperationRequest, TableView, TransactionState, TransactionView};
-use bitcraps_tokio::client::Client;
+use anyhow::{Context as _, ensure};
+use bitcraps_host::api::{CauseCode, OperationRequest, TableView, TransactionView};
+use bitcraps_tokio::api_client::Client;
 use tokio::time::{Instant, sleep};
 
 use super::night::{RETRIES, execute, found};
+use crate::cli::exit::refusal;
 use crate::cli::output::aside;
 use crate::cli::output::labels::label;
 use crate::cli::session::wait_until_final;
@@ -28,17 +29,29 @@ pub(crate) async fn skip_shooter(
     expected: Option<&str>,
 ) -> anyhow::Result<(TransactionView, String)> {
     let view = client.table(table).await?;
-    let shooter = view.shooter.as_deref().context("nobody has the dice")?;
-    ensure!(expected.is_none_or(|key| key == shooter), "the dice have already passed on");
-    ensure!(!view.rolling, ROLLING);
-    ensure!(seated(&view).any(|key| key != shooter), "nobody else is seated to take the dice");
+    let shooter = view
+        .shooter
+        .as_deref()
+        .ok_or_else(|| refusal(CauseCode::CANNOT_SKIP, "nobody has the dice"))?;
+    ensure!(
+        expected.is_none_or(|key| key == shooter),
+        refusal(CauseCode::CANNOT_SKIP, "the dice have already passed on")
+    );
+    ensure!(!view.rolling, refusal(CauseCode::ROLLING, ROLLING));
+    ensure!(
+        seated(&view).any(|key| key != shooter),
+        refusal(CauseCode::NOBODY_ELSE, "nobody else is seated to take the dice")
+    );
     if shooter == client.status().await?.peer {
         let pass = client.submit(OperationRequest::PassDice { table, round: view.round }, false);
         let passed = wait_for(client, &pass.await?).await?;
         return Ok((passed, "passed the dice on".to_owned()));
     }
     let readmitted = remove_and_readmit(client, table, shooter).await?;
-    ensure!(client.table(table).await?.shooter != view.shooter, ROLLING);
+    ensure!(
+        client.table(table).await?.shooter != view.shooter,
+        refusal(CauseCode::ROLLING, ROLLING)
+    );
     let done = format!(
         "passed the dice on from {}; their seat is free and their removable bets are returned, \
          and they can sit down again at once",
@@ -117,9 +130,5 @@ async fn remove_and_readmit(
 }
 
 async fn wait_for(client: &Client, sent: &TransactionView) -> anyhow::Result<TransactionView> {
-    let view = wait_until_final(client, &sent.id).await?.transaction;
-    if let TransactionState::Failed { reason } = view.state {
-        bail!(reason);
-    }
-    Ok(view)
+    Ok(wait_until_final(client, &sent.id).await?.transaction)
 }

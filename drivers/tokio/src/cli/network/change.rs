@@ -6,13 +6,15 @@ use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::api::{self, ChangeRequest, ChangesView, ProposalStage, ProposalView};
-use bitcraps_tokio::client::Client;
+use bitcraps_host::api::{
+    self, CauseCode, ChangeRequest, ChangesView, ProposalStage, ProposalView,
+};
+use bitcraps_tokio::api_client::Client;
 use tokio::time::{Instant, sleep};
 
 use super::show;
 use crate::cli::args::Confirm;
-use crate::cli::exit::Usage;
+use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::words::short;
 use crate::cli::output::{absence, aside, plain};
 use crate::cli::session::Session;
@@ -79,11 +81,12 @@ pub(crate) async fn send(
     let Some(id) = &view.pending else { return Ok(view) };
     let condition = session.client.condition().await?;
     let reason = absence::waiting_for_whom(&session.client, &condition).await;
-    bail!(
+    let message = format!(
         "the request ({}) is not final, so nothing has changed yet. It may still become final: \
          check with `bitcraps network changes`, or withdraw it with `bitcraps cancel`. {reason}",
         short(id)
-    )
+    );
+    bail!(refusal(CauseCode::NOT_FINAL, message))
 }
 
 /// Confirms applicants. If no other validator's approval is missing, waits for the change to take
@@ -140,7 +143,7 @@ fn has_joined(before: &ChangesView, after: &ChangesView, who: &str) -> bool {
 
 /// Returns whether `who` is the address, key, key prefix, label or name of an account.
 fn is_meant(who: &str, peer: &str, called: &str) -> bool {
-    if let Ok(key) = api::peer(who.trim()) {
+    if let Ok(key) = api::parse_peer(who.trim()) {
         return key.to_string() == peer;
     }
     let (who, called) = (who.trim().to_lowercase(), called.to_lowercase());

@@ -96,7 +96,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Successor, output: Output) -> any
     match command {
         Successor::Found(arguments) => found(data_dir, arguments, output),
         Successor::Verify { source, account } => {
-            let account = account.map(|it| api::peer(&it)).transpose();
+            let account = account.map(|it| api::parse_peer(&it)).transpose();
             let account = account.map_err(|failure| Usage(failure.message))?;
             let succession = decode(&read(&source.file, SUCCESSION_BYTES)?)?;
             let view = examine(data_dir, &succession, trusted(data_dir, &source)?, account)?;

@@ -4,8 +4,8 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use bitcraps_host::api::{self, ApplicantView, Applications, ChangesView, ProposalView, TrustView};
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use tokio::sync::oneshot;
@@ -21,7 +21,7 @@ const FEW_VALIDATORS: &str = "with two or three validators, all must be online f
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks that a node with these settings can validate.
-pub(crate) fn check_settings(config: &Config) -> Result<(), Usage> {
+pub(crate) fn check_settings(config: &Settings) -> Result<(), Usage> {
     if config.light.value {
         return Err(Usage("a light node cannot validate: remove --light or --validate".into()));
     }

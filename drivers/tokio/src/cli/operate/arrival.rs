@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bitcraps_host::api::{OperationRequest, TransactionState};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::runtime::{ClaimState, GroupClaim, Running};
 use serde_json::json;
 use tokio::time::sleep;
@@ -50,7 +50,7 @@ impl Arrival {
 
     async fn advance_claim(&mut self) {
         let Some(claim) = &mut self.claim else { return };
-        let state = claim.next(sleep).await.unwrap_or_else(|error| {
+        let state = claim.advance(sleep).await.unwrap_or_else(|error| {
             aside(&format!("cannot join the game: {error}; restart the node to try again"));
             None
         });

@@ -13,7 +13,7 @@ use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::{hours_ago, target, unix_seconds};
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -58,7 +58,7 @@ struct VerifiedView {
     aside: Option<String>,
 }
 
-pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::Result<()> {
+pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     match command {
         Command::Create { target, full, dry_run } => {
@@ -230,23 +230,24 @@ fn reasons(unreadable: &[BackupError]) -> String {
 }
 
 /// Returns a warning if `flag`, or else the `backup` setting, may not lead to the intended place.
-pub(super) fn target_warning(config: &Config, flag: Option<&str>) -> Option<String> {
+pub(super) fn target_warning(config: &Settings, flag: Option<&str>) -> Option<String> {
     let location = match flag {
         Some(place) => Location::new(place, false, &config.data_dir.value),
         None => config.backup_location(),
     };
-    let Concern { reason, next } = location?.concern()?;
-    Some(format!("backup: {reason}; {next}"))
+    let location = location?;
+    let concern = location.concern().map(|Concern { reason, next }| format!("{reason}; {next}"));
+    Some(format!("backup: {}", concern.or_else(|| location.remark())?))
 }
 
 /// Prints the [`target_warning`], if any.
-pub(crate) fn warn_of_target(config: &Config, flag: Option<&str>) {
+pub(crate) fn warn_of_target(config: &Settings, flag: Option<&str>) {
     if let Some(warning) = target_warning(config, flag) {
         aside(&format!("warning: {warning}"));
     }
 }
 
-fn target_of(config: &Config, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
+fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
     warn_of_target(config, place.target.as_deref());
     let configured = config.backup.value.as_ref();
     let place = place.target.as_ref().or(configured);
@@ -276,6 +277,18 @@ pub(crate) fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     })
 }
 
+/// Whether `error` concerns the backup `name`.
+fn is_about(error: &BackupError, name: &str) -> bool {
+    match error {
+        BackupError::NotBackup { name: file }
+        | BackupError::Foreign { name: file, .. }
+        | BackupError::Damaged { name: file, .. }
+        | BackupError::Missing { name: file, .. }
+        | BackupError::Io { place: file, .. } => file.contains(name),
+        BackupError::Journal(_) | BackupError::Exists { .. } => false,
+    }
+}
+
 /// Verifies the backup `name`, or else this node's highest, with the backups it depends on.
 fn select(
     data_dir: &DataDir,
@@ -292,7 +305,7 @@ fn select(
     // Without a genesis, the key's most recent backup determines the network.
     let Some(found) = wanted.max_by_key(|backup| Some(backup.origin.network) == network).cloned()
     else {
-        listing.unreadable.retain(|error| name.is_none_or(|name| error.to_string().contains(name)));
+        listing.unreadable.retain(|error| name.is_none_or(|name| is_about(error, name)));
         let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
         let missing = Usage(format!("there is no backup {name} in {}", describe(target)));
         return Err(listing.unreadable.pop().map_or(missing.into(), Into::into));

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::backup::unix_seconds;
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::Flags;
+use bitcraps_tokio::config::Overrides;
 use bitcraps_tokio::data_dir::DataDir;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -31,7 +31,11 @@ struct ArchiveEntry {
     about: &'static str,
 }
 
-pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    flags: Overrides,
+    out: Option<PathBuf>,
+    output: Output,
+) -> anyhow::Result<()> {
     let Diagnosis { health, mut settings, config } = diagnose(flags).await;
     // A plugin's command line may contain a password.
     for plugin in settings.iter_mut().filter(|setting| setting.name == "plugin") {

@@ -1,13 +1,13 @@
 //! `config …`: shows and validates the settings, and prints a template.
 
-use bitcraps_tokio::config::{self, Choice, Flags, Loaded, Problems};
+use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::plugin;
 use clap::{Command, CommandFactory as _};
 use serde::Serialize;
 use serde_json::json;
 
 use super::backup::target_warning;
-use crate::cli::args::{Cli, Settings};
+use crate::cli::args::{Cli, ConfigCommand};
 use crate::cli::output::{Output, aside};
 use crate::cli::variables;
 
@@ -18,21 +18,22 @@ struct SettingsView {
     warnings: Vec<String>,
 }
 
-pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Result<()> {
+pub(crate) fn run(command: ConfigCommand, flags: Overrides, output: Output) -> anyhow::Result<()> {
     match command {
-        Settings::Show => show(flags, output),
-        Settings::Check => {
-            let Loaded { warnings, config } = config::load(flags, variables())?;
+        ConfigCommand::Show => show(flags, output),
+        ConfigCommand::Check => {
+            let LoadedSettings { settings: config, warnings, .. } =
+                Settings::load(flags, variables())?;
             for warning in warnings.into_iter().chain(target_warning(&config, None)) {
                 aside(&format!("warning: {warning}"));
             }
-            let problems = plugin::missing(&config);
+            let problems = plugin::missing_programs(&config);
             if !problems.is_empty() {
                 return Err(Problems { problems, warnings: Vec::new() }.into());
             }
             output.answer(&json!({ "ok": true }), || "the configuration is valid".into())
         }
-        Settings::Template => {
+        ConfigCommand::Template => {
             let text = template();
             output.answer(&text, || text.trim_end().to_owned())
         }
@@ -40,10 +41,10 @@ pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Re
 }
 
 /// Shows the effective settings, even if they are invalid: that is when users need them.
-fn show(flags: Flags, output: Output) -> anyhow::Result<()> {
-    let (loaded, settings) = config::explain(flags, variables());
+fn show(flags: Overrides, output: Output) -> anyhow::Result<()> {
+    let (loaded, settings) = Settings::explain(flags, variables());
     let (problems, warnings) = match &loaded {
-        Ok(Loaded { warnings, config }) => {
+        Ok(LoadedSettings { settings: config, warnings, .. }) => {
             (Vec::new(), warnings.iter().cloned().chain(target_warning(config, None)).collect())
         }
         Err(Problems { problems, warnings }) => (problems.clone(), warnings.clone()),
@@ -74,8 +75,8 @@ fn template() -> String {
         "# BitCraps node configuration. Each #name line shows a default: remove the # to \
                     change it.\n# Validate this file with `bitcraps config check`.\n"
             .to_owned();
-    let flags = Flags { without_data_dir: true, ..Flags::default() };
-    let (_, defaults) = config::explain(flags, []);
+    let flags = Overrides::without_data_dir();
+    let (_, defaults) = Settings::explain(flags, []);
     let command = Cli::command();
     let node = command.find_subcommand("node").expect("`node` is a subcommand");
     for choice in defaults {
@@ -143,14 +144,14 @@ mod tests {
             .collect();
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("bitcraps.toml"), &all).unwrap();
-        let there = || Flags { data_dir: Some(directory.path().into()), ..Flags::default() };
-        let (loaded, settings) = config::explain(there(), []);
-        let loaded = loaded.unwrap_or_else(|problems| panic!("{problems}\n{all}")).config;
+        let there = || Overrides::in_dir(directory.path());
+        let (loaded, settings) = Settings::explain(there(), []);
+        let loaded = loaded.unwrap_or_else(|problems| panic!("{problems}\n{all}")).settings;
         let in_file = settings.iter().filter(|it| it.origin.ends_with("bitcraps.toml")).count();
         assert_eq!(in_file, settings.len() - 2, "{template}");
 
         std::fs::remove_file(directory.path().join("bitcraps.toml")).unwrap();
-        let default = config::load(there(), []).unwrap().config;
+        let default = Settings::load(there(), []).unwrap().settings;
         assert_eq!(loaded.listen.value, default.listen.value);
         assert_eq!(
             (loaded.web_url.value, loaded.log.value),

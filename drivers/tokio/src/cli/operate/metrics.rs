@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 
 /// Returns each sample's value, keyed by its name followed by its labels, if any.
 pub(crate) async fn read(client: &Client) -> Result<BTreeMap<String, f64>, ClientError> {

@@ -6,14 +6,15 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bitcraps_host::api::{TrustView, apply_on_start};
 use bitcraps_host::gateway::{IrohEndpoint, Routes};
-use bitcraps_host::launch::choose_port;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::net::tcp::Limits;
 use bitcraps_host::rescue::{Start, clear_acceptance};
 use bitcraps_host::runtime::old_branch;
+use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::backup::{Backups, FinalBackup};
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis_via;
 use bitcraps_tokio::internet::Via;
@@ -68,7 +69,11 @@ struct Ready {
     trust: Option<TrustView>,
 }
 
-pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    config: Settings,
+    arguments: NodeArgs,
+    output: Output,
+) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = &arguments.genesis {
         data_dir.adopt(&read_genesis(path)?)?;
@@ -80,7 +85,7 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
 }
 
 pub(crate) async fn join(
-    config: Config,
+    config: Settings,
     JoinAs { join: arguments, name, validate }: JoinAs,
     output: Output,
 ) -> anyhow::Result<()> {
@@ -138,12 +143,12 @@ pub(crate) async fn join(
 /// Fetches the genesis from the nodes in the settings and in the ticket. It stores nothing, so a
 /// failed join leaves no gateway behind for later starts to contact.
 async fn fetch(
-    config: &Config,
+    config: &Settings,
     data_dir: &DataDir,
     ticket: &Ticket,
     routes: &Routes,
 ) -> anyhow::Result<Genesis> {
-    let via = Via::with_ticket(config, data_dir, &routes.gateways)?;
+    let via = Via::load(config, data_dir, &routes.gateways)?;
     let (mut tcp, mut keys) = (Vec::new(), Vec::new());
     for peer in &config.peers.value {
         match peer.parse::<IrohEndpoint>() {
@@ -178,7 +183,7 @@ fn read(arguments: &Join) -> Result<RoutedTicket, Usage> {
 }
 
 pub(crate) async fn relay(
-    mut config: Config,
+    mut config: Settings,
     arguments: Join,
     output: Output,
 ) -> anyhow::Result<()> {
@@ -204,14 +209,14 @@ pub(crate) async fn relay(
     data_dir.accept(&for_relay)?;
     accept_routes(&data_dir, &routes)?;
     let mut signals = Signals::new()?;
-    choose_port(&mut config, &data_dir);
+    config.choose_port(&data_dir);
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, _) = key::load_or_create(&data_dir, passphrase.as_ref())?;
-    Limits::raise_file_limit(&config);
-    let running = Running::relay(&config, &for_relay, identity).await?;
+    Limits::reserve_files(&config);
+    let running = Running::launch_relay(&config, &for_relay, identity).await?;
     print_ready(&running, output)?;
     tokio::select! {
-        exit = running.ended() => Stopped::check(exit)?,
+        exit = running.ended() => check_exit(exit, running.handle())?,
         () = supervisor::watch(running.handle().clone()) => {}
         () = signals.recv() => {}
     }
@@ -224,7 +229,7 @@ pub(crate) async fn relay(
 
 /// Runs the node until it receives a signal or halts.
 async fn serve(
-    config: Config,
+    config: Settings,
     accept_lost_journal: bool,
     name: Option<String>,
     output: Output,
@@ -242,7 +247,7 @@ async fn serve(
 /// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
 /// node halts. Before a deliberate stop, `warn` can report its consequences.
 pub(crate) async fn serve_with(
-    mut config: Config,
+    mut config: Settings,
     accept_lost_journal: bool,
     output: Output,
     prepare: impl FnOnce(&Identity) -> anyhow::Result<()>,
@@ -252,7 +257,7 @@ pub(crate) async fn serve_with(
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
     advice::check_move(&data_dir)?;
-    choose_port(&mut config, &data_dir);
+    config.choose_port(&data_dir);
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
     if created {
@@ -269,16 +274,16 @@ pub(crate) async fn serve_with(
         aside("note: this was a light node; it now runs as a full node, and downloads the blocks");
     }
     prepare(&identity)?;
-    Limits::raise_file_limit(&config);
+    Limits::reserve_files(&config);
     // Replaying a long journal takes minutes, and can be interrupted at any time.
     let mut running = tokio::select! {
-        running = Running::start(&config, passphrase, accept_lost_journal) => running?,
+        running = Running::launch(&config, passphrase, accept_lost_journal) => running?,
         () = signals.recv() => return Ok(output.words("stopping")?),
     };
     let played = tokio::select! {
         played = work(&running) => played,
         () = supervisor::watch(running.handle().clone()) => Ok(()),
-        exit = running.ended() => Err(Stopped::check(exit).err().map_or_else(
+        exit = running.ended() => Err(check_exit(exit, running.handle()).err().map_or_else(
             || anyhow::anyhow!("the node has stopped"), Into::into)),
         () = signals.recv() => Ok(()),
     };
@@ -327,14 +332,19 @@ async fn back_up(backups: Backups) {
 /// Says why a validator does not vote, if it does not.
 pub(crate) fn warn_if_abstaining(running: &Running) {
     let status = running.handle().status();
-    if let Some(reason) = status.abstains {
-        let reason = advice::abstention(reason, status.validators, status.height.0);
-        aside(&format!("this validator is not voting: {reason}"));
-    }
+    let reason = match running.handle().standing().abstention {
+        None => return,
+        Some(cause @ Abstention::JournalLost) => {
+            advice::lost_journal(cause.reason(), status.validators, status.height.0)
+        }
+        Some(cause) => cause.reason().into(),
+    };
+    aside(&format!("this validator is not voting: {reason}"));
 }
 
 /// Stops the node before a supervisor would kill it.
 async fn stop(running: Running) -> anyhow::Result<()> {
+    let handle = running.handle().clone();
     let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
         let seconds = SHUTDOWN_TIMEOUT.as_secs();
         anyhow::bail!(
@@ -342,7 +352,13 @@ async fn stop(running: Running) -> anyhow::Result<()> {
              stored. Check the disk: the node is probably blocked on a write"
         );
     };
-    Ok(Stopped::check(exit)?)
+    Ok(check_exit(exit, &handle)?)
+}
+
+/// Fails unless the node behind `handle` stopped on request.
+fn check_exit(exit: Exit, handle: &Handle) -> Result<(), Stopped> {
+    let cause = handle.halted().map(|halt| halt.cause.into());
+    Stopped::check(exit).map_err(|stopped| stopped.because(cause))
 }
 
 /// Redeems the ticket's chips, reports ready, and then waits forever.
@@ -365,7 +381,7 @@ async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow
 }
 
 async fn take_chips(running: &Running, output: Output) {
-    let printed = match running.claim_chips().await {
+    let printed = match running.redeem_ticket().await {
         Ok(Claim::Received(amount)) => output.words(&format!("received {} chips", grouped(amount))),
         Ok(Claim::ReceivedBefore(amount)) => output
             .words(&format!("you have already received this ticket's {} chips", grouped(amount))),

@@ -1,6 +1,6 @@
 //! `status`: the state of the node and its network.
 
-use bitcraps_host::api::{ApplicantView, ApplicationView, ConditionView, ReasonView};
+use bitcraps_host::api::{ApplicantView, ApplicationView, CauseCode, ConditionView, ReasonView};
 use serde::Serialize;
 
 use crate::cli::exit::Stopped;
@@ -96,8 +96,9 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         }
         text
     })?;
+    let cause = condition.halt_cause.map(|name| CauseCode::HALTED.with(name));
     match condition.status.halted {
-        Some(reason) => Err(Stopped::halted(reason).into()),
+        Some(reason) => Err(Stopped::halted(reason).because(cause).into()),
         None => Ok(()),
     }
 }

@@ -7,7 +7,7 @@ use bitcraps_host::journal::{self, Findings, Repair};
 use bitcraps_host::lock::Lock;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use serde_json::json;
@@ -57,7 +57,11 @@ struct Contents {
     unreadable: Option<u64>,
 }
 
-pub(crate) async fn run(config: &Config, session: &Session, command: Store) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    config: &Settings,
+    session: &Session,
+    command: Store,
+) -> anyhow::Result<()> {
     let data_dir = &DataDir::new(&config.data_dir.value);
     let done = match command {
         Store::Check => return check(data_dir, game_trouble(config), session.output),
@@ -72,7 +76,7 @@ pub(crate) async fn run(config: &Config, session: &Session, command: Store) -> a
 }
 
 /// Describes a game's trouble with its next step. A journal may be intact and still lack the game.
-fn game_trouble(config: &Config) -> Option<String> {
+fn game_trouble(config: &Settings) -> Option<String> {
     let advice = advice::if_stopped(config).filter(|advice| advice.trouble.is_some())?;
     Some(advice::words(config, &advice))
 }
@@ -94,7 +98,7 @@ fn check(data_dir: &DataDir, game_trouble: Option<String>, output: Output) -> an
     }
     output.answer(&view, || view.words())?;
     match (view.damage, game_trouble) {
-        (Some(damage), Some(_)) => Err(Unsafe(advice::without_hint(&damage).into()).into()),
+        (Some(damage), Some(_)) => Err(Unsafe(advice::without_hint(&damage)).into()),
         (Some(damage), None) => Err(Unsafe(damage).into()),
         (None, trouble) => {
             trouble.inspect(|trouble| aside(&format!("warning: {trouble}")));

@@ -1,7 +1,7 @@
 //! Describes unreachable peers and validators.
 
 use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 
 use super::grouped;
@@ -55,7 +55,7 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     let own_trouble = status.halted.is_some() || status.abstains.is_some();
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
     if needed == 0 || own_trouble || is_left_out {
-        return advice::abstention(&status.waiting_for, status.validators, status.height);
+        return advice::abstention(&status.waiting_for, view);
     }
     let name = |away: &AwayView| {
         format!(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use ratatui::text::Span;
 use tokio::time::timeout;
 

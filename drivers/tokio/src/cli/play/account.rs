@@ -1,6 +1,6 @@
 //! `balance`, `transfer` and `name`.
 
-use bitcraps_host::api::{OperationRequest, names, peer};
+use bitcraps_host::api::{OperationRequest, names, parse_peer};
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::identity::{Address, ProofOfWork};
 
@@ -31,7 +31,7 @@ pub(crate) async fn transfer(
     if !names::is_label(&to) || change.idempotency_key.is_some() {
         return session.change(OperationRequest::Transfer { to, amount }, change).await;
     }
-    let peer = peer(&session.client.account(&to).await?.peer)?;
+    let peer = parse_peer(&session.client.account(&to).await?.peer)?;
     let (label, short) = (label(&session.client, &peer.to_string()).await, peer.short());
     let recipient = if label.starts_with(&short) { label } else { format!("{label} ({short})") };
     // The account exists, and only a new account needs a proof of work.

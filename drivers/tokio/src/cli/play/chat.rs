@@ -1,12 +1,11 @@
 //! `chat`: messages at a table or with a peer.
 
-use anyhow::anyhow;
-use bitcraps_host::api::{ChatRequest, EventView, LineView, peer, table_named};
-use bitcraps_tokio::client::{Client, Events};
+use bitcraps_host::api::{CauseCode, ChatRequest, EventView, LineView, parse_peer, table_named};
+use bitcraps_tokio::api_client::{Client, Events};
 use tokio::signal::ctrl_c;
 
 use crate::cli::args::Chat;
-use crate::cli::exit::Stopped;
+use crate::cli::exit::{Stopped, refusal};
 use crate::cli::output::labels::Labels;
 use crate::cli::output::{Output, aside, plain};
 
@@ -21,7 +20,7 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
     let Chat { room, text, follow, no_wait } = chat;
     let room = match room.parse() {
         Ok(table) => Room::Table(table),
-        Err(_) if peer(&room).is_ok() => Room::Peer(room),
+        Err(_) if parse_peer(&room).is_ok() => Room::Peer(room),
         Err(_) => match table_named(&client.tables().await.unwrap_or_default(), &room) {
             Ok(table) => Room::Table(table),
             // Resolved once, so that the conversation stays with one account.
@@ -91,10 +90,12 @@ async fn delivered(events: &mut Events, of: &str, output: Output) -> anyhow::Res
         if let EventView::Undelivered { id, .. } = &event
             && id == of
         {
-            return Err(anyhow!("not delivered: the peer did not respond"));
+            return Err(
+                refusal(CauseCode::UNDELIVERED, "not delivered: the peer did not respond").into()
+            );
         }
         if let EventView::Halted { reason } = event {
-            return Err(Stopped::halted(reason).into());
+            return Err(Stopped::halted(reason).because(events.last_cause().cloned()).into());
         }
     }
     Err(Stopped::halted("it was shut down".into()).into())
@@ -121,7 +122,7 @@ async fn follow(
                 aside("your last message was not delivered");
             }
         } else if let EventView::Halted { reason } = event {
-            return Err(Stopped::halted(reason).into());
+            return Err(Stopped::halted(reason).because(events.last_cause().cloned()).into());
         }
     }
     Err(Stopped::halted("it was shut down".into()).into())

@@ -10,7 +10,7 @@ use bitcraps_host::api::{
     ResultView, SessionView,
 };
 use bitcraps_host::user_text;
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
@@ -43,7 +43,7 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
         }
         other => other,
     };
-    let player = player.map(|player| api::peer(&player)).transpose();
+    let player = player.map(|player| api::parse_peer(&player)).transpose();
     let query = HistoryQuery {
         table,
         last: last.map(|last| usize::try_from(last).unwrap_or(usize::MAX)),

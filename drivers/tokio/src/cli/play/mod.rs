@@ -8,7 +8,7 @@ pub(super) mod history;
 pub(super) mod odds;
 pub(super) mod receipt;
 
-use bitcraps_host::api::OperationRequest;
+use bitcraps_host::api::{IdempotencyKey, OperationRequest};
 use bitcraps_protocol::craps::{Chips, Number};
 use bitcraps_tokio::strategy::calls;
 
@@ -78,7 +78,7 @@ async fn bet(
         let mut change = change.clone();
         // A key names one request.
         if let Some(key) = change.idempotency_key.as_mut().filter(|_| count > 1) {
-            let own = format!("{} {bet}", key.as_str()).parse();
+            let own = IdempotencyKey::parse(&format!("{} {bet}", key.as_str()));
             *key =
                 own.map_err(|_| Usage("use a shorter idempotency key for several bets".into()))?;
         }

@@ -31,7 +31,7 @@ pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
         wrap(buffer, area, 0, &text, Style::new(), area.height);
     } else {
         match (&screen.mode, &screen.game) {
-            (Mode::Help { page }, game) => help::draw(*page, game.as_ref(), theme, buffer, area),
+            (Mode::Help { page }, _) => help::draw(*page, screen, theme, buffer, area),
             (Mode::Night(page), _) => night::draw::page(screen, page, theme, buffer, area),
             (_, Some(game)) => table(screen, game, theme, buffer, area),
             (mode, None) => {

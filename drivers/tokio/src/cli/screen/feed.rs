@@ -3,10 +3,9 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{
-    ChatRequest, Code, EventView, FailureCause, HostedSummary, OperationRequest,
-};
-use bitcraps_tokio::client::{Client, ClientError, Events};
+use bitcraps_host::api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest};
+use bitcraps_protocol::node::HaltCause;
+use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
 };
@@ -61,7 +60,7 @@ impl Feed {
                         Update::Closed
                     }
                     ClientError::Refused(failure)
-                        if failure.cause() == Some(FailureCause::GameRestored) =>
+                        if failure.cause == HaltCause::GameRestored.into() =>
                     {
                         Update::Restored
                     }

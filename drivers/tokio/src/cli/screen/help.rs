@@ -8,13 +8,17 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::felt::brief;
-use super::model::{Game, KEYS, title};
+use super::model::{Game, KEYS, Screen, title};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, write};
 
 const KEY: u16 = 8;
 /// The widths of the bet name and payout columns.
 const NAME: u16 = 13;
 const PAYS: u16 = 9;
+
+const CHAT_KEYS: (&str, &str) = ("t B", "send a chat message; ask for a break, or end it");
+/// Replaces [`CHAT_KEYS`] while breaks are off.
+const CHAT_KEY: (&str, &str) = ("t", "send a chat message");
 
 const ALL_KEYS: [(&str, &str); 18] = [
     ("Space", "take the next step: sit down, roll the dice, or signal ready"),
@@ -27,7 +31,7 @@ const ALL_KEYS: [(&str, &str); 18] = [
     ("u", "undo your last bet, until the dice are thrown"),
     ("x w", "take a bet down; turn a bet on or off"),
     ("g", "pass the dice to the next player"),
-    ("t B", "send a chat message; ask for a break, or end it"),
+    CHAT_KEYS,
     ("r s", "ask the host for a re-buy, or withdraw that; show the standings"),
     ("H", "host tools: answer requests, skip, remove, mute, pause, last hand"),
     ("S", "leave the table; contract bets play out, the others come down"),
@@ -52,15 +56,10 @@ const GAME: [&str; 5] = [
 ];
 
 /// Draws a page; page numbers wrap around.
-pub(super) fn draw(
-    page: usize,
-    game: Option<&Game>,
-    theme: Theme,
-    buffer: &mut Buffer,
-    area: Rect,
-) {
+pub(super) fn draw(page: usize, screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
     const PAGES: usize = 3;
     let page = page % PAGES;
+    let game = screen.game.as_ref();
     let title = ["Keys", "How to play", "Bets"][page];
     let head =
         format!(" {title} · page {} of {PAGES} · Space for the next page, Esc to close", page + 1);
@@ -69,7 +68,7 @@ pub(super) fn draw(
     let text =
         Rect { x: area.x + 1, y: area.y + 2, width: area.width - 2, height: area.height - 2 };
     match page {
-        0 => keys(game, theme, buffer, text),
+        0 => keys(screen, theme, buffer, text),
         1 => {
             let mut row = 0;
             for paragraph in GAME {
@@ -83,9 +82,12 @@ pub(super) fn draw(
     }
 }
 
-fn keys(game: Option<&Game>, theme: Theme, buffer: &mut Buffer, area: Rect) {
+fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let game = screen.game.as_ref();
     let first = game.map_or(0, |game| 1 + wrap(buffer, area, 0, &now(game), BOLD, 3));
-    for (row, (key, what)) in (first..).zip(ALL_KEYS) {
+    let offered =
+        |keys| if keys == CHAT_KEYS && screen.night.are_breaks_off() { CHAT_KEY } else { keys };
+    for (row, (key, what)) in (first..).zip(ALL_KEYS.map(offered)) {
         write(buffer, area, row, &Line::from(Span::styled(key, theme.key())));
         let text = Rect { x: area.x + KEY, width: area.width - KEY, ..area };
         write(buffer, text, row, &Line::from(what));

@@ -20,8 +20,8 @@ mod theme;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChatRequest, HostedSummary};
-use bitcraps_protocol::node::RESTORED_GAME;
+use bitcraps_host::api::{CauseCode, ChatRequest, HostedSummary};
+use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval};
@@ -31,7 +31,7 @@ use self::model::{Request, Screen};
 use self::terminal::Tty;
 use self::theme::Theme;
 use super::args;
-use super::exit::{Interrupted, Stopped};
+use super::exit::{Interrupted, Stopped, refusal};
 use super::output::{Output, aside, words};
 use super::session::Session;
 use super::sys::{Signals, has_unicode};
@@ -44,7 +44,7 @@ pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Re
     let table = match (arguments.table, &tables[..]) {
         (Some(table), _) => Some(table),
         (None, [only]) => Some(only.summary.id),
-        (None, []) => anyhow::bail!(words::tables(&[])),
+        (None, []) => anyhow::bail!(refusal(CauseCode::NO_SUCH_TABLE, words::tables(&[]))),
         (None, _) => None,
     };
     let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
@@ -161,7 +161,10 @@ impl App {
             }
             Update::Error(why) => self.screen.connection_error = Some(why),
             // The message does not fit the status line, and its advice needs the shell.
-            Update::Restored => return Err(Stopped::halted(RESTORED_GAME.into())),
+            Update::Restored => {
+                let cause = HaltCause::GameRestored.into();
+                return Err(Stopped::halted(RESTORED_GAME.into()).because(Some(cause)));
+            }
         }
         Ok(())
     }

@@ -132,7 +132,11 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
     let (command, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     match command {
         "" => output.words(&seat::standing(&client.seat(table, None).await?))?,
-        "help" | "?" => output.words(HELP)?,
+        "help" | "?" => {
+            let breaks_off = night::plain::are_breaks_off(session, table).await;
+            let lines = HELP.lines().filter(|line| !(breaks_off && line.starts_with("break ")));
+            output.words(&lines.collect::<Vec<_>>().join("\n"))?;
+        }
         "table" => {
             let (view, seat) = (client.table(table).await?, client.seat(table, None).await?);
             output.words(&seat::screen(&view, &seat, &client.status().await?.waiting_for, 0))?;

@@ -8,9 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bitcraps_host::api::night::{
-    Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults, RebuyLimit, counted,
+    BREAKS_OFF, BREAKS_ON, Hold, HoldKind, NextBreak, NightGoal, NightPlan, NightResults,
+    RebuyLimit, counted,
 };
-use bitcraps_host::api::{Code, Failure, NightSettings, NightState};
+use bitcraps_host::api::{CauseCode, Code, NightSettings, NightState, RequestError};
 use serde::{Deserialize, Serialize};
 
 pub(crate) const MAX_ROLLS: u32 = 10_000;
@@ -67,6 +68,9 @@ struct Tonight {
     is_rest_waived: bool,
     /// The player who ended a rest, for as long as they are present.
     plays_on: Option<String>,
+    /// Whether breaks have been off, so that players must be told if they are on again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    were_breaks_off: bool,
 }
 
 /// The game after one block.
@@ -80,6 +84,8 @@ pub(super) struct Scene {
     pub(super) table: Option<Table>,
     pub(super) members: BTreeMap<String, Member>,
     pub(super) bots: BTreeSet<String>,
+    /// Whether the setting `breaks` is off.
+    pub(super) breaks_off: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -153,7 +159,11 @@ impl Director {
     }
 
     /// Returns the actions that are due. Fails only for a choice of the host, which is ignored.
-    pub(super) fn handle(&mut self, scene: &Scene, input: Input) -> Result<Vec<Action>, Failure> {
+    pub(super) fn handle(
+        &mut self,
+        scene: &Scene,
+        input: Input,
+    ) -> Result<Vec<Action>, RequestError> {
         self.observe(scene);
         self.apply(scene, input)?;
         let mut actions = Vec::new();
@@ -182,6 +192,7 @@ impl Director {
         plan.rebuys = self.rebuy_limit(scene);
         plan.hold = self.tonight.hold.clone();
         plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
+        plan.breaks_off = scene.breaks_off;
         NightState {
             settings,
             plan,
@@ -189,6 +200,12 @@ impl Director {
             season_bettors: self.season_bettors.clone(),
             bots: self.bots.clone(),
         }
+    }
+
+    /// Returns the message about breaks, unless they have been on all night.
+    pub(super) fn breaks_notice(&self, scene: &Scene) -> Option<&'static str> {
+        let notice = if scene.breaks_off { BREAKS_OFF } else { BREAKS_ON };
+        self.tonight.were_breaks_off.then_some(notice)
     }
 
     pub(super) const fn settings(&self) -> Settings {
@@ -241,6 +258,12 @@ impl Director {
         let tonight = &mut self.tonight;
         tonight.next_break.players.retain(|_, from_ms| scene.now_ms < *from_ms);
         tonight.plays_on.take_if(|key| table.seated(key).is_none_or(|seat| seat.is_away));
+        if scene.breaks_off {
+            tonight.were_breaks_off = true;
+            // A break from before this start.
+            tonight.is_hold_over |=
+                tonight.hold.as_ref().is_some_and(|it| it.kind == HoldKind::Break);
+        }
         // The host has resumed, or the table has, or it has refused the pause.
         if !table.is_paused
             && let Some(hold) = tonight.hold.take()
@@ -260,12 +283,14 @@ impl Director {
         self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
     }
 
-    fn apply(&mut self, scene: &Scene, input: Input) -> Result<(), Failure> {
+    fn apply(&mut self, scene: &Scene, input: Input) -> Result<(), RequestError> {
         let table = scene.table.as_ref();
         match input {
             Input::Tick => {}
             Input::BreakRequested(player) => {
-                if table.is_some_and(|table| self.may_have_break(table, &player)) {
+                if !scene.breaks_off
+                    && table.is_some_and(|table| self.may_have_break(table, &player))
+                {
                     self.begin_break(scene, player);
                 }
             }
@@ -291,7 +316,7 @@ impl Director {
                         "this night has had {}: choose more, or call the last hand",
                         counted(played, "roll")
                     );
-                    return Err(Failure::new(Code::Refused, message));
+                    return Err(RequestError::new(Code::Refused, CauseCode::GOAL_PASSED, message));
                 }
                 self.settings.rolls = rolls;
             }
@@ -400,9 +425,9 @@ impl Table {
     }
 }
 
-fn check(what: &str, value: Option<u32>, min: u32, max: u32) -> Result<(), Failure> {
+fn check(what: &str, value: Option<u32>, min: u32, max: u32) -> Result<(), RequestError> {
     if value.is_none_or(|value| (min..=max).contains(&value)) {
         return Ok(());
     }
-    Err(Failure::new(Code::BadRequest, format!("{what} must be from {min} to {max}")))
+    Err(RequestError::invalid(format!("{what} must be from {min} to {max}")))
 }

@@ -1,6 +1,7 @@
 //! Runs a night: feeds the chain, the chat and the host's requests to the [`Director`], carries out
 //! its actions, and stores and announces its state.
 
+mod announcer;
 pub(crate) mod decide;
 pub(super) mod scene;
 pub(crate) mod stored;
@@ -13,34 +14,35 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::night::{BACK, BREAK, NightPlan};
-use bitcraps_host::api::{Code, Failure, NightRequest, OperationRequest, PendingNightRequest};
+use bitcraps_host::api::{
+    CauseCode, Code, NightRequest, OperationRequest, PendingNightRequest, RequestError,
+};
 use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chain::TableId;
-use bitcraps_protocol::chat::{Room, Words};
-use bitcraps_protocol::event::{Command, Notice};
-use bitcraps_tokio::client::Client;
+use bitcraps_protocol::chat::Room;
+use bitcraps_protocol::event::Notice;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use futures_util::{Stream, StreamExt as _};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
+use self::announcer::Announcer;
+pub(super) use self::announcer::say;
 use self::decide::{Action, Director, Input, Scene, Settings};
 use self::scene::{Bans, Reading};
 use super::bots::Wanted;
 use super::night::{RETRIES, Rematch, execute};
 use super::standings;
 use crate::cli::dev::Humans;
-use crate::cli::exit::sentence;
+use crate::cli::exit::{cause, sentence};
 use crate::cli::output::aside;
 
 /// The interval between steps while nothing happens.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// The delay after a block, so that a burst of blocks takes one step.
 const BLOCK_DELAY: Duration = Duration::from_millis(20);
-/// The minimum interval for repeating a notice to newcomers.
-const REPEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of players' requests that wait. Later ones are dropped.
 const MAX_REQUESTS: usize = 64;
 
@@ -57,16 +59,9 @@ pub(super) struct Driver<'a> {
     table: u32,
     bans: Bans,
     bots: watch::Sender<Wanted>,
-    announcer: Announcer,
-}
-
-/// Tells the table's chat about the plan: when it changes, and again for new terminals and
-/// programs. Most pages can ask for it, so they get it again only during a pause.
-struct Announcer {
-    notice: String,
-    sent_at: Instant,
-    /// The seated players that have had the notice, and whether they were linked then.
-    informed: BTreeSet<(String, bool)>,
+    breaks_off: bool,
+    plan_announcer: Announcer,
+    breaks_announcer: Announcer,
 }
 
 impl<'a> Driver<'a> {
@@ -77,6 +72,7 @@ impl<'a> Driver<'a> {
         humans: &Humans,
         rematch: Rematch<'a>,
         options: Settings,
+        breaks_off: bool,
     ) -> anyhow::Result<Self> {
         let stored = stored::load(&DataDir::new(running.data_dir())).unwrap_or_else(|error| {
             let cause = sentence(&error);
@@ -86,7 +82,6 @@ impl<'a> Driver<'a> {
         let reading = scene::read(running.handle(), BTreeSet::new()).await;
         let mut director = stored.clone();
         director.start(options, reading.context("the node has stopped")?.scene.started_ms);
-        let notice = NightPlan::default().notice();
         let mut driver = Self {
             running,
             client: client.with_retries(RETRIES),
@@ -98,7 +93,9 @@ impl<'a> Driver<'a> {
             table: 0,
             bans: Bans::default(),
             bots: watch::Sender::default(),
-            announcer: Announcer { notice, sent_at: Instant::now(), informed: BTreeSet::new() },
+            breaks_off,
+            plan_announcer: Announcer::new(NightPlan::default().notice()),
+            breaks_announcer: Announcer::new(String::new()),
         };
         driver.step(Input::Tick).await?;
         Ok(driver)
@@ -138,22 +135,28 @@ impl<'a> Driver<'a> {
         }
     }
 
-    async fn serve(&mut self, request: NightRequest) -> Result<(), Failure> {
-        let refuse = |message: &str| Err(Failure::new(Code::Refused, message));
+    async fn serve(&mut self, request: NightRequest) -> Result<(), RequestError> {
+        let refuse =
+            |cause: CauseCode, message: &str| Err(RequestError::new(Code::Refused, cause, message));
         let input = match request {
             NightRequest::SetGoal { rolls } => Input::GoalChosen(rolls),
             NightRequest::SetRebuys { limit } => Input::RebuysChosen(limit),
             NightRequest::SetBots { count: 1.. } if self.running.listens_on().is_none() => {
-                return refuse(super::bots::NO_LISTENER);
+                return refuse(CauseCode::NO_BOTS, super::bots::NO_LISTENER);
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
             NightRequest::PlayAgain {} => {
                 self.step(Input::Tick).await?;
                 if !self.director.is_closed() {
-                    return refuse("the table is still open: call the last hand first");
+                    return refuse(
+                        CauseCode::TABLE_OPEN,
+                        "the table is still open: call the last hand first",
+                    );
                 }
                 let started = self.rematch.start(&self.client, &self.bans).await;
-                started.map_err(|error| Failure::new(Code::Failed, sentence(&error)))?;
+                started.map_err(|error| {
+                    RequestError::new(Code::Failed, cause(&error), sentence(&error))
+                })?;
                 Input::Tick
             }
             _ => Input::Tick,
@@ -161,12 +164,15 @@ impl<'a> Driver<'a> {
         self.step(input).await
     }
 
-    async fn step(&mut self, input: Input) -> Result<(), Failure> {
+    async fn step(&mut self, input: Input) -> Result<(), RequestError> {
         let link = self.running.night();
         if link.take_pause(self.table) {
             Box::pin(self.step(Input::HostPaused)).await?;
         }
-        let scene = self.read().await.ok_or_else(Failure::halted)?;
+        let scene = self.read().await.ok_or_else(RequestError::halted)?;
+        if self.breaks_off && matches!(input, Input::BreakRequested(_)) {
+            self.breaks_announcer.request();
+        }
         let actions = self.director.handle(&scene, input)?;
         // Before the actions, so that a pause always has its reason, also after a crash.
         self.store().await;
@@ -176,7 +182,7 @@ impl<'a> Driver<'a> {
         let count = self.director.settings().bots;
         let wanted = Wanted { count, table: self.table, buy_in: scene.buy_in };
         self.bots.send_if_modified(|bots| std::mem::replace(bots, wanted) != wanted);
-        self.announce(&scene, notice).await;
+        self.announce(&scene, &notice).await;
         for action in actions {
             self.perform(action).await;
         }
@@ -187,6 +193,7 @@ impl<'a> Driver<'a> {
         let handle = self.running.handle();
         let Reading { mut scene, table, bans } = scene::read(handle, self.humans.bots()).await?;
         self.table = table;
+        scene.breaks_off = self.breaks_off;
         if let Some(bans) = bans {
             self.bans = bans;
         } else if !self.director.is_closed() {
@@ -220,26 +227,24 @@ impl<'a> Driver<'a> {
         }
     }
 
-    async fn announce(&mut self, scene: &Scene, notice: String) {
+    /// Most pages can ask for the plan, so they get a notice again only during a pause.
+    async fn announce(&mut self, scene: &Scene, notice: &str) {
         let Some(table) = &scene.table else {
-            self.announcer.notice = NightPlan::default().notice();
+            self.plan_announcer.reset();
+            self.breaks_announcer.reset();
             return;
         };
         let seats = table.seats.iter();
         let audience =
             seats.filter(|(key, seat)| table.is_paused || self.director.is_program(key, seat));
-        let audience: BTreeSet<_> =
-            audience.map(|(key, seat)| (key.clone(), seat.is_page.is_some())).collect();
-        let announcer = &mut self.announcer;
-        announcer.informed.retain(|player| audience.contains(player));
-        let is_repeat_due = announcer.informed != audience
-            && notice != NightPlan::default().notice()
-            && announcer.sent_at.elapsed() >= REPEAT_INTERVAL;
-        // If the chat's rate limit refuses it, the next step tries again.
-        if (notice != announcer.notice || is_repeat_due)
-            && say(self.running.handle(), self.table, &notice).await
-        {
-            *announcer = Announcer { notice, sent_at: Instant::now(), informed: audience };
+        let audience = audience.map(|(key, seat)| (key.clone(), seat.is_page.is_some())).collect();
+        let handle = self.running.handle();
+        if self.plan_announcer.announce(handle, self.table, notice, &audience).await {
+            // A page that has only this notice would offer a break.
+            self.breaks_announcer.request();
+        }
+        if let Some(notice) = self.director.breaks_notice(scene) {
+            self.breaks_announcer.announce(handle, self.table, notice, &audience).await;
         }
     }
 
@@ -262,15 +267,6 @@ impl<'a> Driver<'a> {
             self.running.night().take_pause(table);
         }
     }
-}
-
-/// Posts a notice in a table's chat, even if the setting `chat` is off. Returns whether it could.
-pub(super) async fn say(handle: &Handle, table: u32, notice: &str) -> bool {
-    let words = Words::new(notice).expect("notices are short");
-    let (reply, sent) = oneshot::channel();
-    let command = Command::Say { room: Room::Table(TableId(table)), words };
-    handle.submit(command, move |result| drop(reply.send(result)));
-    matches!(sent.await, Ok(Ok(_)))
 }
 
 /// Returns a signal for new blocks, and the players' requests with their tables.

@@ -63,6 +63,7 @@ fn of_state(
         link_buy_in: game.invitation.as_ref().map_or(0, |link| link.terms.buy_in.0),
         table: table.map(|table| of_table(table, pages)),
         members: members.collect(),
+        breaks_off: false,
         bots,
     };
     let keys =

@@ -1,7 +1,7 @@
 //! The director against a model of a table, without a node.
 
 use bitcraps_host::api::Code;
-use bitcraps_host::api::night::HoldKind;
+use bitcraps_host::api::night::{BREAKS_OFF, BREAKS_ON, HoldKind};
 use proptest::prelude::*;
 
 use super::decide::{
@@ -36,6 +36,7 @@ impl Night {
             table: Some(Table { round: FIRST_ROUND, seats, ..Table::default() }),
             members: PLAYERS.map(|name| (name.to_owned(), member)).into(),
             bots: ["bot".to_owned()].into(),
+            breaks_off: false,
         };
         let mut night = Self { director: Director::default(), options, scene, is_mid_hand: false };
         night.restart();
@@ -289,6 +290,28 @@ fn closed_night_keeps_its_players_and_the_next_one_counts_from_its_own_start() {
     let next = night.director.state(&night.scene);
     assert_eq!((next.plan.goal.unwrap().last_round, next.results.bettors.len()), (2, 0));
     assert_eq!(next.season_bettors, closed.bettors);
+}
+
+#[test]
+fn turning_breaks_off_ends_and_refuses_breaks_but_not_rests() {
+    let mut night = Night::new(Settings::default());
+    assert_eq!(night.ask_for_break("anna"), [Action::Pause]);
+    assert_eq!(night.director.breaks_notice(&night.scene), None);
+    night.scene.breaks_off = true;
+    night.restart();
+    assert_eq!(night.tick(), [Action::Resume]);
+    night.roll(false);
+    assert_eq!(night.ask_for_break("ben"), NOTHING);
+    assert_eq!(night.director.breaks_notice(&night.scene), Some(BREAKS_OFF));
+
+    night.scene.breaks_off = false;
+    night.restart();
+    assert_eq!(night.director.breaks_notice(&night.scene), Some(BREAKS_ON));
+    assert_eq!(night.ask_for_break("ben"), [Action::Pause]);
+
+    let mut night = Night::resting();
+    night.scene.breaks_off = true;
+    assert_eq!(night.tick(), NOTHING);
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Finds the game, table or player that a command refers to.
 
 use anyhow::{Context as _, bail};
-use bitcraps_host::api::{Code, GameSummary, GameView, peer};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_host::api::{CauseCode, Code, GameSummary, GameView, parse_peer};
+use bitcraps_protocol::chain::game::GameRejection;
+use bitcraps_tokio::api_client::{Client, ClientError};
 
-use crate::cli::exit::Usage;
+use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::plain;
 use crate::cli::output::words::short;
 
@@ -60,7 +61,10 @@ pub(super) async fn own_table(
     let owned: Vec<u32> = tables.iter().filter(|it| it.owner == own).map(|it| it.id).collect();
     match owned[..] {
         [table] => Ok((table, game)),
-        [] => bail!("only a table's owner can do this, and you own no open table: ask its host"),
+        [] => bail!(refusal(
+            CauseCode::NOT_OWNER,
+            "only a table's owner can do this, and you own no open table: ask its host"
+        )),
         _ => {
             let owned = owned.iter().map(u32::to_string).collect::<Vec<_>>().join(" or ");
             Err(Usage(format!("you own several tables: add --table {owned}")).into())
@@ -81,7 +85,7 @@ pub(super) async fn person(
     });
     let label = match known.find(|person| person.peer == account.peer) {
         Some(person) => person.called.clone(),
-        None if peer(typed).is_ok() => short(&account.peer).to_owned(),
+        None if parse_peer(typed).is_ok() => short(&account.peer).to_owned(),
         None => plain(typed),
     };
     Ok(Person { key: account.peer, label, exists: account.exists })
@@ -103,7 +107,10 @@ pub(crate) fn default_host(games: &[GameSummary], own: &str) -> anyhow::Result<S
     }
     match found[..] {
         [only] => Ok(only.host.peer.clone()),
-        [] => bail!("no game was found: name its host with --host, or run `bitcraps host`"),
+        [] => bail!(refusal(
+            &GameRejection::NoGame,
+            "no game was found: name its host with --host, or run `bitcraps host`"
+        )),
         _ => {
             let hosts =
                 found.iter().take(LISTED_HOSTS).map(|game| format!("{:?}", game.host.called));

@@ -10,15 +10,18 @@ use std::time::Duration;
 
 use anyhow::bail;
 use bitcraps_host::api::{
-    GameView, NightRequest, OperationRequest, TransactionState, TransactionView, peer,
+    CauseCode, GameView, NightRequest, OperationRequest, TransactionState, TransactionView,
+    parse_peer,
 };
+use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::identity::Address;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use tokio::time::timeout;
 
 use self::find::Person;
 use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
+use crate::cli::exit::refusal;
 use crate::cli::output::{grouped, words};
 use crate::cli::session::Session;
 
@@ -140,10 +143,13 @@ pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result
     let game = find::joined(&session.client, game.host.as_deref()).await?;
     let own = session.client.status().await?.peer;
     if game.host.peer == own {
-        bail!("you host this game: to pay a re-buy, run `bitcraps game rebuy PLAYER`");
+        bail!(refusal(
+            &GameRejection::IsHost,
+            "you host this game: to pay a re-buy, run `bitcraps game rebuy PLAYER`"
+        ));
     }
     if !cancel && plan::is_out_of_rebuys(&game, &own) {
-        bail!(plan::NO_REBUYS);
+        bail!(refusal(CauseCode::REBUY_LIMIT, plan::NO_REBUYS));
     }
     let (host, label) = (game.host.peer, game.host.called);
     let (operation, done) = if cancel {
@@ -199,23 +205,33 @@ async fn grant(
     let Person { key, label, exists } = find::person(client, Some(&game), &typed).await?;
     // Anybody with the link can take a name, even without being admitted.
     let is_member = game.overall.players.iter().any(|it| it.player.peer == key && !it.is_guest);
-    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && peer(&typed).is_err() {
-        bail!(
+    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && parse_peer(&typed).is_err() {
+        let message = format!(
             "{label} is not a member of your game: admit them if they are waiting, or give their \
              address, which starts with craps1"
         );
+        bail!(refusal(&GameRejection::NotAMember, message));
     }
     if let Some(chips) = chips
         && client.account(&format!("{typed} {chips}")).await.is_ok()
     {
-        bail!("a player is called \"{label} {chips}\": quote that name, or give a key instead");
+        let message = format!(
+            "a player is called \"{label} {chips}\": quote that name, or give a key instead"
+        );
+        bail!(refusal(CauseCode::AMBIGUOUS_PLAYER, message));
     }
     // Only an address has a checksum, and the proof of work that a new account needs.
     let player = match (typed.trim().parse::<Address>(), exists) {
         (Ok(_), _) => typed,
         (Err(_), true) => key,
         (Err(_), false) => {
-            bail!("{label} has no account yet: give the player's address, which starts with craps1")
+            bail!(refusal(
+                CauseCode::UNKNOWN_PLAYER,
+                format!(
+                    "{label} has no account yet: give the player's address, which starts with \
+                     craps1"
+                )
+            ))
         }
     };
     let amount = chips.unwrap_or(game.buy_in);

@@ -3,7 +3,7 @@
 use bitcraps_host::api::{
     HostLinkRequest, HostLinkView, KeyCopiesView, KeyReturnRequest, PersonView,
 };
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 
 use crate::cli::output::labels;
 use crate::cli::output::qr::Qr;

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use bitcraps_host::api::night::{BACK, BREAK, Hold, HoldKind, NightPlan, counted};
-use bitcraps_host::api::{ChatRequest, GameView, NightRequest};
+use bitcraps_host::api::{CauseCode, ChatRequest, GameView, NightRequest};
 use tokio::time::{Instant, sleep};
 
 use super::find;
 use crate::cli::args::game::Break;
+use crate::cli::exit::refusal;
 use crate::cli::session::Session;
 
 /// How long a player waits for the host's program to pause or resume.
@@ -16,6 +17,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const BREAK_RULES: &str = "There is one break per roll, and each player gets one in 30 minutes. \
                            The host must be running `bitcraps host`, 0.5 or later";
+pub(crate) const NO_BREAKS: &str =
+    "the host has turned breaks off; ask the host to pause the table";
 pub(crate) const NO_REBUYS: &str = "you have had all re-buys that the host allows tonight";
 
 /// Sends a request to the running `host`.
@@ -41,13 +44,17 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
 pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::Result<()> {
     let client = &session.client;
     let game = find::joined(client, arguments.game.host.as_deref()).await?;
-    ensure!(game.round.is_some(), "the table has closed");
+    ensure!(game.round.is_some(), refusal(CauseCode::TABLE_CLOSED, "the table has closed"));
     let is_seated = client.seat(game.table, None).await?.seated;
-    ensure!(is_seated, "only seated players can do this: run `bitcraps sit {}`", game.table);
+    if !is_seated {
+        let message = format!("only seated players can do this: run `bitcraps sit {}`", game.table);
+        bail!(refusal(CauseCode::NOT_SEATED, message));
+    }
     let wants_pause = !arguments.end;
     match (game.paused, wants_pause) {
-        (true, true) => bail!("the table is already paused"),
-        (false, false) => bail!("there is no break"),
+        (true, true) => bail!(refusal(CauseCode::PAUSED, "the table is already paused")),
+        (false, false) => bail!(refusal(CauseCode::NO_BREAK, "there is no break")),
+        (false, true) if are_breaks_off(&game) => bail!(refusal(CauseCode::BREAKS_OFF, NO_BREAKS)),
         (true, false) | (false, true) => {}
     }
     client
@@ -64,10 +71,20 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
                 false => "play continues".into(),
             });
         }
+        // A player who has just sat down learns it only from the host's reply.
+        if wants_pause && are_breaks_off(&client.game(&game.host.peer).await?) {
+            bail!(refusal(CauseCode::BREAKS_OFF, NO_BREAKS));
+        }
         match (Instant::now() >= deadline, wants_pause) {
-            (true, true) => bail!("the table has not paused. {BREAK_RULES}"),
+            (true, true) => {
+                let message = format!("the table has not paused. {BREAK_RULES}");
+                bail!(refusal(CauseCode::BREAK_REFUSED, message))
+            }
             (true, false) => {
-                bail!("the table is still paused: only the host can end its own pause")
+                bail!(refusal(
+                    CauseCode::PAUSED,
+                    "the table is still paused: only the host can end its own pause"
+                ))
             }
             (false, _) => sleep(POLL_INTERVAL).await,
         }
@@ -82,13 +99,19 @@ pub(crate) fn summary(game: &GameView) -> String {
         left => format!("{left} of {} left", counted(goal.rolls, "roll")),
     });
     let rebuys = plan.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
-    let parts = [hold(game).map(|hold| describe(game, hold)), goal, rebuys];
+    let breaks = plan.breaks_off.then(|| "no breaks".into());
+    let parts = [hold(game).map(|hold| describe(game, hold)), goal, rebuys, breaks];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// Returns the break or rest, if the table is paused for one.
 pub(crate) fn hold(game: &GameView) -> Option<&Hold> {
     game.plan.as_ref()?.hold.as_ref().filter(|_| game.paused)
+}
+
+/// Whether the host's program would ignore a request for a break.
+pub(crate) fn are_breaks_off(game: &GameView) -> bool {
+    game.plan.as_ref().is_some_and(|plan| plan.breaks_off)
 }
 
 /// Whether the host's program would decline a re-buy for `player`.

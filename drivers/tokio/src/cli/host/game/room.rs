@@ -1,13 +1,14 @@
 //! A game at its member limit: the advice that every command gives, and `game forget --absent`.
 
 use anyhow::ensure;
-use bitcraps_host::api::{FailureCause, GameView, OperationRequest, RankView, TransactionView};
-use bitcraps_protocol::chain::game::MEMBERS;
-use bitcraps_tokio::client::ClientError;
+use bitcraps_host::api::{Cause, CauseCode, GameView, OperationRequest, RankView, TransactionView};
+use bitcraps_protocol::chain::game::{GameRejection, MEMBERS};
+use bitcraps_tokio::api_client::ClientError;
 use serde::Serialize;
 
 use super::find;
 use crate::cli::args::Change;
+use crate::cli::exit::refusal;
 use crate::cli::output::{aside, grouped};
 use crate::cli::session::Session;
 
@@ -56,7 +57,7 @@ pub(crate) fn offer(game: &GameView) {
 /// Adds the next step to a refusal for lack of room.
 pub(super) async fn explain(session: &Session, mut error: anyhow::Error) -> anyhow::Error {
     if let Some(ClientError::Refused(failure)) = error.downcast_mut()
-        && failure.cause() == Some(FailureCause::TooManyMembers)
+        && failure.cause == Cause::from(&GameRejection::TooManyMembers)
         && let Ok(game) = find::hosted(&session.client).await
     {
         failure.message = format!("{}; {}", failure.message, next_step(&game));
@@ -73,7 +74,10 @@ pub(super) async fn forget_absent(
 ) -> anyhow::Result<()> {
     let game = find::hosted(&session.client).await?;
     let members = longest_absent(&game, count.map_or(GameView::MIN_ROOM, usize::from));
-    ensure!(!members.is_empty(), "no member is absent tonight; {NEXT_STEP_BY_NAME}");
+    ensure!(
+        !members.is_empty(),
+        refusal(CauseCode::NOT_ABSENT, format!("no member is absent tonight; {NEXT_STEP_BY_NAME}"))
+    );
     let mut view = Forgetting { members: &members, transactions: Vec::new() };
     if !is_confirmed {
         return session.output.answer(&view, || proposal(&members));

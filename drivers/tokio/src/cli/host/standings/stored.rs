@@ -25,22 +25,22 @@ pub(super) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Opt
     };
     let own = identity.address.peer;
     let host = match host {
-        Some(host) => Directory::of(&state).resolve(host)?,
+        Some(host) => Directory::of(&state).find(host)?,
         None if state.game(&own).is_some() => own,
-        None => api::peer(&default_host(&api::games(&state, own)?, &own.to_string())?)?,
+        None => api::parse_peer(&default_host(&api::list_games(&state, own)?, &own.to_string())?)?,
     };
-    Ok(Some(api::game(&state, host, header.time)?))
+    Ok(Some(api::find_game(&state, host, header.time)?))
 }
 
 /// Returns the game at the end of each earlier night that the journal has, oldest first. Only
 /// `tonight` is exact.
 pub(super) fn earlier_nights(data_dir: &DataDir, game: &GameView) -> anyhow::Result<Vec<GameView>> {
-    let host = api::peer(&game.host.peer)?;
+    let host = api::parse_peer(&game.host.peer)?;
     let journal = journal::directory(data_dir.directory());
     let mut nights = Vec::new();
     night_starts(&journal, &data_dir.genesis()?, host, |before, after| {
         // The time only decides whether the invitation has expired.
-        let view = |state| api::game(state, host, BlockTime(0)).ok();
+        let view = |state| api::find_game(state, host, BlockTime(0)).ok();
         let ended = view(before).zip(view(after)).filter(|(before, _)| before.night < game.night);
         nights.extend(ended.map(|(before, after)| complete(before, &after)));
     })?;

@@ -7,7 +7,7 @@ pub(crate) mod watch;
 
 use anyhow::bail;
 use bitcraps_host::api::{Code, HostedTable, OddsView, OperationRequest, PlayerView};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::api_client::{Client, ClientError};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 

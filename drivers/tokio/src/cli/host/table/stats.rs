@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use anyhow::Context as _;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Dice;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use crate::cli::exit::No;

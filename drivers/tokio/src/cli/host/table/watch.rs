@@ -3,8 +3,10 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Code, EventView, Failure, HostedTable, LineView, PlayerView, StatusView};
-use bitcraps_tokio::client::ClientError;
+use bitcraps_host::api::{
+    CauseCode, Code, EventView, HostedTable, LineView, PlayerView, RequestError, StatusView,
+};
+use bitcraps_tokio::api_client::ClientError;
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -51,6 +53,9 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         let Some(event) = event else {
             return Err(Stopped::halted("it was shut down".into()).into());
         };
+        if let EventView::Halted { reason } = event {
+            return Err(Stopped::halted(reason).because(events.last_cause().cloned()).into());
+        }
         watch.handle(event).await?;
     }
 }
@@ -115,8 +120,10 @@ impl<'s> Watch<'s> {
                     }
                 }
             }
-            EventView::Halted { reason } => return Err(Stopped::halted(reason).into()),
-            EventView::Rolled { .. } | non_table_event!() | EventView::Said { .. } => {}
+            EventView::Halted { .. }
+            | EventView::Rolled { .. }
+            | non_table_event!()
+            | EventView::Said { .. } => {}
         }
         Ok(())
     }
@@ -179,8 +186,12 @@ impl<'s> Watch<'s> {
             output.words(&format!("Your bets were decided or returned. Balance {balance}."))?;
         }
         let id = self.id;
-        Err(ClientError::from(Failure::new(Code::NotFound, format!("table {id} has closed")))
-            .into())
+        Err(ClientError::from(RequestError::new(
+            Code::NotFound,
+            CauseCode::NO_SUCH_TABLE.with(id),
+            format!("table {id} has closed"),
+        ))
+        .into())
     }
 
     fn push_chat(&mut self, line: &LineView) {

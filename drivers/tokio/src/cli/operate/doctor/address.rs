@@ -5,13 +5,13 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_host::net::interfaces::local_addresses;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 
 use super::{Finding, check};
 use crate::cli::host::reach::{self, LinkAddress};
 
 /// Lists the machine's addresses. Having none is no failure, because a node may run offline.
-pub(super) fn addresses(config: &Config) -> CheckView {
+pub(super) fn addresses(config: &Settings) -> CheckView {
     let has_ipv6 =
         [config.listen.value, config.web.value].iter().flatten().any(SocketAddr::is_ipv6);
     let wildcard =

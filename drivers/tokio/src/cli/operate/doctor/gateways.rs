@@ -1,15 +1,19 @@
 //! Checks of a node's gateways and of its links through them.
 
 use bitcraps_host::api::{CheckView, ConditionView, GatewayProblem, GatewayView, PeerView};
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::internet::{self, Via};
 
 const GATEWAY: &str = "gateway";
 
 /// Reports what a running node sees, or else connects to each gateway. Empty without gateways.
-pub(super) async fn checks(client: &Client, config: &Config, data_dir: &DataDir) -> Vec<CheckView> {
+pub(super) async fn checks(
+    client: &Client,
+    config: &Settings,
+    data_dir: &DataDir,
+) -> Vec<CheckView> {
     match client.condition().await {
         Ok(condition) => condition.gateways.iter().map(observed).chain(links(&condition)).collect(),
         Err(_) => probe(config, data_dir).await,
@@ -46,11 +50,11 @@ fn links(condition: &ConditionView) -> Option<CheckView> {
     (!groups.is_empty()).then(|| CheckView::passed("internet links", &groups.join("; ")))
 }
 
-async fn probe(config: &Config, data_dir: &DataDir) -> Vec<CheckView> {
+async fn probe(config: &Settings, data_dir: &DataDir) -> Vec<CheckView> {
     let unusable = |reason: String| {
         vec![CheckView::failed(GATEWAY, reason, None, "fix that, or start with --via off")]
     };
-    let via = match Via::of(config, data_dir) {
+    let via = match Via::load(config, data_dir, &[]) {
         Ok(via) => via,
         Err(error) => return unusable(error.to_string()),
     };

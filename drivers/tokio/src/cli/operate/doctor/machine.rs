@@ -3,14 +3,14 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use bitcraps_host::api::CheckView;
+use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_host::backup::location::Concern;
 use bitcraps_host::backup::{self, Catalog, Directory};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::{Identity, journal};
 use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 
 use super::{Finding, check};
@@ -27,10 +27,15 @@ const MAX_BACKUP_AGE_SECS: u64 = 2 * EVERY.as_secs();
 const VERIFIED_DAYS: u64 = 35;
 const DAY_SECS: u64 = 86_400;
 
-pub(super) fn checks(config: &Config, data_dir: &DataDir, role: Role) -> Vec<CheckView> {
+pub(super) fn checks(
+    config: &Settings,
+    data_dir: &DataDir,
+    role: Role,
+    running: Option<&ConditionView>,
+) -> Vec<CheckView> {
     let mut checks = vec![check("disk", disk(data_dir, role)), check("clock", clock(data_dir))];
     if config.backup.value.is_some() && role == Role::Full {
-        checks.push(check("backups", backups(config, data_dir)));
+        checks.push(check("backups", backups(config, data_dir, running)));
     }
     if let Some(origin) = origin(data_dir).filter(|_| data_dir.game_backups().exists()) {
         checks.push(check("game backups", game_backups(data_dir, origin)));
@@ -85,14 +90,19 @@ fn clock(data_dir: &DataDir) -> Finding {
     }
 }
 
-fn backups(config: &Config, data_dir: &DataDir) -> Finding {
-    let place = config.backup.value.as_deref().unwrap_or_default();
-    let location = config.backup_location();
+fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView>) -> Finding {
+    // A running node may have another working directory, and knows whether that has changed.
+    let life = running.and_then(|condition| condition.life.as_ref());
+    let is_in_place = life.is_some_and(|it| it.reasons.iter().all(|it| it.part != "backup-target"));
+    let location =
+        config.backup_location().map(|it| if is_in_place { it.as_recorded() } else { it });
     if let Some(Concern { reason, next }) = location.as_ref().and_then(|it| it.concern()) {
         return Err((reason, next));
     }
     let broken = "fix the `backup` setting, or the target's permissions";
     let failed = |error: anyhow::Error| (sentence(&error), broken);
+    let directory = location.as_ref().and_then(|it| it.directory().to_str());
+    let place = directory.or(config.backup.value.as_deref()).unwrap_or_default();
     let target = target::open(place, data_dir.directory()).map_err(|it| failed(it.into()))?;
     let listing = backup::list(&*target).map_err(|it| failed(it.into()))?;
     let catalog = origin(data_dir).map(|own| Catalog::of(&*target, listing, own, unix_seconds()));
@@ -112,10 +122,10 @@ fn backups(config: &Config, data_dir: &DataDir) -> Finding {
     let oldest = backups.first().unwrap_or(newest);
     let days = |at| unix_seconds().saturating_sub(at) / DAY_SECS;
     let state = verification(data_dir.verified_at().map(days), days(oldest.created))?;
-    Ok(match location.is_some_and(|it| it.shares_disk()) {
-        true => format!("{state}; they are on the same disk as the data directory"),
-        false => state,
-    })
+    let same_disk = location.as_ref().filter(|it| it.shares_disk());
+    let same_disk = same_disk.map(|_| "they are on the same disk as the data directory".into());
+    let parts = [Some(state), same_disk, location.and_then(|it| it.remark())];
+    Ok(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
 /// Judges the days since the last verification, given the age of the oldest backup in days.

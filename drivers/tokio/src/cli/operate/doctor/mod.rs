@@ -8,10 +8,9 @@ mod start;
 mod stopped;
 
 use bitcraps_host::api::{CheckView, HealthView, StatusView};
-use bitcraps_host::launch::choose_port;
 use bitcraps_host::launch::preflight::{Purpose, Role};
-use bitcraps_tokio::client::Client;
-use bitcraps_tokio::config::{self, Choice, Config, Flags, Loaded, Problems};
+use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::exit::No;
@@ -23,10 +22,10 @@ use crate::cli::variables;
 pub(super) struct Diagnosis {
     pub(super) health: HealthView,
     pub(super) settings: Vec<Choice>,
-    pub(super) config: Config,
+    pub(super) config: Settings,
 }
 
-pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
+pub(crate) async fn run(flags: Overrides, output: Output) -> anyhow::Result<()> {
     let Diagnosis { health, .. } = diagnose(flags).await;
     output.answer(&health, || words(&health))?;
     match health.checks.iter().filter(|check| !check.ok).count() {
@@ -36,12 +35,12 @@ pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
     }
 }
 
-pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
-    let (loaded, settings) = config::explain(flags, variables());
+pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
+    let (loaded, settings) = Settings::explain(flags, variables());
     let mut checks = Vec::new();
     let has_valid_settings = loaded.is_ok();
     let mut config = match loaded {
-        Ok(Loaded { config, warnings }) => {
+        Ok(LoadedSettings { settings: config, warnings, .. }) => {
             let state = if warnings.is_empty() { "valid".into() } else { warnings.join("; ") };
             checks.push(CheckView::passed("settings", &state));
             config
@@ -52,13 +51,13 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
             // Run the remaining checks with the defaults and only the data directory set.
             let data_dir = settings.iter().find(|it| it.name == "data_dir");
             let mut config =
-                Config::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default());
+                Settings::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default());
             config.light.value = Role::of(&DataDir::new(&config.data_dir.value)) == Role::Light;
             config
         }
     };
     let data_dir = DataDir::new(&config.data_dir.value);
-    choose_port(&mut config, &data_dir);
+    config.choose_port(&data_dir);
     let client = Client::new(data_dir.directory());
     let condition = client.condition().await;
     let (role, purpose) = match &condition {
@@ -73,16 +72,15 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
         checks.push(CheckView::passed("network", "a relay needs no genesis"));
     }
     checks.append(&mut start.checks);
-    checks.extend(machine::checks(&config, &data_dir, role));
+    checks.extend(machine::checks(&config, &data_dir, role, condition.as_ref().ok()));
     checks.push(address::addresses(&config));
     match condition {
         Ok(condition) => {
-            let StatusView { validators, height, .. } = condition.status;
             let mut more = running::checks(&client, &condition).await;
             // The node may report a problem that was also found above.
             more.retain(|new| new.ok || checks.iter().all(|old| old.state != new.state));
             checks.extend(more.into_iter().map(|check| CheckView {
-                state: advice::abstention(&check.state, validators, height),
+                state: advice::abstention(&check.state, &condition),
                 ..check
             }));
         }
@@ -112,7 +110,7 @@ fn running_role(status: &StatusView) -> Role {
     }
 }
 
-fn stopped_role(config: &Config, data_dir: &DataDir) -> Role {
+fn stopped_role(config: &Settings, data_dir: &DataDir) -> Role {
     match (Role::of(data_dir), config.light.value) {
         (Role::Relay, _) => Role::Relay,
         (Role::Full | Role::Light, true) => Role::Light,

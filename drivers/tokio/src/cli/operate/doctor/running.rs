@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bitcraps_host::api::{CheckView, ConditionView};
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 
 use super::{Finding, address, check};
 use crate::cli::host::game::{self, room};

@@ -3,9 +3,9 @@
 use bitcraps_host::api::CheckView;
 use bitcraps_host::launch::preflight::{Outcome, Purpose, Role};
 use bitcraps_protocol::node::Status;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::runtime::preflight;
+use bitcraps_tokio::runtime::check_start;
 
 use crate::cli::exit::sentence;
 use crate::cli::operate::key;
@@ -19,14 +19,14 @@ pub(super) struct Start {
     pub(super) status: Option<Status>,
 }
 
-pub(super) fn check(config: &Config, role: Role, purpose: Purpose) -> Start {
+pub(super) fn check(config: &Settings, role: Role, purpose: Purpose) -> Start {
     // If the identity itself is at fault, the checks below say so.
     let (passphrase, unusable) =
         match key::unattended_passphrase(&DataDir::new(&config.data_dir.value)) {
             Ok(passphrase) => (passphrase, None),
             Err(error) => (None, Some(error)),
         };
-    let report = preflight(config, role, passphrase.as_ref(), purpose);
+    let report = check_start(config, role, passphrase.as_ref(), purpose);
     let mut start = Start { checks: Vec::new(), obstacles: Vec::new(), status: report.status };
     for check in report.checks {
         let name = check.name;

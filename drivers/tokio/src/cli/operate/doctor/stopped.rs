@@ -7,8 +7,8 @@ use bitcraps_host::journal;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::lock::{Lock, LockError};
 use bitcraps_host::net::tcp::{Addresses, unreachable};
-use bitcraps_tokio::client::ClientError;
-use bitcraps_tokio::config::Config;
+use bitcraps_tokio::api_client::ClientError;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -22,7 +22,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the remaining checks, and completes the check `journal` among the `earlier` ones.
 pub(super) async fn checks(
-    config: &Config,
+    config: &Settings,
     role: Role,
     start: &Start,
     error: &ClientError,
@@ -43,7 +43,7 @@ pub(super) async fn checks(
     }
     // The only validator needs nobody, so its former peers may be offline.
     let is_alone = start.status.as_ref().is_some_and(|it| it.validator.is_some() && it.quorum == 1);
-    let peers = match Addresses::read(config, &data_dir) {
+    let peers = match Addresses::load(config, &data_dir) {
         Ok(addresses) if !is_alone => addresses.tcp(None).peers,
         Ok(_) | Err(_) => config.peers.value.clone(),
     };

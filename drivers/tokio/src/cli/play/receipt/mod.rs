@@ -87,7 +87,7 @@ pub(crate) fn verify(
         trusted_genesis = genesis.map_or_else(|| data_dir.genesis(), |path| read_genesis(&path))?;
         Trust::Genesis(&trusted_genesis)
     };
-    let player = player.map(|player| api::peer(&player)).transpose();
+    let player = player.map(|player| api::parse_peer(&player)).transpose();
     let player = player.map_err(|failure| Usage(failure.message))?;
     let asked = Asked {
         table: roll.map(|roll| TableId(roll.table)),
@@ -154,7 +154,7 @@ fn verdict_words(result: &TrustedVerdict, receipt: Option<&Receipt>, trust: Trus
     };
     if let Some(receipt) = receipt {
         for Passed { step, .. } in &verdict.passed {
-            line("ok", &step.to_string(), &explain::step(*step, receipt, trust));
+            line("ok", &step.to_string(), &api::explain::step(*step, receipt, trust));
         }
     }
     if let Some(FailedView { step, why }) = &verdict.failed {

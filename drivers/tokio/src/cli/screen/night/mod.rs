@@ -66,6 +66,10 @@ impl Page {
 }
 
 impl Night {
+    pub(super) fn are_breaks_off(&self) -> bool {
+        self.game.as_ref().is_some_and(plan::are_breaks_off)
+    }
+
     /// Allows a re-buy to be approved again, because the request with this id has failed.
     pub(super) fn failed(&mut self, request: u64) {
         self.granted.retain(|granted| granted.request != request);
@@ -134,6 +138,7 @@ impl Screen {
                 self.mode = Mode::Night(Page::STANDINGS);
                 return None;
             }
+            ('B', Some(game)) if !game.paused && plan::are_breaks_off(game) => plan::NO_BREAKS,
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",
             ('B', Some(game)) => return Some(self.say(if game.paused { BACK } else { BREAK })),
             (_, Some(_)) if is_owner => "you host this game: press H to approve re-buys",

@@ -29,6 +29,12 @@ pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> a
     Ok(())
 }
 
+/// Returns whether the table is known to belong to a game without breaks.
+pub(in crate::cli::screen) async fn are_breaks_off(session: &Session, table: u32) -> bool {
+    let Ok(table) = session.client.table(table).await else { return false };
+    session.client.game(&table.owner).await.is_ok_and(|game| game::plan::are_breaks_off(&game))
+}
+
 /// Returns whether [`act`] handles the lines that start with `word`.
 pub(in crate::cli::screen) fn is_command(word: &str) -> bool {
     matches!(word, "game" | "standings" | "break") || Game::has_subcommand(word)

@@ -1,11 +1,12 @@
 //! Re-buys, standings and the owner's tools.
 
 use bitcraps_api::HostingView;
+use bitcraps_host::api::night::NightPlan;
 use bitcraps_host::api::{GameView, OperationRequest};
 use bitcraps_protocol::identity::PeerId;
 use serde_json::{Value, json};
 
-use super::{ANNA, BERT, Fixture, Request, Screen, expect, press};
+use super::{ANNA, BERT, Fixture, Request, Screen, Theme, drawn, expect, press, snapshot};
 
 const CLEO: PeerId = PeerId([0xc3; 32]);
 
@@ -131,4 +132,22 @@ fn player_can_ask_for_a_rebuy_but_has_no_tools() {
     assert_eq!(sent(&mut screen, "r"), [OperationRequest::WithdrawRebuy { host: host() }]);
     show(&mut screen, game(BERT, &[], &[], 500));
     assert_eq!(screen.notice.text, "Your re-buy request was declined or withdrawn.");
+}
+
+#[test]
+fn break_is_not_offered_or_requested_while_breaks_are_off() {
+    for breaks_off in [false, true] {
+        let mut screen = screen(BERT);
+        let mut plan = NightPlan::default();
+        plan.breaks_off = breaks_off;
+        let mut game = game(BERT, &[], &[], 500).unwrap();
+        game.plan = Some(plan);
+        show(&mut screen, Some(game));
+        assert_eq!(press(&mut screen, "B").is_none(), breaks_off);
+        assert_eq!(screen.notice.text.starts_with("The host has turned breaks off"), breaks_off);
+        press(&mut screen, "?");
+        let theme = Theme { has_colour: false, has_unicode: true };
+        let help = snapshot(&drawn(&screen, theme, (120, 40)), false);
+        assert_eq!(help.contains("ask for a break"), !breaks_off, "{help}");
+    }
 }

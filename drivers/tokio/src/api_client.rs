@@ -10,21 +10,21 @@ use std::time::Duration;
 use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
-    EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
-    HeaderView, HealthView, HistoryCursor, HistoryPageView, HistoryQuery, HistoryView,
-    HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
-    InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView,
-    NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
-    ReceiptView, RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView,
-    TableSummary, TableView, TransactionRequest, TransactionState, TransactionView,
+    ErrorBody, EventLine, EventView, GroupInvitationRequest, GroupInvitationView, HeaderView,
+    HealthView, HistoryCursor, HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest,
+    HostLinkView, IdempotencyKey, InvitationRequest, InvitationView, InvitationWithCode,
+    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView,
+    OddsView, OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RequestError,
+    RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView, TableSummary,
+    TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable,
+    ActivityView, Cause, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable,
     LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::sys::path_argument;
-use bitcraps_protocol::node::RESTORED_GAME;
+use bitcraps_protocol::node::{HaltCause, RESTORED_GAME};
 use bitcraps_tokio_node::sys::connect;
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
@@ -60,6 +60,7 @@ pub struct Client {
 
 /// An error from a [`Client`] request.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ClientError {
     /// The node's socket cannot be reached.
     #[error(
@@ -75,7 +76,7 @@ pub enum ClientError {
     },
     /// The node rejected the request.
     #[error(transparent)]
-    Refused(#[from] Failure),
+    Refused(#[from] RequestError),
     /// The connection failed or timed out, or the response was malformed.
     #[error("request to the node failed: {0}")]
     Broken(String),
@@ -85,6 +86,7 @@ pub enum ClientError {
 pub struct Events {
     lines: Lines,
     last_id: Option<String>,
+    last_cause: Option<Cause>,
 }
 
 /// A response that is streamed line by line.
@@ -390,13 +392,13 @@ impl Client {
 
     /// Subscribes to events. Every later event is either delivered or reported as missed.
     pub async fn events(&self) -> Result<Events, ClientError> {
-        Ok(Events { lines: self.lines("/v1/events").await?, last_id: None })
+        Ok(Events { lines: self.lines("/v1/events").await?, last_id: None, last_cause: None })
     }
 
     /// Resumes the event stream after `id` (see [`Events::last_id`]), even across a node restart.
     pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
         let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
-        Ok(Events { lines, last_id: Some(id.to_owned()) })
+        Ok(Events { lines, last_id: Some(id.to_owned()), last_cause: None })
     }
 
     async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
@@ -454,7 +456,8 @@ impl Client {
         let unreachable = |source| {
             let data_dir = self.data_dir().to_owned();
             if old_branch::is_marked(&data_dir) {
-                return Failure::new(Code::Halted, RESTORED_GAME).into();
+                return RequestError::new(Code::Halted, HaltCause::GameRestored, RESTORED_GAME)
+                    .into();
             }
             ClientError::Unreachable { data_dir, source }
         };
@@ -479,9 +482,16 @@ impl Events {
     /// Returns the next event, or `None` when the node has stopped. Cancel-safe.
     pub async fn next(&mut self) -> Result<Option<EventView>, ClientError> {
         let Some(line) = self.lines.next().await? else { return Ok(None) };
-        let EventLine { event, event_id, .. } = serde_json::from_slice(&line).map_err(broken)?;
+        let EventLine { event, event_id, cause, .. } =
+            serde_json::from_slice(&line).map_err(broken)?;
         self.last_id = event_id.or_else(|| self.last_id.take());
+        self.last_cause = cause;
         Ok(Some(event))
+    }
+
+    /// Returns the cause of the last event, if that was a failure or a halt.
+    pub fn last_cause(&self) -> Option<&Cause> {
+        self.last_cause.as_ref()
     }
 
     /// Returns the id of the last event for [`Client::events_after`], or `None` before the first.
@@ -542,7 +552,7 @@ async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {
 }
 
 fn failure(answer: &[u8]) -> ClientError {
-    match serde_json::from_slice::<FailureBody>(answer) {
+    match serde_json::from_slice::<ErrorBody>(answer) {
         Ok(body) => ClientError::Refused(body.error),
         Err(error) => broken(error),
     }

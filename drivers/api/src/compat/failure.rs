@@ -1,25 +1,20 @@
-//! API errors.
+//! [`Failure`], the predecessor of [`RequestError`], and the causes of errors that have only a message.
 
-use alloc::format;
 use alloc::string::{String, ToString as _};
-
 use core::time::Duration;
 
-use bitcraps_protocol::chain::Rejection;
 use bitcraps_protocol::chain::game::GameRejection;
 use bitcraps_protocol::event::CommandError;
-use bitcraps_protocol::keyring::RotationError;
-use bitcraps_protocol::light::Unavailable;
 use bitcraps_protocol::node::{HaltCause, QueryError, SubmitError};
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The message for a transaction refused because of load.
-const NETWORK_BUSY: &str = "the network is busy and nothing was spent: retry in a second";
-/// The delay before a client should retry a request that was refused because of load.
-const RETRY_AFTER_MS: u64 = 1000;
+use crate::error::{NETWORK_BUSY, RETRY_AFTER_MS};
+use crate::{Cause, CauseCode, Code, RequestError};
 
 /// An API error. The request had no effect, unless the code is `failed`.
+#[doc(hidden)]
+#[deprecated(since = "0.6.0", note = "use `RequestError`")]
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, thiserror::Error)]
 #[error("{message}")]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -31,40 +26,9 @@ pub struct Failure {
     pub message: String,
 }
 
-/// A machine-readable error code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum Code {
-    /// The request is invalid.
-    BadRequest,
-    /// The request lacks a valid token.
-    Unauthorized,
-    /// The `Host` or `Origin` header is not allowed, or a plugin lacks the required right.
-    Forbidden,
-    /// The resource does not exist.
-    NotFound,
-    /// The path does not support this method.
-    MethodNotAllowed,
-    /// The request was not received in time.
-    TimedOut,
-    /// The request exceeds the size limit.
-    TooLarge,
-    /// The content type is not `application/json`.
-    UnsupportedMediaType,
-    /// The node or the chain rejects the request in the current state.
-    Refused,
-    /// The transaction was accepted but can no longer be finalized.
-    Failed,
-    /// The node is busy; retry later.
-    Busy,
-    /// The node has halted.
-    Halted,
-    /// The node cannot be reached. Only clients report this.
-    Unreachable,
-}
-
 /// A cause of a [`Failure`] that programs handle specially, beyond its [`Code`].
+#[doc(hidden)]
+#[deprecated(since = "0.6.0", note = "use `RequestError::cause`")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FailureCause {
@@ -86,7 +50,7 @@ impl Failure {
 
     /// Returns the error for a node that no longer responds.
     pub fn halted() -> Self {
-        Self::new(Code::Halted, "the node has stopped working")
+        RequestError::halted().into()
     }
 
     /// Returns the cause, if it is one of those in [`FailureCause`].
@@ -128,62 +92,45 @@ impl Serialize for Failure {
     }
 }
 
+impl From<RequestError> for Failure {
+    fn from(error: RequestError) -> Self {
+        Self::new(error.code, error.message)
+    }
+}
+
+impl From<Failure> for RequestError {
+    fn from(Failure { code, message }: Failure) -> Self {
+        Self::new(code, cause_of(code, &message), message)
+    }
+}
+
 impl From<CommandError> for Failure {
-    fn from(refusal: CommandError) -> Self {
-        let code = match refusal {
-            CommandError::MempoolFull => return Self::new(Code::Busy, NETWORK_BUSY),
-            // The node chooses the nonces, so both mean that its account has too much pending.
-            CommandError::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
-                return Self::new(Code::Refused, NETWORK_BUSY);
-            }
-            CommandError::Rejected(Rejection::OldRules) => {
-                let message = format!("{refusal}, with `bitcraps network upgrade`");
-                return Self::new(Code::Refused, message);
-            }
-            CommandError::Rejected(_) | CommandError::NotAtTable | CommandError::Muted => {
-                Code::Refused
-            }
-            CommandError::NotAuthentic | CommandError::ToOneself => Code::BadRequest,
-            CommandError::NoRotation(RotationError::Unknown) => Code::NotFound,
-            CommandError::NoRotation(_) => Code::Refused,
-            CommandError::TooManyTables
-            | CommandError::TooMuchTalk
-            | CommandError::TooManyLetters => Code::Busy,
-            CommandError::Halted => Code::Halted,
-        };
-        Self::new(code, refusal.to_string())
+    fn from(error: CommandError) -> Self {
+        RequestError::from(error).into()
     }
 }
 
 impl From<QueryError> for Failure {
-    fn from(none: QueryError) -> Self {
-        let code = match none {
-            QueryError::Lack(Unavailable::Unknown | Unavailable::NoBet) => Code::NotFound,
-            QueryError::NoNeighbour
-            | QueryError::Lack(
-                Unavailable::Behind
-                | Unavailable::Unsettled
-                | Unavailable::Unsigned
-                | Unavailable::TooLarge,
-            )
-            | QueryError::TooSlow
-            | QueryError::Lied
-            | QueryError::Full => Code::Busy,
-            QueryError::Halted => Code::Halted,
-        };
-        Self::new(code, none.to_string())
+    fn from(error: QueryError) -> Self {
+        RequestError::from(error).into()
     }
 }
 
 impl From<SubmitError> for Failure {
-    fn from(why: SubmitError) -> Self {
-        match why {
-            SubmitError::Refused(refusal) => refusal.into(),
-            SubmitError::Unproven(none) => none.into(),
-            SubmitError::Unnamed | SubmitError::Silence => {
-                Self::new(Code::Refused, why.to_string())
-            }
-        }
+    fn from(error: SubmitError) -> Self {
+        RequestError::from(error).into()
+    }
+}
+
+/// Infers the cause of an error from a node before 0.6.0, which sends none.
+pub(crate) fn cause_of(code: Code, message: &str) -> Cause {
+    match Failure::new(code, message).cause() {
+        Some(FailureCause::NetworkBusy) if code == Code::Busy => CauseCode::MEMPOOL_FULL.into(),
+        Some(FailureCause::NetworkBusy) => CauseCode::NO_ROOM.into(),
+        Some(FailureCause::GameRestored) => HaltCause::GameRestored.into(),
+        Some(FailureCause::InvitationExpired) => (&GameRejection::Expired).into(),
+        Some(FailureCause::TooManyMembers) => (&GameRejection::TooManyMembers).into(),
+        None => CauseCode::UNKNOWN.into(),
     }
 }
 
@@ -209,6 +156,11 @@ mod tests {
             let failure = Failure::new(code, message);
             assert_eq!(failure.cause(), cause, "{message}");
             assert_eq!(failure.retry_after().is_some(), message == busy, "{message}");
+            let sent = serde_json::json!({ "code": code, "message": message });
+            let received: RequestError = serde_json::from_value(sent).unwrap();
+            assert_eq!(received.cause.is(CauseCode::UNKNOWN), cause.is_none(), "{message}");
+            assert_eq!(received.retry_after(), failure.retry_after(), "{message}");
+            assert_eq!(Failure::from(received), failure);
         }
     }
 }

@@ -9,7 +9,7 @@ use bitcraps_protocol::light::{Proven, Query};
 use serde::Serialize;
 
 use super::{TABLE_BATCH, entry, unexpected_proof};
-use crate::{Failure, HostedSummary};
+use crate::{HostedSummary, RequestError};
 
 /// The open tables in one range of ids.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -29,9 +29,9 @@ pub async fn table_page<F>(
     prove: impl Fn(Query) -> F,
     before: Option<u32>,
     insecure_dealer: bool,
-) -> Result<TablePage, Failure>
+) -> Result<TablePage, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let Some(StateEntry::Meta(meta)) = entry(prove(Query::Entry(StateKey::Meta))).await?.1 else {
         return Err(unexpected_proof());

@@ -23,8 +23,8 @@ pub use self::games::{game, games, standings};
 pub use self::lobby::{TablePage, table_page};
 use crate::seat::{Sight, last_round, next, rolled_by};
 use crate::{
-    AccountView, Code, Failure, HeaderView, HostedSummary, RolledView, TableSummary, TableView,
-    no_table, peer,
+    AccountView, CauseCode, Code, HeaderView, HostedSummary, RequestError, RolledView,
+    TableSummary, TableView, parse_peer, table_not_found,
 };
 
 /// The number of most recent table ids that are searched for open tables.
@@ -33,11 +33,11 @@ const RECENT_TABLES: u32 = 512;
 const TABLE_BATCH: u32 = 16;
 
 /// Fetches the proved balance of an account.
-pub async fn account<F>(prove: impl Fn(Query) -> F, id: &str) -> Result<AccountView, Failure>
+pub async fn account<F>(prove: impl Fn(Query) -> F, id: &str) -> Result<AccountView, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
-    let peer = peer(id)?;
+    let peer = parse_peer(id)?;
     let (header, account) = balance(prove, peer).await?;
     Ok(AccountView { proved_at: Some(header.height.0), ..AccountView::of(peer, account) })
 }
@@ -46,9 +46,9 @@ where
 pub async fn balance<F>(
     prove: impl Fn(Query) -> F,
     peer: PeerId,
-) -> Result<(Header, Option<Account>), Failure>
+) -> Result<(Header, Option<Account>), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match entry(prove(Query::Entry(StateKey::Account(peer)))).await? {
         (header, None) => Ok((header, None)),
@@ -61,9 +61,9 @@ where
 pub fn name<F>(
     prove: impl FnOnce(Query) -> F,
     peer: PeerId,
-) -> impl Future<Output = Result<String, Failure>>
+) -> impl Future<Output = Result<String, RequestError>>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let response = prove(Query::Entry(StateKey::Name(peer)));
     async {
@@ -79,9 +79,9 @@ where
 pub async fn tables<F>(
     prove: impl Fn(Query) -> F,
     insecure_dealer: bool,
-) -> Result<Vec<TableSummary>, Failure>
+) -> Result<Vec<TableSummary>, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let tables = hosted_tables(prove, insecure_dealer).await?;
     Ok(tables.into_iter().map(|table| table.summary).collect())
@@ -91,9 +91,9 @@ where
 pub async fn hosted_tables<F>(
     prove: impl Fn(Query) -> F,
     insecure_dealer: bool,
-) -> Result<Vec<HostedSummary>, Failure>
+) -> Result<Vec<HostedSummary>, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let Some(StateEntry::Meta(meta)) = entry(prove(Query::Entry(StateKey::Meta))).await?.1 else {
         return Err(unexpected_proof());
@@ -120,9 +120,9 @@ pub async fn table<F>(
     prove: impl Fn(Query) -> F,
     id: TableId,
     insecure_dealer: bool,
-) -> Result<TableView, Failure>
+) -> Result<TableView, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     Ok(TableView::of(id, &table_entry(prove, id).await?.1, insecure_dealer))
 }
@@ -131,14 +131,14 @@ where
 pub async fn table_entry<F>(
     prove: impl Fn(Query) -> F,
     id: TableId,
-) -> Result<(Header, Box<TableEntry>), Failure>
+) -> Result<(Header, Box<TableEntry>), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match entry(prove(Query::Entry(StateKey::Table(id)))).await? {
         (header, Some(StateEntry::Table(entry))) => Ok((header, entry)),
         (_, Some(_)) => Err(unexpected_proof()),
-        (_, None) => Err(no_table(id)),
+        (_, None) => Err(table_not_found(id)),
     }
 }
 
@@ -146,9 +146,9 @@ where
 pub async fn game_entry<F>(
     prove: impl Fn(Query) -> F,
     host: PeerId,
-) -> Result<(Header, Option<Game>), Failure>
+) -> Result<(Header, Option<Game>), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match entry(prove(Query::Entry(StateKey::Game(host)))).await? {
         (header, Some(StateEntry::Game(game))) => Ok((header, Some(*game))),
@@ -163,9 +163,9 @@ pub async fn seat<F>(
     id: TableId,
     player: PeerId,
     insecure_dealer: bool,
-) -> Result<(Sight, Option<RollResult>), Failure>
+) -> Result<(Sight, Option<RollResult>), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let (header, entry) = table_entry(&prove, id).await?;
     let account = balance(&prove, player).await?.1.unwrap_or_default();
@@ -188,9 +188,9 @@ pub async fn rolled<F>(
     table: TableId,
     round: Round,
     player: PeerId,
-) -> Result<RolledView, Failure>
+) -> Result<RolledView, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let (receipt, proven) = receipt(&prove, table, round, None).await?;
     let account = balance(&prove, player).await?.1.unwrap_or_default();
@@ -199,7 +199,7 @@ where
 }
 
 /// Checks that the player may chat at the table. Full nodes silently drop other players' messages.
-pub fn may_speak(entry: &TableEntry, player: PeerId) -> Result<(), Failure> {
+pub fn may_speak(entry: &TableEntry, player: PeerId) -> Result<(), RequestError> {
     let table: &Table = &entry.table;
     if table.is_muted(Player(player.0)) || table.is_removed(Player(player.0)) {
         return Err(CommandError::Muted.into());
@@ -214,9 +214,9 @@ pub async fn receipt<F>(
     table: TableId,
     round: Round,
     player: Option<PeerId>,
-) -> Result<(Box<Receipt>, Box<receipt::Proven>), Failure>
+) -> Result<(Box<Receipt>, Box<receipt::Proven>), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match prove(Query::Receipt { table, round, player }).await? {
         Proven::Receipt(receipt, proven) => Ok((receipt, proven)),
@@ -225,9 +225,9 @@ where
 }
 
 /// Fetches the latest block header.
-pub async fn header<F>(prove: impl Fn(Query) -> F) -> Result<HeaderView, Failure>
+pub async fn header<F>(prove: impl Fn(Query) -> F) -> Result<HeaderView, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match prove(Query::Headers).await? {
         Proven::Headers(header) => Ok(HeaderView::of(&header)),
@@ -237,8 +237,8 @@ where
 
 /// Awaits a proved state entry and the header of the block at which it was proved.
 async fn entry(
-    response: impl Future<Output = Result<Proven, Failure>>,
-) -> Result<(Header, Option<StateEntry>), Failure> {
+    response: impl Future<Output = Result<Proven, RequestError>>,
+) -> Result<(Header, Option<StateEntry>), RequestError> {
     match response.await? {
         Proven::Entry(header, entry) => Ok((*header, entry.map(|entry| *entry))),
         Proven::Headers(_) | Proven::Receipt(..) => Err(unexpected_proof()),
@@ -246,6 +246,10 @@ async fn entry(
 }
 
 /// Returns the error for a valid proof that contains the wrong kind of entry.
-fn unexpected_proof() -> Failure {
-    Failure::new(Code::Failed, "internal error: the proof does not match the request")
+fn unexpected_proof() -> RequestError {
+    RequestError::new(
+        Code::Failed,
+        CauseCode::INTERNAL_ERROR,
+        "internal error: the proof does not match the request",
+    )
 }

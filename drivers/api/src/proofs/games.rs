@@ -13,7 +13,7 @@ use bitcraps_protocol::light::{Proven, Query};
 use super::{TABLE_BATCH, entry, game_entry, table_entry, tables};
 use crate::game::{Source, expect_games, no_game, person};
 use crate::names::Directory;
-use crate::{Failure, GameSummary, GameView, peer};
+use crate::{GameSummary, GameView, RequestError, parse_peer};
 
 /// Proved entries of the state.
 #[derive(Default)]
@@ -25,14 +25,14 @@ pub async fn games<F>(
     prove: impl Fn(Query) -> F,
     own: PeerId,
     candidates: Vec<PeerId>,
-) -> Result<Vec<GameSummary>, Failure>
+) -> Result<Vec<GameSummary>, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     check_rules(&prove).await?;
     let mut hosts: BTreeSet<PeerId> = candidates.into_iter().chain([own]).collect();
     for table in tables(&prove, false).await? {
-        hosts.insert(peer(&table.owner)?);
+        hosts.insert(parse_peer(&table.owner)?);
     }
     let mut entries = Entries::default();
     entries.fetch(&prove, hosts.iter().copied().map(StateKey::Game).collect()).await?;
@@ -47,9 +47,9 @@ where
 }
 
 /// Fetches a game, with proofs of its table and of each member's account and name.
-pub async fn game<F>(prove: impl Fn(Query) -> F, host: PeerId) -> Result<GameView, Failure>
+pub async fn game<F>(prove: impl Fn(Query) -> F, host: PeerId) -> Result<GameView, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let (header, found) = entry(prove(Query::Entry(StateKey::Game(host)))).await?;
     let Some(StateEntry::Game(game)) = found else {
@@ -87,9 +87,9 @@ pub async fn standings<F>(
     prove: impl Fn(Query) -> F,
     id: TableId,
     with_accounts: bool,
-) -> Result<Option<GameView>, Failure>
+) -> Result<Option<GameView>, RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     let (header, table) = table_entry(&prove, id).await?;
     // Older nodes cannot decode a request for a game.
@@ -114,9 +114,9 @@ where
     Ok(Some(source.view()))
 }
 
-async fn check_rules<F>(prove: impl Fn(Query) -> F) -> Result<(), Failure>
+async fn check_rules<F>(prove: impl Fn(Query) -> F) -> Result<(), RequestError>
 where
-    F: Future<Output = Result<Proven, Failure>>,
+    F: Future<Output = Result<Proven, RequestError>>,
 {
     match entry(prove(Query::Entry(StateKey::Council))).await?.1 {
         Some(StateEntry::Council(reconfiguration)) => expect_games(reconfiguration.rules),
@@ -129,9 +129,9 @@ impl Entries {
         &mut self,
         prove: impl Fn(Query) -> F,
         keys: Vec<StateKey>,
-    ) -> Result<(), Failure>
+    ) -> Result<(), RequestError>
     where
-        F: Future<Output = Result<Proven, Failure>>,
+        F: Future<Output = Result<Proven, RequestError>>,
     {
         for batch in keys.chunks(TABLE_BATCH as usize) {
             let responses: Vec<_> =

@@ -1,0 +1,203 @@
+//! API errors.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use core::time::Duration;
+
+use bitcraps_protocol::chain::Rejection;
+use bitcraps_protocol::event::CommandError;
+use bitcraps_protocol::keyring::RotationError;
+use bitcraps_protocol::light::Unavailable;
+use bitcraps_protocol::node::{QueryError, SubmitError};
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::{Cause, CauseCode};
+
+/// The message for a transaction refused because of load.
+pub(crate) const NETWORK_BUSY: &str =
+    "the network is busy and nothing was spent: retry in a second";
+/// The delay before a client should retry a request that was refused because of load.
+pub(crate) const RETRY_AFTER_MS: u64 = 1000;
+
+/// An API error. The request had no effect, unless the code is `failed`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[error("{message}")]
+// Generated clients know the schema by this name.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Failure"))]
+#[non_exhaustive]
+pub struct RequestError {
+    /// The machine-readable error code.
+    pub code: Code,
+    /// A human-readable description, which may change between releases.
+    pub message: String,
+    /// The machine-readable cause.
+    pub cause: Cause,
+    /// The delay before a retry. Present only if the error is temporary.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
+    retry_after_ms: Option<u64>,
+}
+
+/// A machine-readable error code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Code {
+    /// The request is invalid.
+    BadRequest,
+    /// The request lacks a valid token.
+    Unauthorized,
+    /// The `Host` or `Origin` header is not allowed, or a plugin lacks the required right.
+    Forbidden,
+    /// The resource does not exist.
+    NotFound,
+    /// The path does not support this method.
+    MethodNotAllowed,
+    /// The request was not received in time.
+    TimedOut,
+    /// The request exceeds the size limit.
+    TooLarge,
+    /// The content type is not `application/json`.
+    UnsupportedMediaType,
+    /// The node or the chain rejects the request in the current state.
+    Refused,
+    /// The transaction was accepted but can no longer be finalized.
+    Failed,
+    /// The node is busy; retry later.
+    Busy,
+    /// The node has halted.
+    Halted,
+    /// The node cannot be reached. Only clients report this.
+    Unreachable,
+}
+
+impl RequestError {
+    /// Creates an error.
+    pub fn new(code: Code, cause: impl Into<Cause>, message: impl Into<String>) -> Self {
+        Self::of(code, cause.into(), message.into())
+    }
+
+    /// Creates the error for a request whose syntax or values are invalid.
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(Code::BadRequest, CauseCode::INVALID_REQUEST, message)
+    }
+
+    /// Returns the error for a node that no longer responds.
+    pub fn halted() -> Self {
+        Self::new(Code::Halted, CauseCode::HALTED, "the node has stopped working")
+    }
+
+    /// Returns the delay before a retry, if the error is temporary.
+    pub fn retry_after(&self) -> Option<Duration> {
+        self.retry_after_ms.map(Duration::from_millis)
+    }
+
+    /// The part of [`new`](Self::new) that is compiled only once, which keeps the page small.
+    fn of(code: Code, cause: Cause, message: String) -> Self {
+        let is_backlog = cause.is(CauseCode::NO_ROOM) || cause.is(CauseCode::NONCE_TOO_FAR);
+        let is_temporary = code == Code::Busy || code == Code::Refused && is_backlog;
+        Self { code, message, cause, retry_after_ms: is_temporary.then_some(RETRY_AFTER_MS) }
+    }
+}
+
+impl<'de> Deserialize<'de> for RequestError {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        struct Received {
+            code: Code,
+            message: String,
+            cause: Option<Cause>,
+            retry_after_ms: Option<u64>,
+        }
+        let Received { code, message, cause, retry_after_ms } =
+            Received::deserialize(deserializer)?;
+        let cause = cause.unwrap_or_else(|| crate::compat::cause_of(code, &message));
+        let error = Self::of(code, cause, message);
+        Ok(Self { retry_after_ms: retry_after_ms.or(error.retry_after_ms), ..error })
+    }
+}
+
+impl From<CommandError> for RequestError {
+    fn from(refusal: CommandError) -> Self {
+        let code = match refusal {
+            CommandError::MempoolFull => return Self::new(Code::Busy, &refusal, NETWORK_BUSY),
+            // The node chooses the nonces, so both mean that its account has too much pending.
+            CommandError::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
+                return Self::new(Code::Refused, &refusal, NETWORK_BUSY);
+            }
+            CommandError::Rejected(Rejection::OldRules) => {
+                let message = format!("{refusal}, with `bitcraps network upgrade`");
+                return Self::new(Code::Refused, &refusal, message);
+            }
+            CommandError::Rejected(_) | CommandError::NotAtTable | CommandError::Muted => {
+                Code::Refused
+            }
+            CommandError::NotAuthentic | CommandError::ToOneself => Code::BadRequest,
+            CommandError::NoRotation(RotationError::Unknown) => Code::NotFound,
+            CommandError::NoRotation(_) => Code::Refused,
+            CommandError::TooManyTables
+            | CommandError::TooMuchTalk
+            | CommandError::TooManyLetters => Code::Busy,
+            CommandError::Halted => Code::Halted,
+        };
+        Self::new(code, &refusal, refusal.to_string())
+    }
+}
+
+impl From<QueryError> for RequestError {
+    fn from(none: QueryError) -> Self {
+        let (code, cause) = match none {
+            QueryError::Lack(Unavailable::Unknown) => (Code::NotFound, CauseCode::NO_SUCH_ROLL),
+            QueryError::Lack(Unavailable::NoBet) => (Code::NotFound, CauseCode::NO_BET),
+            QueryError::Lack(Unavailable::Unsettled | Unavailable::Unsigned) => {
+                (Code::Busy, CauseCode::NOT_SETTLED)
+            }
+            QueryError::Lack(Unavailable::Behind | Unavailable::TooLarge)
+            | QueryError::TooSlow
+            | QueryError::Lied => (Code::Busy, CauseCode::NO_PROOF),
+            QueryError::NoNeighbour => (Code::Busy, CauseCode::NO_PEER),
+            QueryError::Full => (Code::Busy, CauseCode::TOO_MANY_REQUESTS),
+            QueryError::Halted => (Code::Halted, CauseCode::HALTED),
+        };
+        Self::new(code, cause, none.to_string())
+    }
+}
+
+impl From<SubmitError> for RequestError {
+    fn from(why: SubmitError) -> Self {
+        let cause = match why {
+            SubmitError::Refused(refusal) => return refusal.into(),
+            SubmitError::Unproven(none) => return none.into(),
+            SubmitError::Unnamed => CauseCode::PEERS_REFUSED,
+            SubmitError::Silence => CauseCode::PEERS_SILENT,
+        };
+        Self::new(Code::Refused, cause, why.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn unknown_cause_of_a_newer_node_is_kept_with_its_retry_hint() {
+        let cause = json!({ "code": "moon_is_full", "value": "tonight" });
+        let sent =
+            json!({ "code": "refused", "message": "no", "cause": cause, "retry_after_ms": 5 });
+        let mut extended = sent.clone();
+        extended["cause"]["phase"] = 4.into();
+        let error: RequestError = serde_json::from_value(extended).unwrap();
+        assert_eq!(error.retry_after(), Some(Duration::from_millis(5)));
+        assert_eq!(serde_json::to_value(error).unwrap(), sent);
+    }
+
+    #[test]
+    fn backlog_is_temporary_unless_the_transaction_has_failed() {
+        for rejection in [Rejection::NoRoom, Rejection::NonceTooFar] {
+            assert_eq!(RequestError::new(Code::Failed, &rejection, "").retry_after(), None);
+            assert!(RequestError::from(CommandError::Rejected(rejection)).retry_after().is_some());
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Tells the table's chat about one subject: when it changes, on request, and again for newcomers.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bitcraps_host::runtime::Handle;
+use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::event::Command;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+/// The minimum interval for repeating a notice to newcomers.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(10);
+/// The same for a request, so that players cannot use up the host's chat rate.
+const REPLY_INTERVAL: Duration = Duration::from_secs(4);
+
+/// The seated players that need repeats, and whether each is linked.
+pub(super) type Audience = BTreeSet<(String, bool)>;
+
+/// The notices about one subject.
+pub(super) struct Announcer {
+    /// What players assume without a notice, so it is not repeated.
+    assumed: String,
+    notice: String,
+    sent_at: Instant,
+    /// Those who have had the notice.
+    informed: Audience,
+    is_requested: bool,
+}
+
+impl Announcer {
+    pub(super) fn new(assumed: String) -> Self {
+        let notice = assumed.clone();
+        let informed = Audience::new();
+        Self { assumed, notice, sent_at: Instant::now(), informed, is_requested: false }
+    }
+
+    /// Starts afresh, for another table.
+    pub(super) fn reset(&mut self) {
+        self.notice.clone_from(&self.assumed);
+    }
+
+    /// Has the notice repeated soon.
+    pub(super) const fn request(&mut self) {
+        self.is_requested = true;
+    }
+
+    /// Posts `notice` if it is due, and returns whether it did. If the chat's rate limit refuses
+    /// it, the next call tries again.
+    pub(super) async fn announce(
+        &mut self,
+        handle: &Handle,
+        table: u32,
+        notice: &str,
+        audience: &Audience,
+    ) -> bool {
+        self.informed.retain(|player| audience.contains(player));
+        let elapsed = self.sent_at.elapsed();
+        let is_repeat_due = self.informed != *audience && elapsed >= REPEAT_INTERVAL
+            || self.is_requested && elapsed >= REPLY_INTERVAL;
+        let is_due = notice != self.notice || is_repeat_due && notice != self.assumed;
+        if !is_due || !say(handle, table, notice).await {
+            return false;
+        }
+        self.notice = notice.into();
+        self.sent_at = Instant::now();
+        self.informed.clone_from(audience);
+        self.is_requested = false;
+        true
+    }
+}
+
+/// Posts a notice in a table's chat, even if the setting `chat` is off. Returns whether it could.
+pub(in crate::cli::host) async fn say(handle: &Handle, table: u32, notice: &str) -> bool {
+    let words = Words::new(notice).expect("notices are short");
+    let (reply, sent) = oneshot::channel();
+    let command = Command::Say { room: Room::Table(TableId(table)), words };
+    handle.submit(command, move |result| drop(reply.send(result)));
+    matches!(sent.await, Ok(Ok(_)))
+}

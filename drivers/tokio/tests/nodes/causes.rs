@@ -1,0 +1,98 @@
+//! The machine-readable causes of errors: in the API, in `--json`, and in the reference.
+
+use std::collections::BTreeSet;
+
+use bitcraps_host::api::{CauseCode, OperationRequest};
+use serde_json::{Value, json};
+
+use crate::api::Node;
+use crate::cli;
+use crate::http::{JSON, request, unix};
+
+/// Runs a command with `--json`, and returns its exit code and its error.
+async fn error_of(data_dir: &std::path::Path, line: &str) -> (Option<i32>, Value) {
+    let arguments: Vec<_> = line.split(' ').chain(["--json"]).collect();
+    let output = cli::run(data_dir, &arguments).await;
+    let mut printed: Value = serde_json::from_slice(&output.stdout).expect(line);
+    (output.status.code(), printed["error"].take())
+}
+
+#[tokio::test]
+async fn refused_bets_have_their_own_causes_in_the_api_and_in_json() {
+    let node = Node::start().await;
+    let table = node.open_table().await;
+    node.execute(OperationRequest::Sit { table }).await;
+    let field = OperationRequest::Bet { table, round: 1, bet: "field".into(), amount: 5 };
+    node.execute(field).await;
+    let pass = OperationRequest::Bet { table, round: 1, bet: "pass".into(), amount: 5 };
+    node.execute(pass).await;
+    node.execute(OperationRequest::Roll { table, round: 1 }).await;
+    // A second table takes all chips but 20 as its bank.
+    let bank = node.client.seat(table, None).await.unwrap().balance - 20;
+    node.execute(OperationRequest::OpenTable { name: "rest".into(), rules: None, bank }).await;
+
+    for (table, round, bet, amount, code, value) in [
+        (table, 2, "field", 25, "insufficient_funds", "25"),
+        (table, 2, "place:6", 7, "not_a_multiple", "6"),
+        (table, 1, "field", 5, "wrong_round", "2"),
+        (9, 2, "field", 5, "no_such_table", "9"),
+    ] {
+        let cause = json!({ "code": code, "value": value });
+        let operation =
+            json!({ "type": "bet", "table": table, "round": round, "bet": bet, "amount": amount });
+        let body = json!({ "operation": operation, "wait": true }).to_string();
+        let (status, body) =
+            unix(&node.socket(), &request("POST /v1/transactions", JSON, &body)).await;
+        let error = &body["error"];
+        assert_eq!((status, &error["code"], &error["cause"]), (409, &json!("refused"), &cause));
+
+        let line = format!("bet {table} {bet} {amount} --round {round}");
+        let (exit, error) = error_of(&node.data_dir, &line).await;
+        assert_eq!((exit, &error["cause"]), (Some(1), &cause), "{line}: {error}");
+    }
+}
+
+#[tokio::test]
+async fn errors_of_the_command_line_itself_have_a_cause() {
+    let directory = tempfile::tempdir().unwrap();
+    for (line, exit, code, cause) in [
+        ("balance", 3, "unreachable", "node_unreachable"),
+        ("verify no-such-receipt --genesis no-such-genesis", 2, "bad_request", "invalid_usage"),
+    ] {
+        let (found, error) = error_of(directory.path(), line).await;
+        let expected = (Some(exit), &json!(code), &json!({ "code": cause }));
+        assert_eq!((found, &error["code"], &error["cause"]), expected, "{line}");
+    }
+}
+
+#[tokio::test]
+#[expect(deprecated, reason = "programs that use it must keep working")]
+async fn released_client_reports_the_code_and_the_message() {
+    use bitcraps_tokio::api::{Code, Failure};
+    use bitcraps_tokio::client::{Client, ClientError};
+
+    let node = Node::start().await;
+    let client = Client::new(&node.data_dir);
+    assert_eq!(client.tables().await.unwrap(), []);
+    let Err(ClientError::Refused(failure)) = client.table(9).await else { panic!("not refused") };
+    assert_eq!(failure, Failure::new(Code::NotFound, "there is no open table 9"));
+    let nowhere = Client::new(&node.data_dir.join("nowhere"));
+    assert!(matches!(nowhere.status().await, Err(ClientError::Unreachable { .. })));
+}
+
+#[test]
+fn reference_lists_every_cause() {
+    let read = |path: &str| {
+        std::fs::read_to_string(format!("{}/../../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    };
+    let between = |text: &str, start: &str, end: char| -> BTreeSet<String> {
+        text.split(start).skip(1).map(|rest| rest.split(end).next().unwrap().into()).collect()
+    };
+    let page = read("drivers/docs/reference/causes.md");
+    let (codes, values) = page.split_once("\n## Values").unwrap();
+    let known = CauseCode::ALL.iter().map(|code| code.as_str().into());
+    assert_eq!(between(codes, "\n| `", '`'), known.collect());
+    // The variants of an enum cannot be listed at run time, so this reads their names' `match`.
+    let source = read("drivers/api/src/cause.rs") + &read("protocol/src/consensus/halt.rs");
+    assert_eq!(between(values, "\n| `", '`'), between(&source, "=> \"", '"'));
+}
