@@ -5,9 +5,10 @@ use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
 
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::ticket::RoutedTicket;
 use flate2::read::GzDecoder;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cli::blocking::{answer, command, json, json_of};
@@ -35,8 +36,9 @@ struct Release {
 
 const CELLAR_FOUNDER: &str = "b72384d22cbc6e5594cd8e5977e3569ae8bb858b8f823a6de21f19b03f4f18f4";
 const CELLAR_GUEST: &str = "9d19f29c3fd0af05a168ad0252cfe08c6354a3cee4b42086f77eb6d8ac48bdc8";
+const PORCH_BOT: &str = "craps1g4gwu5n3illo56ooxltrmgherf2pfxfoztoiojsql2f44x4tcbyozaadcrg4gfa";
 
-const RELEASES: [Release; 4] = [
+const RELEASES: [Release; 5] = [
     Release {
         version: "0.1.0",
         nodes: &["anna", "bert", "cora"],
@@ -67,6 +69,13 @@ const RELEASES: [Release; 4] = [
         balances: &[("pia", 805), ("maya", 800)],
         backup_root: "105930928a98314716b37b5add01e660cb24c5df7d797a9411193496be6d4f02",
         backup_balances: &[("pia", 805), ("bot-1", 765)],
+    },
+    Release {
+        version: "0.5.0",
+        nodes: &["ines"],
+        balances: &[("omar", 428), ("lena", 400)],
+        backup_root: "0f2627ff9f1c15eee07d279615bc912e804829389854f90e42327b9967d3b5ec",
+        backup_balances: &[("omar", 428), ("bot-1", 400)],
     },
 ];
 
@@ -107,7 +116,7 @@ fn data_of_every_release_keeps_its_balances_and_plays_on() {
 /// Backups up to 0.4.0 hold neither a private game's key nor its link's secret.
 #[test]
 fn released_backups_restore_and_report_unknown_privacy() {
-    for Release { version, backup_balances, .. } in &RELEASES[2..] {
+    for Release { version, backup_balances, .. } in &RELEASES[2..4] {
         let directory = unpack(version);
         let restored = directory.path().join("restored");
         let target = directory.path().join("backups");
@@ -142,6 +151,45 @@ fn released_export_imports_and_its_link_completes_a_released_backup() {
     let [old, new] = [ticket, link(&restored)].map(|it| it.parse::<RoutedTicket>().unwrap());
     assert!(old.invitation.ticket.key.is_some());
     assert_eq!((new.invitation.ticket.key, new.pass), (old.invitation.ticket.key, old.pass));
+}
+
+/// Since 0.5.0, backups and exports hold a game's secrets and the host's record of its nights.
+#[test]
+fn released_season_returns_whole_from_its_directory_backup_and_export() {
+    let directory = unpack("0.5.0");
+    let [original, restored, imported] =
+        ["ines", "restored", "imported"].map(|name| directory.path().join(name));
+    let mut restore = command(&restored, &["game", "restore", "--target"]);
+    assert_eq!(json_of(restore.arg(directory.path().join("backups")))["privacy_unknown"], false);
+    let file = format!("{}/tests/released/0.5.0.game", env!("CARGO_MANIFEST_DIR"));
+    json(&imported, &["game", "import", &file]);
+
+    for data_dir in [&restored, &imported] {
+        assert_eq!(json(&data_dir.join("bots/1"), &["key", "card"])["address"], PORCH_BOT);
+    }
+    for data_dir in [original, restored, imported] {
+        println!("{}", data_dir.display());
+        // The first night ended at its goal. The chain alone would add Lena, who came later, and
+        // Omar's later re-buy.
+        let nights = json(&data_dir, &["standings", "--nights"]);
+        let rows = nights["nights"][0]["tonight"]["players"].as_array().unwrap().iter();
+        let rows = rows.map(|row| json!([row["player"]["called"], row["bought_in"], row["place"]]));
+        assert_eq!(
+            rows.collect::<Vec<_>>(),
+            [json!(["ines", 0, null]), json!(["bot-1", 400, null]), json!(["omar", 400, 1])]
+        );
+
+        let web = free_place();
+        let flags = ["--listen", "127.0.0.1:0", "--web", &web, "--lan", "off", "--private"];
+        let mut host = command(&data_dir, &["--json", "host", "porch"]);
+        let mut host =
+            Process::spawn(host.args(flags).stdout(Stdio::piped()).stderr(Stdio::null()));
+        assert!(host.read_until(|line| line.contains(r#""hosting""#)), "{:?}", host.lines);
+        let hosting: Value = serde_json::from_str(host.lines.last().unwrap()).unwrap();
+        assert_eq!(hosting["short_code"]["code"], "HWAW-3TCE");
+        assert_ne!(json(&data_dir, &["status"])["private"], Value::Null);
+        assert_balances(&data_dir, RELEASES[4].balances);
+    }
 }
 
 fn unpack(version: &str) -> TempDir {
