@@ -36,7 +36,7 @@ jobs:
         with:
           # .ci/semver reads the last release from the history.
           fetch-depth: 0
-      - run: rustup toolchain install
+      - run: rustup toolchain install && rustup target add wasm32-unknown-unknown
       - uses: actions/cache@v5
         with:
           path: |
@@ -121,9 +121,12 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      # Between releases, the sandbox's module may be older than the core.
+      # Between releases, the committed modules may be quick builds, or older than the core.
       - if: startsWith(github.ref, 'refs/tags/v')
-        run: rustup toolchain install && drivers/web/check --package bitcraps-sandbox --inputs
+        run: |
+          rustup toolchain install
+          drivers/web/check --release
+          drivers/web/check --package bitcraps-sandbox --release
       - name: Pack the static site
         run: |
           name=bitcraps-$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)-site

@@ -111,11 +111,21 @@ test('the table is drawn before the WebAssembly arrives, and a round is played b
   assert.deepEqual(wrong, []);
 });
 
-test('the roll that ends the last hand is shown before the table closes', async (t) => {
-  const night = await Night.start([], { window_ms: 0 });
-  t.after(() => night.close());
-  const page = await visit(browser, night.link, PHONE);
-  t.after(() => page.context().close());
+/** The point at a night's table, if there is one. @param {Night} night @returns {Promise<number | null>} */
+const pointOf = async (night) => (await night.command('table', 'show', '1')).point;
+
+/** Bets the pass line on a come-out, rolls, and returns the roll's number. @param {Night} night @param {import('playwright-core').Page} page */
+async function rollOnce(night, page) {
+  if (!(await pointOf(night))) await place(page, 'pass');
+  await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
+  const round = await page.locator('#play').getAttribute('data-round');
+  await go(page, 'roll');
+  await page.waitForFunction((round) => document.getElementById('play')?.dataset.round !== round, round);
+  return round;
+}
+
+/** Rolls until the page has shown a seven-out, and returns that roll's number. @param {Night} night @param {import('playwright-core').Page} page */
+async function playLastHand(night, page) {
   // The last roll is shown for a few seconds only, so the page records it.
   await page.evaluate(() =>
     new MutationObserver(() => {
@@ -126,18 +136,35 @@ test('the roll that ends the last hand is shown before the table closes', async 
       if (round && call?.includes('Seven out')) document.body.dataset.sevenOut = round;
     }).observe(document.body, { subtree: true, childList: true }),
   );
-  const point = async () => (await night.command('table', 'show', '1')).point;
-  const rollOnce = async () => {
-    if (!(await point())) await place(page, 'pass');
-    await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
-    const round = await page.locator('#play').getAttribute('data-round');
-    await go(page, 'roll');
-    await page.waitForFunction((round) => document.getElementById('play')?.dataset.round !== round, round);
-    return round;
-  };
-  while (!(await point())) await rollOnce();
+  let round = await rollOnce(night, page);
+  while ((await page.locator('body').getAttribute('data-seven-out')) !== round) round = await rollOnce(night, page);
+  return round;
+}
+
+test('the roll that ends the last hand is shown before the table closes', async (t) => {
+  const night = await Night.start([], { window_ms: 0 });
+  t.after(() => night.close());
+  const page = await visit(browser, night.link, PHONE);
+  t.after(() => page.context().close());
+  while (!(await pointOf(night))) await rollOnce(night, page);
   await night.command('game', 'last-hand');
-  let round = await rollOnce();
-  while ((await page.locator('body').getAttribute('data-seven-out')) !== round) round = await rollOnce();
+  await playLastHand(night, page);
   await page.locator('#closing[data-state="complete"]').waitFor();
+});
+
+test('a night counts down to its goal, and closes', async (t) => {
+  const night = await Night.start(['--rolls', '2'], { window_ms: 0 });
+  t.after(() => night.close());
+  const page = await visit(browser, night.link, PHONE);
+  t.after(() => page.context().close());
+  await page.locator('#goal strong', { hasText: '2 rolls left' }).waitFor();
+  await rollOnce(night, page);
+  await page.locator('#goal strong', { hasText: '1 roll left' }).waitFor();
+
+  const rolls = await playLastHand(night, page);
+  await page.locator(`#closing[data-kind="final"][data-state="complete"][data-rolls="${rolls}"]`).waitFor();
+  const { balance } = await night.command('balance', 'Maya');
+  const row = page.locator('#closing-standings tbody tr', { hasText: 'Maya' });
+  await row.locator('> :nth-child(4)', { hasText: new RegExp(`^${balance}$`) }).waitFor();
+  assert.deepEqual(wrong, []);
 });

@@ -14,6 +14,7 @@ import { playSandbox } from './one-player.js';
 import { PATIENCE, WIDE, arrive, button, choose, closePages, hasChips, press, wrong } from './people.js';
 import { Site, enter, fits, isOffered, play } from './sandbox.js';
 import { SIZES, audit, drawn, shoot } from './screens.js';
+import { sizeRatio } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -26,12 +27,11 @@ const ONE_TAB = 'All four validators run in this tab, so this shows how the game
 let browser;
 /** @type {Site} */
 let site;
-/** It is frozen while the other tests run. @type {Awaited<ReturnType<typeof freeze>>} */
+/** It is frozen while the other tests run. @type {Awaited<ReturnType<typeof freeze>> | undefined} */
 let frozen;
 
 before(async () => {
   site = await Site.start();
-  frozen = await freeze();
   browser = await launch();
 });
 afterEach(async () => {
@@ -63,6 +63,11 @@ async function freeze() {
 /** Waits for the panel's sentence. @param {Page} page @param {RegExp} sentence */
 const says = (page, sentence) => page.locator('#summary[role="status"]', { hasText: sentence }).waitFor();
 
+// A test rather than a hook, so that a run of selected tests does not pay for it.
+test('a tab plays before it is frozen', async () => {
+  frozen = await freeze();
+});
+
 test('one tap leads to the table and a verified roll, from a few files of the site', async (t) => {
   const page = await arrive(browser, 'about:blank', WIDE);
   /** @type {string[]} */
@@ -77,8 +82,13 @@ test('one tap leads to the table and a verified roll, from a few files of the si
 
   // The first bet needs no file that the join screen lacks.
   const first = [...new Set(site.requests)];
-  const sizes = await Promise.all(first.map(async (name) => gzipSync(await site.read(name), { level: 9 }).length));
-  const total = sizes.reduce((sum, size) => sum + size);
+  const ratios = new Map([
+    ['node.wasm', await sizeRatio(new URL('../built/inputs.txt', import.meta.url))],
+    ['sandbox/sandbox.wasm', await sizeRatio(new URL('../../sandbox/built/inputs.txt', import.meta.url))],
+  ]);
+  const sizeOf = async (/** @type {string} */ name) =>
+    gzipSync(await site.read(name), { level: 9 }).length / (ratios.get(name) ?? 1);
+  const total = Math.round((await Promise.all(first.map(sizeOf))).reduce((sum, size) => sum + size));
   t.diagnostic(`${total} bytes`);
   assert.ok(first.includes('sandbox/sandbox.wasm') && first.includes('node.wasm'), first.join());
   assert.ok(total <= FIRST_BET_BYTES, `${total} bytes`);
@@ -376,7 +386,7 @@ test('a missing file, an unfit browser and a trap give a message and "Start over
 });
 
 test('the next roll settles after the tab was frozen for 70 seconds', async () => {
-  const { page, since, thaw } = frozen;
+  const { page, since, thaw } = (frozen ??= await freeze());
   const woken = page.evaluate(() => Date.now());
   await sleep(Math.max(0, since + FREEZE_MS - Date.now()));
   thaw();

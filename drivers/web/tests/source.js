@@ -21,6 +21,15 @@ export function pathOf(path) {
     : new URL(`../${path}`, import.meta.url);
 }
 
+/** The compressed size of a quick build of `node.wasm` over that of `build --release`, measured at 0.5.0. */
+const QUICK_RATIOS = { rustup: 1.4, Debian: 1.13 };
+
+/** Returns the factor by which a module is larger than its release build. @param {string | URL} inputs Its `inputs.txt`. */
+export async function sizeRatio(inputs) {
+  const text = await readFile(inputs, 'utf8');
+  return Object.entries(QUICK_RATIOS).find(([name]) => text.includes(`quick build with ${name}`))?.[1] ?? 1;
+}
+
 /** The page's files, each by its name in the browser. */
 export async function pageFiles() {
   const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
