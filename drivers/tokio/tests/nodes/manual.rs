@@ -63,11 +63,11 @@ fn api_examples_match_a_real_node() {
     let examples = examples();
     assert!(!examples.is_empty());
     let mut failures = Vec::new();
-    for example in &examples {
+    for (index, example) in examples.iter().enumerate() {
         if example.request.first_line == "GET /v1/key-copies" {
             placeholders.insert("K7Q-M2X-PD4".into(), ask_for_spare_key(&web, &bert));
         }
-        if let Err(actual) = run(&alice, example, &mut placeholders) {
+        if let Err(actual) = run(&alice, example, examples.get(index + 1), &mut placeholders) {
             let request = &example.request;
             failures.push(format!("{}\n{}\nreturned {actual}", request.first_line, request.body));
         }
@@ -98,8 +98,13 @@ fn ask_for_spare_key(web: &str, home: &Path) -> String {
 }
 
 /// Sends an example's request. If the response differs from the example's, returns what was read.
-fn run(home: &Path, example: &Example, placeholders: &mut Placeholders) -> Result<(), String> {
-    let Example { request, response } = example;
+fn run(
+    home: &Path,
+    example: &Example,
+    next: Option<&Example>,
+    placeholders: &mut Placeholders,
+) -> Result<(), String> {
+    let request = &example.request;
     let fill = |text: &str| {
         placeholders.iter().fold(text.to_owned(), |text, (short, real)| text.replace(short, real))
     };
@@ -119,6 +124,12 @@ fn run(home: &Path, example: &Example, placeholders: &mut Placeholders) -> Resul
 
     let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
     let head = lines.by_ref().take_while(|line| !line.is_empty()).collect::<Vec<_>>().join("\n");
+    // A transaction may be final before the response, which then has the next example's outcome.
+    let is_early = request.first_line == "POST /v1/transactions"
+        && example.status() == "202"
+        && head.starts_with("HTTP/1.0 200");
+    let example = next.filter(|_| is_early).unwrap_or(example);
+    let response = &example.response;
     let media_type = response.media_type();
     let has_head = head.starts_with(&format!("HTTP/1.0 {}", example.status()))
         && head.contains(&format!("content-type: {media_type}"));
