@@ -110,8 +110,10 @@ fn relative_target_is_a_failure_only_once_it_leads_elsewhere() {
         assert!(report.lines().any(is_remark), "{report}");
         doctor.status.code()
     };
-    assert_eq!(text(&run_in(&usual, &["backup", "create"]).stderr), "");
-    assert!(text(&run_in(&usual, &["config", "check"]).stderr).contains(REMARK));
+    for arguments in [["backup", "create"], ["config", "check"]] {
+        let output = run_in(&usual, &arguments);
+        assert!(output.status.success() && text(&output.stderr).contains(REMARK), "{output:?}");
+    }
 
     let mut node = command(&home, &NODE);
     let mut node = Process::spawn_ready(node.current_dir(&usual).stderr(Stdio::piped()));
