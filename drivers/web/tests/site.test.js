@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { pageFiles } from './source.js';
+import { pageFiles, pathOf } from './source.js';
 
 const SCRIPT = '<script type="module" src="main.js"></script>';
 
@@ -20,8 +20,9 @@ const servers = [];
 
 beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), 'bitcraps site '));
-  for (const path of ['web/files.txt', 'web/page', 'web/built', 'sandbox/site', 'sandbox/page', 'sandbox/built'])
+  for (const path of ['web/files.txt', 'web/page', 'sandbox/site', 'sandbox/page', 'sandbox/built'])
     cpSync(new URL(`../../${path}`, import.meta.url), join(checkout, path), { recursive: true });
+  cpSync(pathOf('built/'), join(checkout, 'web/built'), { recursive: true });
 });
 afterEach(() => {
   for (const server of servers.splice(0)) server.kill('SIGKILL');
