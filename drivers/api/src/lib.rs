@@ -18,6 +18,7 @@ mod cause;
 mod change;
 mod chat;
 mod compat;
+mod diagnosis;
 pub mod endpoint;
 mod error;
 mod event;
@@ -77,6 +78,7 @@ pub use change::{
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 #[doc(hidden)]
 pub use compat::*;
+pub use diagnosis::DiceWaitView;
 pub use error::{Code, RequestError};
 pub use event::{EventLine, EventView, event};
 pub use game::{

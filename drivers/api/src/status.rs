@@ -11,6 +11,7 @@ use bitcraps_protocol::node::{
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
+use crate::diagnosis::DiceWaitView;
 use crate::gateway::IrohEndpoint;
 use crate::life::LifeView;
 use crate::trust::TrustView;
@@ -94,6 +95,9 @@ pub struct ConditionView {
     /// The machine-readable cause of `abstains`, such as `journal_lost`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub abstain_cause: Option<String>,
+    /// What the dice are waiting for, while no table can roll.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dice_wait: Option<DiceWaitView>,
 }
 
 /// The route of a link over iroh.
@@ -405,6 +409,7 @@ impl ConditionView {
             routes: Vec::new(),
             halt_cause: None,
             abstain_cause: None,
+            dice_wait: None,
         }
     }
 
