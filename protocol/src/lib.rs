@@ -84,7 +84,7 @@
 //!
 //! [`event`] defines everything that a driver exchanges with a node, and
 //! [`Operation`](chain::Operation) what a player can do. [`seat`] builds a player's view of a
-//! table.
+//! table. [`diagnostic`] explains failed views and stalls.
 //!
 //! # Errors
 //!
@@ -149,7 +149,7 @@
 //! testing
 //! simulation
 //! node
-//! event      light
+//! diagnostic event        light
 //! chat       journal      receipt  seat
 //! chain      observation
 //! consensus  ledger
@@ -178,6 +178,7 @@ pub mod consensus;
 #[cfg(test)]
 mod cpu_time;
 pub mod craps;
+pub mod diagnostic;
 pub mod event;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;

@@ -8,6 +8,7 @@ use core::iter::successors;
 use super::allowance::{Allowances, Bill};
 use super::epochs::Last;
 use super::execute::{Effects, Outcome, Slot};
+use super::key_wait::KeyAge;
 use super::outages::{MaxGap, Outages};
 use super::overlay::{Delta, Overlay};
 use super::state::State;
@@ -54,8 +55,8 @@ pub(super) struct BlockInfo {
     /// Whether it is the first block of a [`PERIOD_MS`].
     pub(super) opens_period: bool,
     pub(super) outages: Outages,
-    /// The time of the block that put the dice key in force; `None` if this node has not seen it.
-    pub(super) key_since: Option<BlockTime>,
+    /// `None` if this node has not seen the block that put the dice key in force.
+    pub(super) key: Option<KeyAge>,
 }
 
 /// The properties of a block's state that determine when the next blocks are needed.
@@ -93,7 +94,7 @@ impl Blocks {
             unbilled: 0,
             opens_period: true,
             outages,
-            key_since: None,
+            key: None,
         };
         Self { state, tip, finalized, executed: BTreeMap::new(), woken: BTreeMap::new() }
     }
@@ -155,7 +156,7 @@ impl Blocks {
         bill: Bill,
         max_gap: MaxGap,
     ) {
-        let Outcome { delta, commitments, effects, usages, .. } = outcome;
+        let Outcome { delta, commitments, effects, usages, has_unconfirmed_rolls, .. } = outcome;
         let before = *self.info(&parent).expect("a block is executed on its parent");
         let Outlook { window_payer, betting_ends, .. } = before.outlook;
         let moves = delta.touches_tables_or_dice()
@@ -169,9 +170,11 @@ impl Blocks {
             && self
                 .overlay(&parent)
                 .is_some_and(|it| it.meta().dice_key_hash != commitments.dice_key);
-        let key_since = if has_new_key { Some(slot.time) } else { before.key_since };
-        let info =
-            BlockInfo { slot, last: None, unbilled, opens_period, outages, key_since, ..before };
+        let key = has_new_key
+            .then_some(KeyAge { since: slot.time, has_rolled: false })
+            .or(before.key)
+            .map(|key| KeyAge { has_rolled: key.has_rolled || has_unconfirmed_rolls, ..key });
+        let info = BlockInfo { slot, last: None, unbilled, opens_period, outages, key, ..before };
         self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");

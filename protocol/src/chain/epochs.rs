@@ -13,6 +13,7 @@ use bytes::Bytes;
 use super::blocks::BlockInfo;
 use super::execute::{Execution, Slot};
 use super::overlay::{Overlay, Writes};
+use super::policy::BlockFault;
 use super::reconfiguration::Reconfiguration;
 use super::state::{Meta, StateEntry, StateKey};
 use super::{BlockError, Chain, ValidatorCard, merkle, rules};
@@ -201,15 +202,17 @@ impl Chain {
         Some(if is_flawed { end.block.hash() } else { closing.last.hash })
     }
 
-    /// Whether this node votes for the block that has just passed [`check`](Self::check). This is
-    /// local policy: the block is valid, and is executed if a quorum finalizes it anyway.
-    pub(crate) fn supports(&self, block: &Block) -> bool {
+    /// Why this node does not vote for the block that has just passed [`check`](Self::check). This
+    /// is local policy: the block is valid, and is executed if a quorum finalizes it anyway.
+    pub(crate) fn objection(&self, block: &Block) -> Option<BlockFault> {
         if block.is_closing() {
             let parent = &block.header.parent.hash;
-            let is_wanted = |closing: Closing| closing.rules <= self.wanted_rules(parent);
-            return self.must_close(parent) || block.closing().is_some_and(is_wanted);
+            let is_known = |closing: Closing| closing.rules <= self.wanted_rules(parent);
+            let is_wanted = self.must_close(parent) || block.closing().is_some_and(is_known);
+            return (!is_wanted).then_some(BlockFault::UnwantedRules);
         }
-        self.unwanted != Some(block.hash())
+        let (hash, fault) = self.unwanted.as_ref()?;
+        (*hash == block.hash()).then(|| fault.clone())
     }
 
     pub(super) fn check_closing(

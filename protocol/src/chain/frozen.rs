@@ -39,7 +39,12 @@ impl Generation {
 
     /// Whether a member can still complain about the current key, or has done so in this block.
     pub(super) fn may_be_retired(&self) -> bool {
-        self.attested.len() < self.members.len() || !self.counted.is_disjoint(&self.excluded)
+        self.attested.len() < self.members.len() || self.has_complaint()
+    }
+
+    /// Whether a valid complaint retires the key at the end of this block.
+    pub(super) fn has_complaint(&self) -> bool {
+        !self.counted.is_disjoint(&self.excluded)
     }
 
     /// Whether the current key is in force, and lacks an attestation.

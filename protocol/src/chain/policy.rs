@@ -1,22 +1,14 @@
 //! Valid content that a node does not propose: early rolls under a dice key that lacks attestations
-//! (`docs/epochs.md`, F6), and tables in the reserved slots (`docs/mempool.md`, "Table slots").
+//! (`key_wait.rs`), and tables in the reserved slots (`docs/mempool.md`, "Table slots").
 //! These are not validity rules. A block that a quorum finalizes is executed regardless.
 
-use super::Chain;
 use super::execute::Execution;
-use super::overlay::Overlay;
+use super::key_wait::RollGuard;
 use super::state::{OPEN_TABLES, StateEntry, StateKey};
+use super::{BlockError, Chain};
 use crate::block::BlockHash;
 use crate::hooks::{Limit, LimitGroup};
 use crate::identity::PeerId;
-use crate::time::BlockTime;
-
-/// The age of a dice key from which leaders propose rolls although it lacks attestations.
-const KEY_WAIT_MS: u64 = 60_000;
-const SCALED_KEY_WAIT_MS: u64 = 1_500;
-
-/// Voters wait less by one part in this many, so that a leader with a fast clock keeps its view.
-const VOTER_MARGIN: u64 = 6;
 
 /// The number of open tables from which the remaining slots are reserved.
 const UNRESERVED_TABLES: Limit<u32> = Limit {
@@ -29,8 +21,42 @@ const UNRESERVED_TABLES: Limit<u32> = Limit {
 /// The policies that apply to a block that this node is building or trying out.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Policy {
-    is_key_new: bool,
+    pub(super) roll_guard: RollGuard,
     reserves_tables: bool,
+}
+
+/// Why a validator does not vote for a block.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum BlockFault {
+    /// Executing it fails.
+    #[error(transparent)]
+    Invalid(BlockError),
+    /// It does not follow from its certificates, or leaves the final chain.
+    #[error("it does not follow from its certificates and the final chain")]
+    Unjustified,
+    /// It is valid, but rolls before the wait of F6 (`docs/epochs.md`) is over.
+    #[error("it rolls before absent validators had time to confirm the dice key")]
+    EarlyRoll,
+    /// It is valid, but revives a superseded change of validators.
+    #[error("it revives a superseded change of validators")]
+    RevivedChange,
+    /// It is valid, but moves to rules that this validator has not agreed to.
+    #[error("it moves to rules that this validator has not agreed to")]
+    UnwantedRules,
+}
+
+impl BlockFault {
+    /// Returns the variant's stable name, such as `early_roll`.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Invalid(_) => "invalid",
+            Self::Unjustified => "unjustified",
+            Self::EarlyRoll => "early_roll",
+            Self::RevivedChange => "revived_change",
+            Self::UnwantedRules => "unwanted_rules",
+        }
+    }
 }
 
 impl Chain {
@@ -39,62 +65,14 @@ impl Chain {
         self.has_policies = are_on;
     }
 
-    /// Until when the rolls after `parent` wait for attestations; `None` if they do not wait.
-    pub(crate) fn rolls_wait_until(&self, parent: &BlockHash) -> Option<BlockTime> {
-        let info = self.blocks.info(parent)?;
-        let until = info.key_since?.plus_millis(self.key_wait_ms());
-        let lacks_attestations =
-            |state: Overlay<'_>| state.generation().is_some_and(|it| it.awaits_attestations());
-        let waits = info.slot.time.max(self.clock) < until
-            && self.blocks.overlay(parent).is_some_and(lacks_attestations);
-        waits.then_some(until)
-    }
-
     /// Makes a block on `parent` reject the content that this node does not propose.
     pub(super) fn restrict(&self, parent: &BlockHash, block: &mut Execution<'_>) {
-        let is_key_new = self.is_key_younger(parent, block, self.key_wait_ms());
-        block.policy = Policy { is_key_new, reserves_tables: self.has_policies };
-    }
-
-    /// Whether this node refuses its vote if a block on `parent` rolls under an unconfirmed key.
-    pub(super) fn refuses_early_rolls(&self, parent: &BlockHash, block: &Execution<'_>) -> bool {
-        let wait_ms = self.key_wait_ms();
-        self.is_key_younger(parent, block, wait_ms - wait_ms / VOTER_MARGIN)
-    }
-
-    /// A key's age counts from the time of the block that put it in force, on which validators
-    /// agree. The local clock counts too: refused blocks do not advance block time, and must not
-    /// extend the wait.
-    fn is_key_younger(&self, parent: &BlockHash, block: &Execution<'_>, age_ms: u64) -> bool {
-        let time = block.slot.time;
-        let since = if block.writes.meta().epoch == block.below.meta().epoch {
-            self.blocks.info(parent).and_then(|info| info.key_since)
-        } else {
-            Some(time)
-        };
-        since.is_some_and(|since| time.max(self.clock) < since.plus_millis(age_ms))
-    }
-
-    const fn key_wait_ms(&self) -> u64 {
-        match (self.has_policies, self.terms.hooks.is_scaled(LimitGroup::KeyWait)) {
-            (false, _) => 0,
-            (true, false) => KEY_WAIT_MS,
-            (true, true) => SCALED_KEY_WAIT_MS,
-        }
+        let roll_guard = self.roll_guard(parent, block);
+        block.policy = Policy { roll_guard, reserves_tables: self.has_policies };
     }
 }
 
 impl Execution<'_> {
-    /// Whether rolls wait, so that absent validators can still complain about the dice key.
-    pub(super) fn rolls_wait(&self) -> bool {
-        self.policy.is_key_new && self.is_key_unconfirmed()
-    }
-
-    /// Whether a complaint can still retire the dice key, or has done so in this block.
-    pub(super) fn is_key_unconfirmed(&self) -> bool {
-        self.writes.generation().is_some_and(|it| it.may_be_retired())
-    }
-
     /// Whether all free table slots are reserved for others than `owner`.
     pub(super) fn are_tables_reserved(&self, owner: PeerId) -> bool {
         self.policy.reserves_tables

@@ -80,7 +80,7 @@ impl Consensus {
     fn promises_above(&self, view: View) -> Option<Promises> {
         // S5: parked votes precede the checkpoint, so they are sent once it is durable. A replay
         // that starts there has no other record of them.
-        let parked = self.parked.iter().map(|(_, vote)| *vote);
+        let parked = self.parked.iter().map(|parked| parked.vote);
         let me = self.index();
         let counted = self.rounds.values().flat_map(|round| {
             me.into_iter().flat_map(|me| round.votes_of(me).copied().collect::<Vec<_>>())

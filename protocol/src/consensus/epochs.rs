@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::amnesia::{Memory, UNKNOWN};
 use super::branches::is_jump;
+use super::diagnosis::{CatchUpStep, Finding};
 use super::halt::{Halt, HaltCause};
 use super::jump::Doubt;
 use super::restore::ReplayError;
@@ -186,6 +187,8 @@ impl Consensus {
         };
         let root = (root, hash);
         let next = Self::above(context, validators, key, base, root, self.config, self.now, rng);
+        // A sole validator that has jumped fetches no blocks.
+        let claims_from = (!self.has_jumped()).then_some(closing.epoch);
         let before = core::mem::replace(self, next);
         // Parked votes are deliberately left behind: voting in the old epoch has stopped (E4).
         self.journal = before.journal;
@@ -194,7 +197,11 @@ impl Consensus {
         self.demand = before.demand;
         self.checkpoint_every = before.checkpoint_every;
         self.checkpoint_wanted = before.checkpoint_wanted;
-        self.sync = before.sync.renewed(self.now);
+        self.sync = before.sync.renewed(self.now, claims_from);
+        self.absences = before.absences.renewed(&self.validators);
+        self.diagnosis = before.diagnosis;
+        self.diagnosis.demand_since = None;
+        self.report(Finding::CatchUp(CatchUpStep::EpochEntered(closing.epoch)));
         self.ends = before.ends;
         #[cfg(feature = "simulation")]
         {
@@ -253,7 +260,7 @@ impl Consensus {
             if let Message::Status(Status { finalized, .. }) = message
                 && !self.has_jumped()
             {
-                self.sync.claim(link, finalized);
+                self.sync.claim(link, epoch, finalized);
             }
             self.send_status_to_lagging(link);
         } else {

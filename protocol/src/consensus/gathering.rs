@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::branches::is_jump;
-use super::pacemaker::is_active;
 use super::{
     Certificate, Consensus, Finalization, Message, Notarization, Nullification, Output, Statement,
     Vote,
@@ -58,7 +57,7 @@ impl Quorum {
 
 /// A validator broadcasts its vote this many views before it leads. Certificates contain only the
 /// earliest votes, and a validator that is not seen for
-/// [`INACTIVE_AFTER`](super::pacemaker::INACTIVE_AFTER) views is skipped as leader.
+/// [`INACTIVE_AFTER`](super::activity::INACTIVE_AFTER) views is skipped as leader.
 const SHOWS_BEFORE: u64 = 5;
 
 /// The number of leaders that gather a view's nullify votes. If a third of the validators is
@@ -78,7 +77,7 @@ impl Consensus {
         let leaders = later.map(|view| (view, self.validators.leader(view)));
         // Each vote that goes only to an absent leader is lost until its retransmission.
         let present = move |(_, leader): &(View, ValidatorIndex)| {
-            self.index() == Some(*leader) || is_active(self.seen[usize::from(leader.0)], view)
+            self.index() == Some(*leader) || self.activity[usize::from(leader.0)].is_active(view)
         };
         leaders.filter(present).map(|(_, leader)| leader)
     }

@@ -10,6 +10,7 @@ use core::time::Duration;
 
 use super::amnesia::Memory;
 use super::branches::{MIN_JUMP, is_jump};
+use super::diagnosis::Finding;
 use super::{Certificate, Consensus, Decided, Entry, Message, Output, Request, Statement, Vote};
 use crate::block::{Header, View};
 use crate::identity::PeerId;
@@ -206,7 +207,7 @@ impl Consensus {
     }
 
     /// Whether this validator has jumped, and has no certificate for that yet.
-    fn is_jumping(&self) -> bool {
+    pub(super) fn is_jumping(&self) -> bool {
         self.entered_by.is_none() && is_jump(self.highest_view(), self.view)
     }
 
@@ -255,6 +256,7 @@ impl Consensus {
         }
         self.candidate = None;
         self.building = false;
+        self.report(Finding::Jumped { from: self.view, to: view });
         self.restore_view(view, None);
         self.nullify();
     }

@@ -4,7 +4,6 @@
 use core::time::Duration;
 
 use super::Config;
-use crate::block::View;
 use crate::time::Time;
 
 /// The timers of the current view.
@@ -60,8 +59,11 @@ impl Pacemaker {
 
     /// Resets the timers when the node enters a new view.
     pub(super) fn enter(&mut self, now: Time, ending: Ending) {
+        // A view that outlasted its timeout may span an outage, so its length is no sample. It
+        // counts as failed, which still lets the timeout grow on slow links (Karn's algorithm).
+        let is_late = self.busy_since.is_some_and(|since| now.since(since) > self.timeout());
         match ending {
-            Ending::Notarized => {
+            Ending::Notarized if !is_late => {
                 self.failures = self.failures.saturating_sub(1);
                 self.successes = self.successes.saturating_add(1);
                 if let Some(since) = self.busy_since {
@@ -70,7 +72,7 @@ impl Pacemaker {
                     self.typical = (self.typical * 7 + self.latest) / 8;
                 }
             }
-            Ending::Nullified => {
+            Ending::Notarized | Ending::Nullified => {
                 // Liveness needs a timeout above the real delay, which a failed view does not
                 // reveal.
                 self.failures = (self.failures + 1).min(MAX_DOUBLINGS);
@@ -111,16 +113,25 @@ impl Pacemaker {
             && self.latest * 3 <= self.timeout()
     }
 
+    /// When the view's timer has started, or will.
+    pub(super) fn starts_at(&self, brisk: bool) -> Time {
+        self.busy_since.unwrap_or_else(|| self.idle_until(brisk))
+    }
+
     /// When the view times out.
     pub(super) fn times_out_at(&self, brisk: bool) -> Time {
-        self.busy_since.unwrap_or_else(|| self.idle_until(brisk)) + self.timeout()
+        self.starts_at(brisk) + self.timeout()
     }
 
     /// Δ: how long a view may take once there is something to agree on.
     pub(super) fn timeout(&self) -> Duration {
-        let base = (self.typical * TIMEOUT_PER_TYPICAL_VIEW)
-            .clamp(self.config.timeout_min, self.config.timeout_max);
-        (base * (1 << self.failures)).min(self.config.timeout_max)
+        (self.base_timeout() * (1 << self.failures)).min(self.config.timeout_max)
+    }
+
+    /// Δ without the doublings for failed views.
+    pub(super) fn base_timeout(&self) -> Duration {
+        (self.typical * TIMEOUT_PER_TYPICAL_VIEW)
+            .clamp(self.config.timeout_min, self.config.timeout_max)
     }
 
     /// The timeout of a request to a neighbour: Δ/2, but at least the configured value and at most
@@ -204,15 +215,6 @@ const TIMEOUT_PER_TYPICAL_VIEW: u32 = 4;
 /// Maximum number of doublings of the timeout.
 const MAX_DOUBLINGS: u32 = 6;
 
-/// After this many views without a vote a validator counts as inactive, and the views that it leads
-/// are skipped.
-pub(super) const INACTIVE_AFTER: u64 = 10;
-
-/// Whether a validator that last voted in view `seen` counts as active in `view`.
-pub(super) const fn is_active(seen: View, view: View) -> bool {
-    seen.0 + INACTIVE_AFTER >= view.0
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -230,6 +232,28 @@ mod tests {
             pacemaker.enter(Time::ZERO, Ending::Nullified);
         }
         assert_eq!(pacemaker.timeout(), config.timeout_max);
+    }
+
+    #[test]
+    fn a_view_that_spans_an_outage_only_doubles_the_timeout() {
+        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let first = pacemaker.timeout();
+        pacemaker.busy(Time::ZERO);
+        pacemaker.enter(Time::ZERO + Duration::from_secs(120), Ending::Notarized);
+        assert_eq!((pacemaker.base_timeout(), pacemaker.timeout()), (first, first * 2));
+    }
+
+    #[test]
+    fn the_timeout_outgrows_slow_views_after_three_of_them() {
+        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let length = Duration::from_secs(6);
+        let late = (0..50).filter(|view| {
+            let is_late = pacemaker.timeout() < length;
+            pacemaker.busy(Time::ZERO + length * *view);
+            pacemaker.enter(Time::ZERO + length * (view + 1), Ending::Notarized);
+            is_late
+        });
+        assert_eq!(late.collect::<alloc::vec::Vec<_>>(), [0, 1, 2]);
     }
 
     #[test]

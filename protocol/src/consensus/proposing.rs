@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::block::is_body_of;
 use super::branches::is_jump;
+use super::diagnosis::ViewFailure;
 use super::halt::{Halt, HaltCause};
 use super::tree::Verdict;
 use super::{
@@ -221,7 +222,7 @@ impl Consensus {
     }
 
     /// This view's proposal, or this node's own block.
-    fn block_of_view(&self) -> Option<Arc<Block>> {
+    pub(super) fn block_of_view(&self) -> Option<Arc<Block>> {
         if self.candidate.is_some() {
             return self.candidate.clone();
         }
@@ -273,23 +274,29 @@ impl Consensus {
         block.justification.parent.is_some() || block.header.parent == self.base
     }
 
-    /// Whether this view's proposal is known to be invalid, or unwanted.
-    pub(super) fn proposal_is_invalid(&self) -> bool {
+    /// Why this node does not vote for this view's proposal, if that is known.
+    pub(super) fn proposal_refusal(&self) -> Option<ViewFailure> {
         if !self.ballot.may_notarize(self.view) {
             // This node has voted, so the check need not be repeated for every event.
-            return false;
+            return None;
         }
-        let Some(block) = self.block_of_view() else { return false };
+        let block = self.block_of_view()?;
+        let hash = block.hash();
+        if self.is_unjustified(&block) || self.tree.verdict(&hash) == Some(Verdict::Invalid) {
+            return Some(ViewFailure::InvalidBlock);
+        }
+        (self.unwanted == Some(hash)).then_some(ViewFailure::UnwantedBlock)
+    }
+
+    /// Whether the block is known not to follow from its parent and the finalized chain.
+    pub(super) fn is_unjustified(&self, block: &Block) -> bool {
         let parent = block.header.parent;
         // A block on such a parent would fork the finalized chain, so the view is nullified without
         // waiting for the parent or the timeout.
         let forks_off = parent.view < self.tree.root().view
             || (parent.view == self.tree.root().view && parent.hash != self.tree.root_hash());
         let parent_is_known = self.tree.header(&parent.hash).is_some();
-        forks_off
-            || (parent_is_known && !self.is_justified(&block))
-            || self.tree.verdict(&block.hash()) == Some(Verdict::Invalid)
-            || self.unwanted == Some(block.hash())
+        forks_off || (parent_is_known && !self.is_justified(block))
     }
 
     /// The block for which this view's leader has voted, if the proposal itself has not arrived.
@@ -420,6 +427,7 @@ impl Consensus {
         let closing = self.tree.block(&hash).filter(|_| ordinary < path.len()).cloned();
         for (at, (hash, notarization)) in path[..ordinary].iter().zip(notarizations).enumerate() {
             let block = self.tree.finalize(hash);
+            self.absences.on_block(&block.header, &self.validators);
             let finalization = self
                 .rounds
                 .get(&block.header.view)
@@ -488,6 +496,7 @@ impl Consensus {
     pub(super) fn settle(&mut self, view: View) {
         self.ballot.settle(view);
         self.jump.on_final_block();
+        self.diagnosis.demand_since = None;
         self.settled = self.rounds.remove(&view);
         // Below a jump, no later finalization may come that covers the rest of a fetched batch.
         let oldest = if is_jump(view, self.view) { view.next() } else { self.oldest_kept_view() };

@@ -194,7 +194,9 @@ impl Consensus {
             self.tree.insert(Arc::new(block));
         }
         self.tree.set_verdict(&hash, Verdict::Valid);
-        let view = self.tree.finalize(&hash).header.view;
+        let header = self.tree.finalize(&hash).header;
+        let view = header.view;
+        self.absences.on_block(&header, &self.validators);
         self.restore_notarization(&notarization);
         self.ballot.settle(view);
         self.rounds = self.rounds.split_off(&self.oldest_kept_view());

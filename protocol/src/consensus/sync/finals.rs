@@ -5,6 +5,7 @@ use core::mem;
 
 use super::{Fetch, Link, Turns};
 use crate::block::Height;
+use crate::consensus::diagnosis::CatchUpStep;
 use crate::consensus::{Consensus, DECIDED_PER_REPLY, Decided, Message, Output, Request};
 use crate::identity::Epoch;
 use crate::link::{Fault, LinkId};
@@ -51,6 +52,7 @@ impl Consensus {
         known.backoff = known.backoff.max(inherited_backoff);
         let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
         self.sync.fetch = Some(Fetch { link, from, sent: self.now, expires });
+        self.report_fetch(CatchUpStep::Requested, link, from);
         let message = Message::Request(Request::Decided { from });
         self.outputs.push_back(Output::Send { link, message });
     }
@@ -72,6 +74,7 @@ impl Consensus {
     /// until its next status.
     pub(super) fn abandon_fetch(&mut self) {
         let Some(link) = self.end_fetch() else { return };
+        self.report_fetch(CatchUpStep::TimedOut, link, self.next_unknown_height());
         if let Some(known) = self.sync.links.get_mut(&link) {
             known.backoff = (known.backoff + 1).min(MAX_BACKOFF);
         }
@@ -82,6 +85,7 @@ impl Consensus {
     /// Notes that the neighbour lacks a block. Its height stays valid: it may have a snapshot.
     fn on_declined(&mut self, link: LinkId, height: Height) {
         self.end_fetch();
+        self.report_fetch(CatchUpStep::Unavailable, link, height);
         self.sync.lacked = Some(height);
         if let Some(known) = self.sync.links.get_mut(&link) {
             (known.lacks, known.has_declined) = (Some(height), true);
@@ -142,6 +146,7 @@ impl Consensus {
             self.sync.turns.add_bytes(bytes);
             height = height.next();
         }
+        self.report_fetch(CatchUpStep::Received, link, self.sync.received);
         if self.sync.turns.is_over() {
             self.sync.inherited_backoff = self.sync.links.get(&link).map_or(0, |it| it.backoff);
             self.sync.demote(link);

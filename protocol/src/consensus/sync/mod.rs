@@ -7,25 +7,26 @@
 mod finals;
 mod throttle;
 mod turns;
+mod wanted;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::Bound;
 use core::time::Duration;
 
 use super::jump::OFFER;
-use super::{Block, Certificate, Consensus, Message, Output, Request, Status, ValidatorSet};
+use super::{Certificate, Consensus, Message, Output, Request, Status, ValidatorSet};
 use crate::block::{BlockHash, Height, View};
-use crate::identity::PeerId;
-use crate::link::{Fault, LinkId};
+use crate::identity::{Epoch, PeerId};
+use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::encode;
-use crate::wire::limits::VIEW_WINDOW;
 use finals::Serving;
 use throttle::Throttle;
 use turns::Turns;
+use wanted::Wanted;
 
 /// The neighbours and the outstanding requests to them.
 #[derive(Debug)]
@@ -35,8 +36,8 @@ pub(super) struct Sync {
     delayed: BTreeMap<LinkId, (Time, Serving)>,
     /// The highest [`Link::rank`] assigned.
     last_rank: u64,
-    /// Missing blocks that a certificate or a leader's vote refers to. At most [`WANTED`]; the
-    /// least recently referenced is evicted.
+    /// Missing blocks that a certificate or a leader's vote refers to. At most
+    /// [`wanted::WANTED`]; the least recently referenced is evicted.
     wanted: BTreeMap<BlockHash, Wanted>,
     /// The single outstanding request for finalized blocks.
     fetch: Option<Fetch>,
@@ -77,6 +78,10 @@ struct Link {
     view: View,
     /// The highest view in its statuses, of any epoch.
     announced: Option<View>,
+    /// The highest epoch of its statuses, up to this node's own.
+    epoch: Epoch,
+    /// Its epoch and finalized height, if it has claimed a later epoch than this node's.
+    later: Option<(Epoch, Height)>,
     /// Whether it has offered to jump in this epoch.
     offers_jump: bool,
     /// The height of a block that it reported as unavailable, after pruning or a snapshot download.
@@ -98,18 +103,6 @@ struct Link {
     /// The response that is being read from the journal for it.
     serving: Option<Box<Serving>>,
     throttle: Throttle,
-}
-
-#[derive(Debug)]
-struct Wanted {
-    ask_at: Time,
-    tries: usize,
-    /// When a certificate or vote last referred to it.
-    named: Time,
-    /// The neighbour to ask first.
-    first: Option<LinkId>,
-    /// Neighbours that requested it from this node, and are sent it when it arrives.
-    asked_by: BTreeSet<LinkId>,
 }
 
 #[derive(Debug)]
@@ -137,15 +130,6 @@ const TOLD_AT_ONCE: usize = 16;
 /// The number of other neighbours above which they too are sent the status in groups. Each of them
 /// still gets it at once when its own shows that it lags.
 const MANY_NEIGHBOURS: usize = 64;
-
-/// Maximum number of missing blocks that are requested concurrently.
-const WANTED: usize = 16;
-
-/// Maximum number of doublings of the delay between requests for one block.
-const MOST_DOUBLINGS: usize = 4;
-
-/// Attempts to fetch a block before giving up, until it is referenced again.
-const TRIES: usize = 64;
 
 impl Sync {
     pub(super) const fn new(now: Time) -> Self {
@@ -216,21 +200,29 @@ impl Sync {
         }
     }
 
-    /// Resets the state for a new epoch, retaining the neighbours.
-    pub(super) fn renewed(self, now: Time) -> Self {
-        let renew = |link: Link| Link {
-            announced: link.announced,
-            rank: link.rank,
-            backoff: link.backoff,
-            throttle: link.throttle,
-            ..Link::new(link.peer, now)
-        };
-        let links = self.links.into_iter().map(|(id, link)| (id, renew(link))).collect();
-        Self { links, last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) }
+    /// Resets the state for a new epoch, retaining the neighbours. The heights that they have
+    /// claimed for the epoch `claims_from` or a later one stay, so that catch-up continues at once.
+    pub(super) fn renewed(self, now: Time, claims_from: Option<Epoch>) -> Self {
+        let mut next =
+            Self { last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) };
+        for (id, link) in self.links {
+            let Link { peer, announced, epoch, later, rank, backoff, throttle, .. } = link;
+            let link = Link { announced, epoch, rank, backoff, throttle, ..Link::new(peer, now) };
+            next.links.insert(id, link);
+            if let Some((epoch, finalized)) = later
+                && claims_from.is_some_and(|from| from <= epoch)
+            {
+                next.claim(id, epoch, finalized);
+            }
+        }
+        next
     }
 
     /// Records the finalized height of a neighbour in a later epoch.
-    pub(super) fn claim(&mut self, link: LinkId, finalized: Height) {
+    pub(super) fn claim(&mut self, link: LinkId, epoch: Epoch, finalized: Height) {
+        if let Some(known) = self.links.get_mut(&link) {
+            known.later = Some((epoch, finalized));
+        }
         self.set_status(link, Some(Status { view: View(0), finalized }));
     }
 
@@ -268,10 +260,19 @@ impl Sync {
         self.links.get(&link).map(|known| known.peer)
     }
 
-    /// Records the view in a neighbour's status.
-    pub(super) fn announce(&mut self, link: LinkId, view: View) {
-        if let Some(known) = self.links.get_mut(&link) {
-            known.announced = known.announced.max(Some(view));
+    /// The neighbours, once per link.
+    pub(super) fn peers(&self) -> impl Iterator<Item = PeerId> {
+        self.links.values().map(|known| known.peer)
+    }
+
+    /// Records the epoch and view of a neighbour's status. Its first status in an epoch may be
+    /// answered at once, which cannot cause an echo: `epoch` is at most this node's own.
+    pub(super) fn announce(&mut self, link: LinkId, epoch: Epoch, view: View, now: Time) {
+        let Some(known) = self.links.get_mut(&link) else { return };
+        known.announced = known.announced.max(Some(view));
+        if epoch > known.epoch {
+            known.epoch = epoch;
+            known.next_status = now;
         }
     }
 
@@ -325,6 +326,8 @@ impl Link {
             status: None,
             view: View(0),
             announced: None,
+            epoch: Epoch(0),
+            later: None,
             offers_jump: false,
             lacks: None,
             has_declined: false,
@@ -348,6 +351,7 @@ impl Consensus {
     pub(super) fn on_link_up(&mut self, link: LinkId, peer: PeerId) {
         self.sync.links.insert(link, Link::new(peer, self.now));
         self.sync.demote(link);
+        self.note_contact(peer);
         self.send_status(link);
         // Votes may have been lost with the validator's previous link.
         if self.validators.index(&peer).is_some() && self.has_something_to_resend() {
@@ -357,7 +361,9 @@ impl Consensus {
 
     pub(super) fn on_link_down(&mut self, link: LinkId) {
         self.sync.set_status(link, None);
-        self.sync.links.remove(&link);
+        if let Some(known) = self.sync.links.remove(&link) {
+            self.note_contact(known.peer);
+        }
         self.sync.delayed.remove(&link);
         for wanted in self.sync.wanted.values_mut() {
             wanted.asked_by.remove(&link);
@@ -526,34 +532,6 @@ impl Consensus {
         }
     }
 
-    /// Requests a block until it arrives. The first request is sent within `wait`.
-    pub(super) fn request_block(&mut self, hash: BlockHash, wait: Duration) {
-        let (named, ask_at) = (self.now, self.now + wait);
-        if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
-            wanted.named = named;
-            if wanted.tries == 0 {
-                wanted.ask_at = wanted.ask_at.min(ask_at);
-            }
-            return;
-        }
-        if self.sync.wanted.len() >= WANTED {
-            let oldest = self.sync.wanted.iter().min_by_key(|(_, wanted)| wanted.named);
-            let victim = oldest.filter(|(_, wanted)| wanted.named < named).map(|(hash, _)| *hash);
-            let Some(victim) = victim else { return };
-            self.sync.wanted.remove(&victim);
-        }
-        let (first, asked_by) = (None, BTreeSet::new());
-        self.sync.wanted.insert(hash, Wanted { ask_at, tries: 0, named, first, asked_by });
-    }
-
-    /// Requests a block at once, from this neighbour first.
-    pub(super) fn request_block_from(&mut self, hash: BlockHash, link: LinkId) {
-        self.request_block(hash, Duration::ZERO);
-        if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
-            wanted.first.get_or_insert(link);
-        }
-    }
-
     /// Performs the due work: sending statuses, retrying requests and catching up.
     pub(super) fn drive_sync(&mut self) {
         let now = self.now;
@@ -571,44 +549,6 @@ impl Consensus {
         self.catch_up();
         self.serve_delayed();
         self.request_wanted();
-    }
-
-    fn request_wanted(&mut self) {
-        let now = self.now;
-        let tree = &self.tree;
-        self.sync.wanted.retain(|hash, wanted| tree.header(hash).is_none() && wanted.tries < TRIES);
-        if self.sync.wanted.values().all(|wanted| wanted.ask_at > now) {
-            return;
-        }
-        let links: Vec<LinkId> = self.signers_first();
-        for (hash, wanted) in &mut self.sync.wanted {
-            if wanted.ask_at > now {
-                continue;
-            }
-            // A large block takes seconds on a slow link, and requesting it from everybody makes
-            // that worse.
-            let doublings = wanted.tries.min(MOST_DOUBLINGS) as u32;
-            wanted.ask_at = now + self.pacemaker.reply_timeout() / 2 * (1 << doublings);
-            let first = wanted.first.take().filter(|link| links.contains(link));
-            let next = first.or_else(|| links.get(wanted.tries % links.len().max(1)).copied());
-            if let Some(link) = next {
-                let message = Message::Request(Request::Block { hash: *hash });
-                self.outputs.push_back(Output::Send { link, message });
-            }
-            wanted.tries += 1;
-        }
-    }
-
-    /// Neighbours in the order in which to request a block: the leader, voters of the highest
-    /// notarization, the others.
-    fn signers_first(&self) -> Vec<LinkId> {
-        let voters = self.highest.iter().flat_map(|it| it.votes()).map(|vote| vote.voter);
-        let signers: BTreeSet<PeerId> =
-            voters.filter_map(|voter| self.validators.peer(voter)).collect();
-        let leader = self.validators.peer(self.validators.leader(self.view));
-        let mut links: Vec<_> = self.sync.links.iter().map(|(id, link)| (*id, link.peer)).collect();
-        links.sort_by_key(|(_, peer)| (Some(*peer) != leader, !signers.contains(peer)));
-        links.into_iter().map(|(id, _)| id).collect()
     }
 
     fn on_request(&mut self, link: LinkId, request: Request) {
@@ -640,30 +580,5 @@ impl Consensus {
     fn respond(&mut self, link: LinkId, message: Message) {
         self.sync.charge(link, self.now, &message);
         self.outputs.push_back(Output::Send { link, message });
-    }
-
-    fn on_block(&mut self, link: LinkId, block: Block) {
-        let hash = block.hash();
-        // A leader can name any hash, and blocks are pruned by view: one far ahead would stay
-        // forever.
-        let is_in_window = block.header.view.0 <= self.view.0 + VIEW_WINDOW;
-        if !self.sync.wanted.contains_key(&hash) || !is_in_window {
-            return;
-        }
-        if !block.is_intact() {
-            return self.blame(link, Fault::BadBlock);
-        }
-        if !self.accept_as_proposal(&block) {
-            return self.blame(link, Fault::BadBlock);
-        }
-        self.insert(block);
-    }
-
-    /// Stops requesting a block that has arrived, and forwards it to neighbours waiting for it.
-    pub(super) fn deliver_wanted(&mut self, hash: &BlockHash, block: &Block) {
-        let wanted = self.sync.wanted.remove(hash);
-        for link in wanted.into_iter().flat_map(|wanted| wanted.asked_by) {
-            self.respond(link, Message::Block(block.clone()));
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::Node;
 use crate::consensus;
+use crate::diagnostic::Diagnostic;
 use crate::event::{Event, RecordKey};
 use crate::journal::Entry;
 use crate::light::is_page_endpoint;
@@ -117,7 +118,11 @@ impl Node {
     pub(super) fn drain(&mut self) {
         let now = self.now;
         loop {
-            if let Some(output) = self.consensus.poll() {
+            if let Some(absences) = self.consensus.take_absences() {
+                self.chain.set_absences(absences);
+            } else if let Some(finding) = self.consensus.poll_finding() {
+                self.diagnostics.push(Diagnostic::of(finding));
+            } else if let Some(output) = self.consensus.poll() {
                 self.on_consensus(output);
             } else if let Some((key, output)) = self.dice.poll() {
                 self.on_beacon(key, output);

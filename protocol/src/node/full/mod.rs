@@ -8,6 +8,7 @@
 mod actions;
 mod chat;
 mod clock;
+mod diagnostics;
 mod dice;
 pub(super) mod epochs;
 mod events;
@@ -46,6 +47,7 @@ use crate::time::{BlockTime, Time};
 use crate::wire::DecodeError;
 use actions::Actions;
 use clock::Clock;
+use diagnostics::Diagnostics;
 use dice::DiceState;
 use epochs::Epochs;
 use offload::Offload;
@@ -124,6 +126,7 @@ pub struct Node {
     circuits: Circuits,
     messenger: Messenger,
     offload: Offload,
+    diagnostics: Diagnostics,
     pub(super) gossip: Option<Gossip>,
     pub(super) actions: Actions,
     pub(super) hooks: Hooks,
@@ -209,6 +212,7 @@ impl Node {
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
             offload: Offload::default(),
+            diagnostics: Diagnostics::default(),
             gossip: None,
             actions: Actions::default(),
             hooks,

@@ -1,10 +1,13 @@
 //! Routes the outputs of consensus to the other components and the driver.
 
+use alloc::format;
+
 use super::Node;
 use crate::beacon;
 use crate::chain::{BlockError, Slot};
-use crate::consensus::halt::Halt;
+use crate::consensus::halt::{Halt, HaltCause};
 use crate::consensus::{self, Block, Finalization, Message};
+use crate::diagnostic::BlockFault;
 use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
 use crate::identity::PeerId;
 use crate::mesh::{self, Attempt};
@@ -77,6 +80,9 @@ impl Node {
                 self.suspect(suspicion, self.validator(validator), Response::Ignored);
             }
             consensus::Output::Entered(view) => {
+                if let Some(failed) = self.consensus.disputed_view() {
+                    self.chain.note_disputed_view(&self.consensus.tip().hash, failed);
+                }
                 self.dice.handle(self.now, beacon::Input::Entered { view });
                 let (series, below) = (packet::views(epoch), view.0.saturating_sub(1));
                 self.mesh.handle(self.now, mesh::Input::Past { series, below });
@@ -86,8 +92,13 @@ impl Node {
                 let reason = self.consensus.abstains().unwrap_or_default();
                 self.notify(Notice::Abstains { reason });
             }
-            consensus::Output::Halt(reason) => {
+            consensus::Output::Halt(mut reason) => {
                 let cause = self.consensus.halt_cause().expect("consensus has halted");
+                if cause == HaltCause::InvalidBlock
+                    && let Some(invalid) = self.diagnostics.describe_invalid()
+                {
+                    reason = format!("{reason} ({invalid})");
+                }
                 self.actions.halt(Halt::new(cause, reason));
             }
         }
@@ -112,15 +123,15 @@ impl Node {
 
     pub(super) fn report_verdict(&mut self, block: &Block, verdict: &Result<(), BlockError>) {
         let hash = block.hash();
-        match verdict {
-            Ok(()) if !self.chain.supports(block) => {
-                self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
-            }
-            Err(invalid) if self.consensus.is_candidate(&hash) => {
+        if let Err(invalid) = verdict {
+            self.report_rejection(&block.header, BlockFault::Invalid(invalid.clone()));
+            if self.consensus.is_candidate(&hash) {
                 self.chain.drop_invalid_record(&block.body, invalid);
                 self.proposer.record_failure(block.header.view, invalid);
             }
-            Ok(()) | Err(_) => {}
+        } else if let Some(objection) = self.chain.objection(block) {
+            self.report_rejection(&block.header, objection);
+            self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
         }
         let input = consensus::Input::Validated { block: hash, valid: verdict.is_ok() };
         self.consensus.handle(self.now, input);
@@ -140,7 +151,9 @@ impl Node {
         self.sync.on_finalized(block, &hash, finalization, self.chain.state());
         self.privacy.index_block(block);
         let effects = finalized.effects;
+        self.diagnostics.settle(header.view);
         if effects.key_generation {
+            self.diagnostics.report_keys(self.chain.state());
             self.update_mesh_validators();
             self.schedule_key_generation();
         }

@@ -86,6 +86,7 @@ impl Proposer {
                 // A stage of a large DKG waits for a silent member for about a hundred blocks,
                 // which is long enough even without pauses between them.
                 content = content || is_brisk && consensus.gathers() && awaits_dkg_deadline(chain);
+                content = content || is_brisk && dice_await_absentee(chain);
                 let is_moderate = MODERATE_BYTES.contains(&tip.bytes) && !chain.is_congested();
                 let until = consensus.batch_until();
                 if content && is_moderate && !has_coin && now < until {
@@ -153,4 +154,10 @@ impl Proposer {
 fn awaits_dkg_deadline(chain: &Chain) -> bool {
     let state = chain.state();
     state.generation().into_iter().chain(state.next_generation()).any(Generation::awaits_deadline)
+}
+
+/// Whether no table can roll until a DKG deadline passes for an absent member. F6 gives it its time
+/// afterwards.
+fn dice_await_absentee(chain: &Chain) -> bool {
+    chain.has_absences() && chain.state().generation().is_some_and(Generation::awaits_deadline)
 }

@@ -4,8 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::Node;
+use super::diagnostics::AWAITS_DISK;
 use super::epochs::removal::automatic_removal;
 use crate::beacon::generation::{Generation, Stage};
 use crate::beacon::threshold;
@@ -13,8 +15,13 @@ use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
+use crate::diagnostic::Validators;
 use crate::identity::PeerId;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
+
+/// The age of an unsynced vote from which the disk is what a validator waits for. It is below the
+/// shortest view timeout, after which a sole validator may get no further event.
+const SLOW_SYNC: Duration = Duration::from_millis(200);
 
 const AWAITS_LOST_BLOCKS: &str = "the game went back to an earlier state, and waits about 20 s for \
     nodes that have later blocks: friends should start their nodes now";
@@ -90,17 +97,11 @@ impl Node {
         if self.actions.is_halted() {
             return "the node has halted and does nothing more".to_string();
         }
-        if let Some(reason) = self.privacy.missing_key().or_else(|| self.epochs.catching_up()) {
+        if self.consensus.disk_wait(self.now) >= SLOW_SYNC {
+            return AWAITS_DISK.to_string();
+        }
+        if let Some(reason) = self.describe_own_wait() {
             return reason;
-        }
-        if let Some(reason) = self.consensus.abstains() {
-            return format!("this validator does not vote: {reason}");
-        }
-        if self.consensus.awaits_lost_blocks() {
-            return AWAITS_LOST_BLOCKS.to_string();
-        }
-        if self.consensus.is_branch_disputed() {
-            return DISPUTED_BRANCH.to_string();
         }
         let validators = self.consensus.validators();
         let reachable = self
@@ -118,15 +119,27 @@ impl Node {
         if reason.is_empty() && self.is_at_stranded_table() {
             return describe_stranded(self.chain.state()).unwrap_or_default();
         }
-        if reason.is_empty() { self.describe_key_wait().unwrap_or_default() } else { reason }
+        if reason.is_empty() {
+            return self.dice_wait(self.now).map(|wait| wait.to_string()).unwrap_or_default();
+        }
+        match self.blocking_invalid_block(self.now) {
+            Some((_, invalid)) => format!("{reason}; {invalid}"),
+            None => reason,
+        }
     }
 
-    /// Describes the wait for the attestations of a new dice key, if rolls wait for them.
-    fn describe_key_wait(&self) -> Option<String> {
-        self.chain.rolls_wait_until(&self.chain.finalized().0)?;
-        let generation = self.chain.state().generation()?;
-        let missing = missing_validators(generation.members.len(), &generation.attested);
-        Some(format!("the dice wait up to a minute for {missing} to confirm the new dice key"))
+    /// Describes why this node itself cannot take part yet.
+    pub(super) fn describe_own_wait(&self) -> Option<String> {
+        if let Some(reason) = self.privacy.missing_key().or_else(|| self.epochs.catching_up()) {
+            return Some(reason);
+        }
+        if let Some(reason) = self.consensus.abstains() {
+            return Some(format!("this validator does not vote: {reason}"));
+        }
+        if self.consensus.awaits_lost_blocks() {
+            return Some(AWAITS_LOST_BLOCKS.to_string());
+        }
+        self.consensus.is_branch_disputed().then(|| DISPUTED_BRANCH.to_string())
     }
 
     /// Returns whether this is the only validator, and waits for peers to send the blocks that its
@@ -247,14 +260,8 @@ fn describe_view(
 /// Lists the validators that are not in `voters`.
 fn missing_validators(validators: usize, voters: &BTreeSet<ValidatorIndex>) -> String {
     let all = (0..validators).map(|index| ValidatorIndex(index as u16));
-    let missing: Vec<String> =
-        all.filter(|index| !voters.contains(index)).map(|index| index.to_string()).collect();
-    match missing.as_slice() {
-        [] => "the last step".to_string(),
-        [one] => format!("validator {one}"),
-        several if several.len() <= 8 => format!("validators {}", several.join(", ")),
-        several => format!("{} validators", several.len()),
-    }
+    let missing: Vec<_> = all.filter(|index| !voters.contains(index)).collect();
+    if missing.is_empty() { "the last step".to_string() } else { Validators(&missing).to_string() }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::node::common::packet::Packet;
 use crate::wire::{List, decode, encode};
 
 /// The leader of the current view.
-fn leader(net: &Network) -> usize {
+pub(super) fn leader(net: &Network) -> usize {
     let validators = net.node(0).consensus.validators();
     usize::from(validators.leader(net.node(0).consensus.view()).0)
 }
@@ -34,7 +34,7 @@ fn hide(net: &mut Network, index: usize) -> TransactionId {
 }
 
 /// The first view's proposal, with a transfer in it, and its leader.
-fn proposal(net: &mut Network) -> (usize, Proposal) {
+pub(super) fn proposal(net: &mut Network) -> (usize, Proposal) {
     let leader = leader(net);
     let operation = transfer(net);
     let node = net.hosts[leader].node.as_mut().unwrap();
@@ -60,7 +60,7 @@ fn proposal(net: &mut Network) -> (usize, Proposal) {
     (leader, sign(net, leader, block))
 }
 
-fn sign(net: &Network, leader: usize, block: Block) -> Proposal {
+pub(super) fn sign(net: &Network, leader: usize, block: Block) -> Proposal {
     let context = Context { network: block.header.network, epoch: Epoch(0) };
     let (view, hash) = (block.header.view, block.hash());
     let statement = Statement::Notarize { view, block: hash, time: BlockTime(START_MS) };

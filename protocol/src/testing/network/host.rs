@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use crate::event::{Action, CommandId, Event, LinkId, Notice, Position, Record};
 use crate::identity::{Keypair, ProofOfWork};
@@ -27,6 +28,8 @@ pub struct Host {
     pub journal: Vec<Record>,
     /// All notices, across restarts.
     pub notices: Vec<Notice>,
+    /// How long its disk takes to sync a record that is written from now on.
+    pub sync_time: Duration,
     pub(crate) proof: ProofOfWork,
     pub(crate) node: Option<Node>,
     pub(crate) relay: Option<Relay>,
@@ -52,6 +55,7 @@ impl Host {
             keys: StoredKeys::nothing(),
             journal: Vec::new(),
             notices: Vec::new(),
+            sync_time: Duration::from_millis(1),
             node: None,
             relay: None,
             light: None,

@@ -28,7 +28,6 @@ pub use builder::NetworkBuilder;
 pub use host::Host;
 
 const SEND_TIME: Duration = Duration::from_micros(100);
-const SYNC_TIME: Duration = Duration::from_millis(1);
 const LATENCY: Duration = Duration::from_millis(5);
 /// Longer than [`LATENCY`], so that frames in flight arrive first.
 const CLOSE_TIME: Duration = Duration::from_millis(6);
@@ -313,7 +312,8 @@ impl Network {
                     assert_eq!(position, Position(host.journal.len() as u64));
                     host.journal.push(record);
                     let count = host.journal.len();
-                    self.queue.push(self.now + SYNC_TIME, (index, Scheduled::Persisted { count }));
+                    self.queue
+                        .push(self.now + host.sync_time, (index, Scheduled::Persisted { count }));
                 }
                 Action::Load { key: key @ RecordKey::Block(height) } => {
                     let label = Label::Block(height);

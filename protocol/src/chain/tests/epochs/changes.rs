@@ -214,7 +214,7 @@ fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
     let header = Header { epoch, ..epochs.net.header(tip, slot, commitments) };
     let block = Block { header, body: body.encode(), justification: Justification::default() };
     assert_eq!(epochs.net.chain.check(&header, &block.body), Ok(()));
-    assert!(!epochs.net.chain.supports(&block));
+    assert!(epochs.net.chain.objection(&block).is_some());
     epochs.net.tip = Tip { hash: block.hash(), slot };
     epochs.net.chain.finalize(&block.hash());
     assert_eq!(epochs.preparing_for(), epochs.peer(0));

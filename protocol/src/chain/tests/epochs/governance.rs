@@ -75,7 +75,7 @@ fn validator_votes_only_for_wanted_and_supported_rules() {
         epochs.net.chain.want_start_with(wanted);
         epochs.net.chain.set_supported_rules(supported);
         let blocks = [2, 3].map(|rules| epochs.first_closing(epochs.net.tip, rules).0);
-        assert_eq!(blocks.map(|block| epochs.net.chain.supports(&block)), votes);
+        assert_eq!(blocks.map(|block| epochs.net.chain.objection(&block).is_none()), votes);
     }
 }
 

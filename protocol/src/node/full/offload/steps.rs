@@ -105,7 +105,7 @@ impl Node {
         let was_executed = self.chain.knows(&hash);
         let verdict = self.execute(&block);
         // The chain does not cache rejections, and remembers only the last unsupported block.
-        if was_executed || verdict.is_err() || !self.chain.supports(&block) {
+        if was_executed || verdict.is_err() || self.chain.objection(&block).is_some() {
             self.report_verdict(&block, &verdict);
         } else {
             self.offload.steps.block = Some((block, Vec::new()));

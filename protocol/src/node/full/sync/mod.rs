@@ -18,6 +18,7 @@ use super::Node;
 use crate::block::{BlockHash, Header, Height};
 use crate::chain::{Chain, Offer, PartAnswer, PartId, Slot, State, TableId, Transaction, download};
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
+use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
@@ -171,8 +172,12 @@ impl Node {
         if !self.sync.writer.is_busy() && self.sync.snapshots.start_requested() {
             self.consensus.handle(self.now, consensus::Input::BaseWanted);
         }
+        let was_active = self.sync.fetcher.is_active();
         if self.sync.fetcher.update(self.now, &self.consensus) {
             self.consensus.handle(self.now, consensus::Input::Fetching(false));
+        } else if !was_active && self.sync.fetcher.is_active() {
+            let step = CatchUpStep::SnapshotWanted(self.consensus.finalized_elsewhere());
+            self.diagnostics.push(Diagnostic::CatchUp(step));
         }
         if self.sync.fetcher.has_timed_out(self.now) {
             self.drive_download(download::Input::Tick);
@@ -350,6 +355,8 @@ impl Node {
         self.consensus.handle(self.now, consensus::Input::Snapshot { certified, parts });
         self.schedule_key_generation();
         self.notify(Notice::Finalized { height, view, hash, time, transactions: 0 });
+        self.diagnostics.settle(view);
+        self.diagnostics.push(Diagnostic::CatchUp(CatchUpStep::SnapshotAdopted(height)));
         self.resolve_skipped();
     }
 }

@@ -1,0 +1,69 @@
+//! Which validators have voted recently. The views of the others are skipped without a timeout.
+
+use super::{Certificate, Consensus, Vote};
+use crate::block::{ValidatorIndex, View};
+
+/// After this many views without a vote a validator counts as inactive.
+pub(super) const INACTIVE_AFTER: u64 = 10;
+
+/// What is known about one validator in this epoch. Both views start as the epoch's base.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Activity {
+    /// The newest view in which it has voted.
+    voted: View,
+    /// The newest view that it led and that was nullified.
+    failed: View,
+}
+
+impl Activity {
+    pub(super) const fn new(base: View) -> Self {
+        Self { voted: base, failed: base }
+    }
+
+    /// Whether it has voted shortly before `view`.
+    pub(super) const fn is_active(&self, view: View) -> bool {
+        self.voted.0 + INACTIVE_AFTER >= view.0
+    }
+
+    /// Whether it is active, and has voted in or after its last failed view.
+    fn is_present(&self, view: View) -> bool {
+        self.is_active(view) && self.voted >= self.failed
+    }
+}
+
+impl Consensus {
+    pub(super) fn note_activity(&mut self, vote: &Vote) {
+        let activity = &mut self.activity[usize::from(vote.voter.0)];
+        if vote.view() > activity.voted {
+            activity.voted = vote.view();
+            self.validators.peer(vote.voter).into_iter().for_each(|peer| self.note_contact(peer));
+        }
+    }
+
+    /// Notes that this node leaves `view` by its nullification.
+    pub(super) fn note_failed_leader(&mut self, view: View) {
+        self.activity[usize::from(self.validators.leader(view).0)].failed = view;
+    }
+
+    /// Returns the validators from which no vote for a recent view has arrived.
+    pub(crate) fn inactive(&self) -> impl Iterator<Item = ValidatorIndex> {
+        let all = self.validators.indexes().zip(&self.activity);
+        all.filter(|(_, it)| !it.is_active(self.view)).map(|(index, _)| index)
+    }
+
+    /// Whether this view's leader is absent, while a quorum is present.
+    pub(super) fn leader_is_absent(&self) -> bool {
+        let leader = self.validators.leader(self.view);
+        let present = || self.activity.iter().filter(|it| it.is_present(self.view)).count();
+        self.index() != Some(leader)
+            && !self.activity[usize::from(leader.0)].is_present(self.view)
+            && present() >= self.validators.quorum()
+    }
+
+    /// The previous view, if it failed although its leader voted in it or just before.
+    pub(crate) fn disputed_view(&self) -> Option<View> {
+        let Some(Certificate::Nullification(failed, _)) = &self.entered_by else { return None };
+        let voted = self.activity[usize::from(self.validators.leader(failed.view).0)].voted;
+        (voted > self.base.view && voted.next() >= failed.view).then_some(failed.view)
+    }
+}

@@ -1,0 +1,221 @@
+//! Collects a node's [`Diagnostic`]s, and determines why it stalls.
+
+use alloc::collections::VecDeque;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use alloc::{format, vec};
+use core::mem;
+use core::time::Duration;
+
+use super::Node;
+use crate::beacon::DiceKeyId;
+use crate::beacon::generation::{Generation, Stage};
+use crate::block::{Header, ValidatorIndex, View};
+use crate::chain::{BlockError, State};
+use crate::diagnostic::{
+    BlockFault, Diagnostic, DiceWait, DiceWaitCause, KeyStep, Stall, StallCause, Validators,
+};
+use crate::time::Time;
+
+/// Maximum number of diagnostics that wait to be polled. The oldest is dropped.
+const MAX_QUEUED: usize = 256;
+
+/// The shortest wait that is a stall.
+const MIN_STALL: Duration = Duration::from_secs(2);
+
+pub(super) const AWAITS_DISK: &str =
+    "this validator's disk is slow or hangs: its votes wait for a sync of the journal";
+
+#[derive(Debug, Default)]
+pub(super) struct Diagnostics {
+    /// `None` unless enabled.
+    queue: Option<VecDeque<Diagnostic>>,
+    dropped: u64,
+    /// The steps that the keys of this epoch and the next were last seen in.
+    key_steps: Vec<(DiceKeyId, KeyStep)>,
+    /// The latest invalid block of this epoch that is above the final one.
+    invalid: Option<InvalidBlock>,
+}
+
+#[derive(Debug)]
+struct InvalidBlock {
+    view: View,
+    leader: ValidatorIndex,
+    error: BlockError,
+}
+
+impl Diagnostics {
+    pub(super) fn push(&mut self, diagnostic: Diagnostic) {
+        let Some(queue) = &mut self.queue else { return };
+        if queue.len() == MAX_QUEUED {
+            queue.pop_front();
+            self.dropped += 1;
+        }
+        queue.push_back(diagnostic);
+    }
+
+    fn pop(&mut self) -> Option<Diagnostic> {
+        match mem::take(&mut self.dropped) {
+            0 => self.queue.as_mut()?.pop_front(),
+            count => Some(Diagnostic::Dropped { count }),
+        }
+    }
+
+    /// Forgets an invalid block up to `view`, which the chain has passed.
+    pub(super) fn settle(&mut self, view: View) {
+        self.invalid.take_if(|it| it.view <= view);
+    }
+
+    /// Reports the key generations that have reached a new step in the final `state`.
+    pub(super) fn report_keys(&mut self, state: &State) {
+        let before = mem::replace(&mut self.key_steps, key_steps(state));
+        for key in generations(state).filter(|it| !before.contains(&(it.key(), step_of(it)))) {
+            let missing = match key.stage {
+                Stage::Dealing { .. } | Stage::Exhausted => Vec::new(),
+                Stage::Attesting { .. } => without_deal(key),
+                Stage::Active => without_attestation(key),
+            };
+            let DiceKeyId { epoch, version } = key.key();
+            self.push(Diagnostic::KeyGeneration { epoch, version, step: step_of(key), missing });
+        }
+    }
+
+    /// Describes the latest invalid block that the chain has not passed.
+    pub(super) fn describe_invalid(&self) -> Option<String> {
+        let InvalidBlock { view, leader, error } = self.invalid.as_ref()?;
+        Some(format!("the block of validator {leader} in view {view} is invalid: {error}"))
+    }
+}
+
+impl Node {
+    /// Starts collecting diagnostics for [`poll_diagnostic`](Self::poll_diagnostic). This changes
+    /// no action and no deadline.
+    pub fn enable_diagnostics(&mut self) {
+        self.diagnostics.queue.get_or_insert_default();
+        self.diagnostics.key_steps = key_steps(self.chain.state());
+        self.consensus.enable_findings();
+    }
+
+    /// Returns the oldest diagnostic. The node keeps the latest 256.
+    ///
+    /// Peers can cause many, so limit the rate at which you log them.
+    pub fn poll_diagnostic(&mut self) -> Option<Diagnostic> {
+        self.diagnostics.pop()
+    }
+
+    /// Returns the stall at `now`: a block or a sync of the journal is overdue by 2 s, or by four
+    /// times the usual length of a view if that is more. `None` once the node has halted.
+    ///
+    /// No deadline announces a stall, so call this periodically.
+    pub fn stall(&self, now: Time) -> Option<Stall> {
+        if self.actions.is_halted() {
+            return None;
+        }
+        let disk_wait = self.consensus.disk_wait(now);
+        let waited = self.consensus.block_wait(now).unwrap_or_default().max(disk_wait);
+        if waited < MIN_STALL {
+            return None;
+        }
+        let awaited = self.consensus.awaited_validators(now);
+        let (cause, validators, description) = if disk_wait >= MIN_STALL / 2 {
+            (StallCause::Disk, Vec::new(), AWAITS_DISK.to_string())
+        } else if let Some(reason) = self.describe_own_wait() {
+            (StallCause::Other, Vec::new(), reason)
+        } else if let Some((leader, description)) = self.blocking_invalid_block(now) {
+            (StallCause::InvalidBlock, vec![leader], description)
+        } else if awaited.is_empty() {
+            let reason = Some(self.waiting_for()).filter(|it| !it.is_empty());
+            (StallCause::Other, awaited, reason.unwrap_or_else(|| "a block is overdue".into()))
+        } else {
+            let description = self.describe_absence(&awaited);
+            (StallCause::AbsentValidators, awaited, description)
+        };
+        Some(Stall { cause, waited, validators, description })
+    }
+
+    /// Returns what the dice of all tables wait for at `now`.
+    pub fn dice_wait(&self, now: Time) -> Option<DiceWait> {
+        let key = self.chain.state().generation()?;
+        let (cause, validators, remaining) = match key.stage {
+            Stage::Dealing { .. } => (DiceWaitCause::KeyGeneration, without_deal(key), None),
+            Stage::Attesting { .. } => {
+                (DiceWaitCause::KeyGeneration, without_attestation(key), None)
+            }
+            Stage::Exhausted => (DiceWaitCause::KeyGeneration, Vec::new(), None),
+            Stage::Active => {
+                let until = self.chain.rolls_wait_until(&self.chain.finalized().0)?;
+                let clock = self.clock.agreed_time(now, &self.consensus, &self.chain);
+                let remaining = Duration::from_millis(until.0.checked_sub(clock.0)?);
+                (DiceWaitCause::Confirmation, without_attestation(key), Some(remaining))
+            }
+        };
+        Some(DiceWait { cause, validators, remaining })
+    }
+
+    /// Reports a block that is invalid, or that this validator does not vote for.
+    pub(super) fn report_rejection(&mut self, header: &Header, error: BlockFault) {
+        let view = header.view;
+        let leader = self.consensus.validators().leader(view);
+        if let BlockFault::Invalid(error) = &error {
+            self.diagnostics.invalid = Some(InvalidBlock { view, leader, error: error.clone() });
+        } else if self.consensus.index().is_none() || view != self.consensus.view() {
+            // Policy applies only to votes.
+            return;
+        }
+        let block = header.hash();
+        self.diagnostics.push(Diagnostic::BlockRejected { view, leader, block, error });
+    }
+
+    /// The leader and the description of an invalid block, unless the lack of a quorum is the
+    /// more pressing reason why no later block is final.
+    pub(super) fn blocking_invalid_block(&self, now: Time) -> Option<(ValidatorIndex, String)> {
+        let leader = self.diagnostics.invalid.as_ref()?.leader;
+        let faults = self.consensus.validators().faults();
+        let lacks_quorum = self.consensus.awaited_validators(now).len() > faults
+            && self.consensus.silent_validators().len() > faults;
+        Some((leader, self.diagnostics.describe_invalid()?)).filter(|_| !lacks_quorum)
+    }
+
+    fn describe_absence(&self, awaited: &[ValidatorIndex]) -> String {
+        let validators = self.consensus.validators();
+        let verb = if awaited.len() == 1 { "is" } else { "are" };
+        let isolation =
+            if self.mesh.peers().next().is_none() { "; this node has no peers" } else { "" };
+        format!(
+            "{} {verb} absent or unreachable, and a block needs {} of {} votes{isolation}",
+            Validators(awaited),
+            validators.quorum(),
+            validators.len(),
+        )
+    }
+}
+
+fn generations(state: &State) -> impl Iterator<Item = &Generation> {
+    state.generation().into_iter().chain(state.next_generation())
+}
+
+fn key_steps(state: &State) -> Vec<(DiceKeyId, KeyStep)> {
+    generations(state).map(|it| (it.key(), step_of(it))).collect()
+}
+
+fn step_of(key: &Generation) -> KeyStep {
+    match key.stage {
+        Stage::Dealing { .. } => KeyStep::Dealing,
+        Stage::Attesting { .. } => KeyStep::Attesting,
+        Stage::Active if key.attested.len() < key.members.len() => KeyStep::Unconfirmed,
+        Stage::Active => KeyStep::Confirmed,
+        Stage::Exhausted => KeyStep::Exhausted,
+    }
+}
+
+fn members(key: &Generation) -> impl Iterator<Item = ValidatorIndex> {
+    (0..).map(ValidatorIndex).take(key.members.len())
+}
+
+fn without_deal(key: &Generation) -> Vec<ValidatorIndex> {
+    members(key).filter(|it| !key.deals.contains_key(it) && !key.excluded.contains(it)).collect()
+}
+
+fn without_attestation(key: &Generation) -> Vec<ValidatorIndex> {
+    members(key).filter(|it| !key.attested.contains(it)).collect()
+}

@@ -1,0 +1,232 @@
+//! What a node says about failed views, rejected blocks, catch-up, key generation and stalls.
+
+use alloc::format;
+use alloc::string::String;
+
+use super::compact::{leader, proposal, sign};
+use super::epochs::{await_epoch, pass};
+use super::*;
+use crate::block::{ValidatorIndex, View};
+use crate::chain::BlockError;
+use crate::consensus::{Block, Message};
+use crate::diagnostic::{BlockFault, CatchUpStep, Diagnostic, StallCause};
+use crate::identity::Epoch;
+use crate::node::common::packet::{Agreement, Packet};
+
+/// An idle network whose nodes collect diagnostics.
+fn diagnosed(validators: usize, players: usize) -> Network {
+    let mut net = Network::validators(validators).players(players).start();
+    net.pay(0, 1, 1);
+    net.run_for(SECOND);
+    (0..net.hosts.len()).for_each(|index| net.node_mut(index).enable_diagnostics());
+    net
+}
+
+fn drain(net: &mut Network, index: usize) -> Vec<Diagnostic> {
+    core::iter::from_fn(|| net.node_mut(index).poll_diagnostic()).collect()
+}
+
+fn reasons(diagnostics: &[Diagnostic]) -> Vec<&'static str> {
+    diagnostics.iter().map(Diagnostic::reason).collect()
+}
+
+fn submit_payment(net: &mut Network) -> CommandId {
+    net.submit(0, Operation::Transfer { to: net.address(1), amount: Chips(1) }).unwrap()
+}
+
+fn stall(net: &Network, index: usize) -> Option<(StallCause, String)> {
+    net.node(index).stall(net.now).map(|stall| (stall.cause, stall.to_string()))
+}
+
+#[test]
+fn a_silent_leader_times_out_once_and_is_then_skipped() {
+    let mut net = diagnosed(4, 1);
+    let silent = leader(&net);
+    let honest = (silent + 1) % 4;
+    let view = net.node(honest).status().view;
+    net.crash(silent);
+    (0..4).for_each(|_| net.pay(honest, silent, 1));
+    for index in [honest, 4] {
+        let seen = drain(&mut net, index);
+        assert_eq!(reasons(&seen), ["no_proposal", "leader_absent"]);
+        let waits = seen.iter().map(|it| match it {
+            Diagnostic::ViewFailed { waited, .. } => waited.as_millis(),
+            other => panic!("{other}"),
+        });
+        let [first, second] = waits.collect::<Vec<_>>()[..] else { unreachable!() };
+        assert!((250..1_000).contains(&first) && second < 20, "{first} and {second} ms");
+        let expected = format!(
+            "view {view} of validator {silent} failed after {first} ms: the leader sent no block \
+             in time; no vote from validator {silent}"
+        );
+        assert_eq!(seen[0].to_string(), expected);
+    }
+}
+
+#[test]
+fn a_rejected_block_is_reported_with_its_leader_and_error() {
+    let wrong_state: fn(&mut Block) = |block| block.header.commitments.state = Hash([7; 32]);
+    let wrong_time: fn(&mut Block) = |block| block.header.time.0 += 1;
+    for (spoil, error) in [
+        (wrong_state, BlockFault::Invalid(BlockError::WrongCommitments)),
+        (wrong_time, BlockFault::Unjustified),
+    ] {
+        let mut net = Network::validators(4).rules(rules::FIRST).start();
+        net.run_for(SECOND);
+        let (hostile, mut proposal) = proposal(&mut net);
+        spoil(&mut proposal.block);
+        let header = proposal.block.header;
+        let message = Message::Proposal(sign(&net, hostile, proposal.block));
+        let packet = Packet::of_agreement(header.epoch, Agreement::Consensus(message));
+        net.crash(hostile);
+        let [honest, second, third] = [1, 2, 3].map(|turn| (hostile + turn) % 4);
+        net.node_mut(honest).enable_diagnostics();
+        for (from, to) in [(honest, second), (second, third), (third, honest)] {
+            let link = net.hosts[from].links[&to];
+            net.node_mut(from).unicast(link, &packet);
+            net.deliver(from, Event::Tick);
+        }
+        net.run_for(SECOND);
+        let seen = drain(&mut net, honest);
+        assert_eq!(reasons(&seen), [error.name(), "invalid_block"]);
+        let leader = ValidatorIndex(hostile as u16);
+        let block = header.hash();
+        assert_eq!(seen[0], Diagnostic::BlockRejected { view: header.view, leader, block, error });
+    }
+}
+
+#[test]
+fn a_hung_disk_is_named_after_two_seconds() {
+    let mut net = diagnosed(1, 1);
+    let usual = core::mem::replace(&mut net.hosts[0].sync_time, MINUTE);
+    let id = submit_payment(&mut net);
+    net.run_for(SECOND);
+    assert_eq!(stall(&net, 0), None);
+    net.run_for(SECOND);
+    let expected =
+        "this validator's disk is slow or hangs: its votes wait for a sync of the journal";
+    assert_eq!(stall(&net, 0), Some((StallCause::Disk, expected.into())));
+    assert_eq!(net.node(0).waiting_for(), expected);
+    net.hosts[0].sync_time = usual;
+    net.wait_until(59 * SECOND, |net| net.done(0, id).is_some());
+    assert_eq!(stall(&net, 0), None);
+}
+
+#[test]
+fn a_lost_quorum_names_the_absent_validators() {
+    for is_busy in [false, true] {
+        let mut net = diagnosed(4, 1);
+        (2..4).for_each(|index| net.crash(index));
+        if is_busy {
+            submit_payment(&mut net);
+        }
+        // An idle network expects a block only every ten seconds.
+        let bound = if is_busy { 3 * SECOND } else { 12 * SECOND };
+        net.run_for(bound);
+        let expected = "validators 2, 3 are absent or unreachable, and a block needs 3 of 4 votes";
+        for index in [0, 4] {
+            assert_eq!(stall(&net, index), Some((StallCause::AbsentValidators, expected.into())));
+        }
+        net.start(2);
+        net.wait_until(bound, |net| stall(net, 0).is_none());
+    }
+}
+
+#[test]
+fn a_healthy_hour_has_no_fault_and_no_stall() {
+    for validators in [1, 4] {
+        let mut net = diagnosed(validators, 1);
+        net.pay(0, 1, 500);
+        net.open_table_with_pass_bet(10);
+        let stalls = |net: &Network| net.running().any(|node| node.stall(net.now).is_some());
+        assert!(!net.run_until(60 * MINUTE, stalls));
+        assert!(net.round() > Round(1));
+        for index in 0..=validators {
+            assert_eq!(drain(&mut net, index).into_iter().find(Diagnostic::is_fault), None);
+        }
+    }
+}
+
+#[test]
+fn key_generation_names_who_is_missing() {
+    let mut net = diagnosed(4, 0);
+    net.crash(3);
+    pass(&mut net, &[0, 1, 2], &[], &[]);
+    await_epoch(&mut net, 2);
+    net.start(3);
+    net.run_for(3 * SECOND);
+    let steps = drain(&mut net, 0).into_iter().filter(|it| it.kind() == "key_generation");
+    let lines: Vec<_> = steps.map(|it| it.to_string()).collect();
+    let expected = [
+        "the validators deal shares",
+        "the validators check their shares; nothing arrived from validator 3",
+        "complete, but not confirmed by all; nothing arrived from validator 3",
+        "complete and confirmed by all",
+    ];
+    let version = net.node(0).status().dice.version.unwrap();
+    assert_eq!(lines, expected.map(|step| format!("dice key {version} of epoch 2: {step}")));
+}
+
+#[test]
+fn a_newcomer_reports_its_catch_up() {
+    let mut net = Network::validators(1).players(1).build();
+    net.start(0);
+    await_epoch(&mut net, 1);
+    net.run_for(SECOND);
+    net.start(1);
+    net.node_mut(1).enable_diagnostics();
+    net.run_for(SECOND);
+    let steps = drain(&mut net, 1).into_iter().filter_map(|it| match it {
+        Diagnostic::CatchUp(step) => Some(step),
+        _ => None,
+    });
+    let steps: Vec<_> = steps.collect();
+    assert_eq!(steps.first(), Some(&CatchUpStep::Requested(net.peer(0), Height(1))));
+    assert!(steps.contains(&CatchUpStep::EpochEntered(Epoch(1))), "{steps:?}");
+    assert_eq!(
+        steps.last(),
+        Some(&CatchUpStep::Received(net.peer(0), net.node(0).status().height))
+    );
+}
+
+#[test]
+fn a_restart_of_a_sole_validator_is_a_jump_and_no_failure() {
+    let mut net = diagnosed(1, 1);
+    net.crash(0);
+    net.start(0);
+    net.node_mut(0).enable_diagnostics();
+    let from = net.node(0).status().view;
+    let to = View(net.unix_ms() * 1_000);
+    net.pay(0, 1, 1);
+    assert_eq!(drain(&mut net, 0), [Diagnostic::Jumped { from, to }]);
+}
+
+#[test]
+fn unpolled_diagnostics_are_bounded_and_counted() {
+    let mut net = diagnosed(4, 0);
+    net.crash(3);
+    let mut polled = 0;
+    while polled < 260 {
+        net.run_for(MINUTE);
+        polled += drain(&mut net, 1).len() as u64;
+    }
+    let seen = drain(&mut net, 0);
+    assert_eq!((&seen[0], seen.len()), (&Diagnostic::Dropped { count: polled - 256 }, 257));
+}
+
+#[test]
+fn diagnostics_change_no_action() {
+    let [(plain, none), (diagnosed, some)] = [false, true].map(|is_enabled| {
+        let mut net = with_digest();
+        net.start_all(0..4);
+        (0..4).filter(|_| is_enabled).for_each(|index| net.node_mut(index).enable_diagnostics());
+        net.open_table_with_pass_bet(100);
+        net.crash(3);
+        net.run_for(MINUTE);
+        net.start(3);
+        net.assert_equal_states();
+        (Hash::from(net.digest.as_mut().unwrap()), drain(&mut net, 0))
+    });
+    assert_eq!((plain, none), (diagnosed, vec![]));
+    assert!(some.iter().any(Diagnostic::is_fault));
+}
