@@ -123,9 +123,9 @@ pub struct GameInvitationView {
     pub places: u16,
     /// The number of places that are taken.
     pub taken: u16,
-    /// The block time from which nobody can join.
+    /// The time from which nobody can join: block time or, if that is ahead, the node's clock.
     pub expires_ms: u64,
-    /// Whether the latest block has reached that time.
+    /// Whether that time has been reached.
     pub expired: bool,
     /// Whether the host admits each player.
     pub needs_approval: bool,

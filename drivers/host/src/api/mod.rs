@@ -48,6 +48,7 @@ mod short_code;
 mod stream;
 mod submitter;
 mod table_name;
+mod timeline;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, ErrorBody, Lines};
@@ -70,6 +71,7 @@ pub use bitcraps_api::{
     TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{CauseCode, GatewayProblem, GatewayView, RouteView};
+pub use bitcraps_api::{DiagnosticView, DiceWaitView, StallView, TimeAheadView};
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
     GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView, find_game,
@@ -108,6 +110,8 @@ pub use service::{SOCKET_NAME, Service};
 pub use short_code::{InvitationWithCode, ShortCodeView};
 pub use stream::EventStream;
 pub use table_name::table_named;
+#[doc(hidden)]
+pub use timeline::Timeline;
 
 pub use crate::observe::health::{CheckView, HealthView, Probe};
 pub use crate::runtime::{PAGE_BLOCKS, PAGE_BYTES};

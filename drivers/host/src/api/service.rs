@@ -42,6 +42,7 @@ use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, OPENAPI, no_path};
 use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
+use super::timeline::keeper::Timekeeper;
 use super::{
     CauseCode, ChatView, Code, ConditionView, EventId, Follow, IdempotencyKey, OperationRequest,
     Outcome, PlayedView, PluginView, RequestError, RolledView, SnapshotView, TransactionView, ask,
@@ -63,6 +64,7 @@ pub struct Service {
     short_codes: short_codes::ShortCodes,
     submitter: Submitter,
     renewals: Renewals,
+    timekeeper: StdArc<Mutex<Timekeeper>>,
     labeller: Labeller,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
@@ -91,6 +93,7 @@ impl Service {
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             renewals: Renewals::new(data_dir),
+            timekeeper: Timekeeper::start(&handle, data_dir),
             labeller: Labeller::new(handle.clone()),
             handle,
             hub,
@@ -221,11 +224,12 @@ impl Service {
         self.auditor.refused(&format!("{method} {path}"), code, &error.message);
     }
 
-    /// Publishes the lifecycle state if it has changed, and advances this node's application to
-    /// validate. The driver calls this every second.
+    /// Publishes the lifecycle state if it has changed, advances this node's application to
+    /// validate, and ends its group link in real time. The driver calls this every second.
     pub fn look(&self) {
         self.hub.note_life(&self.handle.life());
         Application::advance(&self.application, &self.handle);
+        Timekeeper::advance(&self.timekeeper, &self.handle);
     }
 
     /// Ends the streams of events. All other requests end with the node.
@@ -305,6 +309,7 @@ impl Service {
                 Answer::of(&self.condition())
             }
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
             ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
             ApiRequest::Supply => {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
@@ -410,6 +415,7 @@ impl Service {
         Ok(match request {
             ApiRequest::Status => Answer::of(&self.condition()),
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
+            ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
             ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
             ApiRequest::Account(id) => {
                 let key = self.labeller.resolve(&id).await?.to_string();

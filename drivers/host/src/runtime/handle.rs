@@ -10,10 +10,12 @@ use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::node::{
     Halt, LightNode, Node, QueryError, Status, SubmitError, ValidatorReport,
 };
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_store::history::History;
 use bytes::Bytes;
 
 use crate::runtime::contacts::{Away, Roster, Unreachable};
+use crate::runtime::diagnosis::Diagnosis;
 use crate::runtime::gateways::Gateways;
 use crate::runtime::inbox::{Input, Shared};
 use crate::runtime::life::Phase;
@@ -42,11 +44,20 @@ pub struct Handle {
     history: Option<StdArc<History>>,
     metrics: StdArc<Metrics>,
     card: Option<StdArc<ValidatorCard>>,
+    initial_time: BlockTime,
 }
 
 impl Handle {
     pub(crate) fn new(inbox: Arc<Shared>, status: Arc<StatusCell>) -> Self {
-        Self { inbox, status, history: None, card: None, metrics: StdArc::new(Metrics::new()) }
+        let initial_time = status.read().time;
+        Self {
+            inbox,
+            status,
+            initial_time,
+            history: None,
+            card: None,
+            metrics: StdArc::new(Metrics::new()),
+        }
     }
 
     pub(crate) fn with_history(self, history: Option<StdArc<History>>) -> Self {
@@ -60,6 +71,11 @@ impl Handle {
     /// Returns the node's validator card, which only a full node has.
     pub(crate) fn card(&self) -> Option<ValidatorCard> {
         self.card.as_deref().copied()
+    }
+
+    /// Returns the time of the latest block that the node had before it started.
+    pub(crate) const fn initial_time(&self) -> BlockTime {
+        self.initial_time
     }
 
     /// Returns the history index, which only a full node has.
@@ -169,6 +185,10 @@ impl Handle {
     pub fn silent(&self) -> Vec<Away> {
         let (status, standing) = self.status.both();
         self.inbox.contacts.silent(&Roster::of(&status, &standing))
+    }
+
+    pub(crate) fn diagnosis(&self) -> &Diagnosis {
+        &self.status.diagnosis
     }
 
     pub(crate) fn registry(&self) -> &StdArc<Metrics> {

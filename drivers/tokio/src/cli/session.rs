@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{
-    CauseCode, Code, OperationRequest, PlayedView, RequestError, TransactionState, TransactionView,
+    CauseCode, Code, OperationRequest, PlayedView, RequestError, Timeline, TransactionState,
+    TransactionView,
 };
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 
@@ -188,6 +190,11 @@ pub(crate) async fn wait_until_final(client: &Client, id: &str) -> Result<Played
             }
         }
     }
+}
+
+/// Reads the node's conversion of block time to this machine's time.
+pub(crate) fn timeline(client: &Client) -> Timeline {
+    Timeline::load(&DataDir::new(client.data_dir()))
 }
 
 /// Describes how long a submitted transaction remains valid.

@@ -24,6 +24,7 @@ mod embedded;
 mod epochs;
 mod events;
 mod export;
+mod fast_clock;
 #[cfg(feature = "s3")]
 mod fault;
 mod first_minute;
@@ -49,6 +50,7 @@ mod missing;
 mod names;
 mod night;
 mod operate;
+mod outage;
 mod output;
 mod outside;
 mod paths;
@@ -63,6 +65,8 @@ mod restored;
 mod seat;
 mod short_code;
 mod smol;
+#[cfg(target_os = "linux")]
+mod stalls;
 mod successor;
 mod support;
 mod terminal;

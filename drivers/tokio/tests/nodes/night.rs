@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use bitcraps_host::api::{GameView, OperationRequest, TableView};
 use bitcraps_tokio::api_client::Client;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
-use tokio::process::Child;
+use tokio::process::{Child, Command};
 
 use crate::cli::{answer, command, fails};
 use crate::cluster::{free_place, until};
@@ -29,7 +29,11 @@ impl Terminal {
     pub(crate) fn start(directory: &Path, name: &'static str, arguments: &[&str]) -> Self {
         println!("{name}$ bitcraps {}", arguments.join(" "));
         let home = directory.join(name);
-        let mut command = command(&home, arguments);
+        let command = command(&home, arguments);
+        Self::spawn(name, home, command)
+    }
+
+    pub(crate) fn spawn(name: &'static str, home: PathBuf, mut command: Command) -> Self {
         command.args(["--lan", "off", "--log", "error"]);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut process = command.spawn().unwrap();

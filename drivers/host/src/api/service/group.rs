@@ -5,12 +5,12 @@ use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms, MEMBE
 use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::time::BlockTime;
 
 use super::{CauseCode, Code, IdempotencyKey, Outcome, RequestError, Service, Timeout};
 use crate::api::submitter::{Accepted, Prepared};
+use crate::api::timeline::keeper::block_time;
 use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
-use crate::sys::clock::unix_ms;
+use crate::sys::sync::lock;
 
 /// The longest lifetime of an invitation: ten years.
 const MAX_SECONDS: u64 = 3650 * 24 * 60 * 60;
@@ -49,7 +49,8 @@ impl Service {
         let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await?;
         let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
         let is_new_link = previous != Some(current.terms.key);
-        Ok(GroupInvitationView::new(ticket, table.0, current.terms, is_new_link, hints))
+        let terms = lock(&self.timekeeper).real_terms(current.terms);
+        Ok(GroupInvitationView::new(ticket, table.0, terms, is_new_link, hints))
     }
 
     /// Replaces the invitation with one that has the same terms, except those in `request`.
@@ -68,7 +69,7 @@ impl Service {
         if request.wants_usual_buy_in {
             request.buy_in = Some(usual);
         }
-        let on_chain = current.map(|invitation| invitation.terms.into());
+        let on_chain = current.map(|it| lock(&self.timekeeper).real_terms(it.terms).into());
         let terms = GroupTerms::current(data_dir, on_chain, usual).renewed(&request);
         let buy_in = Chips(terms.buy_in);
         let mut is_first_attempt = false;
@@ -81,12 +82,13 @@ impl Service {
             }
             let status = self.handle.status();
             let pass = self.group_link.next_pass(status.peer, current, request.new_link)?;
-            let now = BlockTime(unix_ms()).max(status.time);
+            let now = ask::query(&self.handle, block_time).await?;
+            let lifetime_ms = terms.expires_in_seconds.min(MAX_SECONDS) * 1000;
             Ok(prepared(GameOperation::Invite(InvitationTerms {
                 key: pass.keypair().peer(),
                 buy_in,
                 places: terms.places,
-                expires: now.plus_millis(terms.expires_in_seconds.min(MAX_SECONDS) * 1000),
+                expires: lock(&self.timekeeper).begin_link(now, lifetime_ms),
                 needs_approval: terms.needs_approval,
             })))
         };

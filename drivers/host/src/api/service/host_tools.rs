@@ -103,7 +103,10 @@ impl Service {
             let game = node.state().game(&node.address().peer);
             (game.and_then(|game| game.invitation.clone()), hosted_game(node), host_name(node))
         };
-        let (current, game, name) = ask::query(&self.handle, read).await?;
+        let (current, mut game, name) = ask::query(&self.handle, read).await?;
+        if let Some(link) = game.as_mut().and_then(|game| game.invitation.as_mut()) {
+            lock(&self.timekeeper).correct(link);
+        }
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
         let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
         let state = HostState {

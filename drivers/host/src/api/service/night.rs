@@ -12,8 +12,9 @@ use serde::Serialize;
 
 use super::{Answer, Code, RequestError, Service};
 use crate::api::night_link::{NightLink, NightState};
+use crate::api::timeline::keeper::LIGHT_TOLERANCE_MS;
 use crate::api::{Body, GameView, StandingsView, ask};
-use crate::sys::sync::StdArc;
+use crate::sys::sync::{StdArc, lock};
 
 /// The response to a page's `night` request. Players are given by key.
 #[derive(Serialize)]
@@ -21,6 +22,8 @@ struct PageNight<'a> {
     table: u32,
     night: u32,
     started_ms: u64,
+    /// How far block time was ahead of this node's clock at that start.
+    lead_ms: u64,
     #[serde(flatten)]
     plan: &'a NightPlan,
     bettors: Option<Vec<&'a str>>,
@@ -59,10 +62,12 @@ impl Service {
         };
         let Some(plan) = &game.plan else { return Ok(Answer::of(&())) };
         let state = published.as_deref();
+        let local_ms = lock(&self.timekeeper).timeline().local_ms(game.started_ms);
         let answer = Answer::of(&PageNight {
             table: game.table,
             night: game.night,
             started_ms: game.started_ms,
+            lead_ms: game.started_ms - local_ms,
             plan,
             bettors: state.map(|_| bettors(&game.tonight)),
             season_bettors: state.map(|_| bettors(&game.overall)),
@@ -83,6 +88,14 @@ impl Service {
         host: PeerId,
     ) -> Result<(GameView, Option<StdArc<NightState>>), RequestError> {
         let mut game = crate::api::games::find(&self.handle, host).await?;
+        if let Some(link) = &mut game.invitation {
+            let mut timekeeper = lock(&self.timekeeper);
+            if host == self.handle.status().peer {
+                timekeeper.correct(link);
+            } else {
+                link.expires_ms = timekeeper.timeline().local_ms(link.expires_ms);
+            }
+        }
         let state = self.night.state().filter(|state| {
             host == self.handle.status().peer && state.results.started_ms == game.started_ms
         });
@@ -100,7 +113,14 @@ impl Service {
             } else {
                 ask::query(&self.handle, move |node: &Node| shown(node.lines(room))).await?
             };
+            let started_ms = game.started_ms;
+            let local_ms = lock(&self.timekeeper).timeline().local_ms(started_ms);
+            // A light node dates the chat by its own clock.
+            if self.is_light && local_ms != started_ms {
+                game.started_ms = local_ms.saturating_sub(LIGHT_TOLERANCE_MS);
+            }
             game.plan = NightPlan::from_chat(&game, &chat.lines);
+            game.started_ms = started_ms;
         }
         Ok((game, state))
     }

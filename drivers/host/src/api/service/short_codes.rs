@@ -69,7 +69,8 @@ impl Service {
         let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
         let ticket = RoutedTicket { pass, ..ticket };
         let pass = code_source(&ticket).ok_or_else(no_code)?;
-        let has_expired = self.has_expired(current.terms.expires.as_millis());
+        let terms = lock(&self.timekeeper).real_terms(current.terms);
+        let has_expired = self.has_expired(terms.expires.as_millis());
         match request {
             CodeRequest::Probe {} if has_expired => Err(no_code()),
             CodeRequest::Probe {} => {
@@ -112,7 +113,8 @@ impl Service {
     }
 
     fn has_expired(&self, expires_ms: u64) -> bool {
-        unix_ms().max(self.handle.status().time.as_millis()) >= expires_ms
+        let block_ms = self.handle.status().time.as_millis();
+        unix_ms().max(lock(&self.timekeeper).timeline().local_ms(block_ms)) >= expires_ms
     }
 
     fn check_code(

@@ -116,9 +116,10 @@ impl Bot {
         let waits =
             view.seats.iter().any(|seat| seat.player != turn.own && !seat.ready && !seat.leaving);
         // The table waits for players who are not ready only until the betting window ends, in
-        // agreed time, which tracks the wall clock.
-        let is_open = view.window_ends_ms.is_some_and(|end| end > unix_ms());
-        let humans_betting = self.humans.are_betting(&view, unix_ms());
+        // agreed time, which tracks the wall clock unless it is ahead.
+        let now_ms = unix_ms().max(self.client.status().await?.time_ms);
+        let is_open = view.window_ends_ms.is_some_and(|end| end > now_ms);
+        let humans_betting = self.humans.are_betting(&view, now_ms);
         if view.round != round || view.rolling || (waits && is_open) || humans_betting {
             return Ok(());
         }

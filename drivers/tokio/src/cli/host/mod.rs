@@ -6,6 +6,7 @@ mod announce;
 mod bots;
 mod console;
 pub(super) mod director;
+mod fast_clock;
 pub(super) mod game;
 mod halt;
 pub(super) mod invite;
@@ -130,6 +131,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             tokio::select! {
                 never = driver.run(requests) => match never {},
                 ended = news::report(session, &own, &humans) => ended,
+                never = fast_clock::report(running.handle()) => match never {},
                 never = reach::watch(running, session.output, print_link) => match never {},
                 never = validators::report(running, trust, session.output) => match never {},
             }

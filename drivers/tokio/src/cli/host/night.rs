@@ -28,6 +28,7 @@ use crate::cli::args::Host;
 use crate::cli::exit::{Usage, refusal};
 use crate::cli::output::labels::{UNNAMED_HOST, has_name};
 use crate::cli::output::{absence, aside};
+use crate::cli::session::timeline;
 
 const DEFAULT_BUY_IN: u64 = 1_000;
 /// A restart within this time of a night's start continues that night.
@@ -109,7 +110,7 @@ impl Night {
         }
         // The start of this night may have been interrupted before the renewal.
         let is_outdated = previous.zip(game).is_none_or(|(previous, game)| {
-            !previous.revoked && previous.expires_ms <= game.started_ms
+            !previous.revoked && previous.expires_ms <= timeline(client).local_ms(game.started_ms)
         });
         if is_new || host.new_link || is_outdated {
             client.renew_group(&renewal).await.context("cannot create the link")?;
@@ -278,15 +279,18 @@ async fn continues(
 
 /// Returns whether the night is young, or was played until recently.
 async fn is_under_way(client: &Client, game: &GameView, now_ms: u64) -> bool {
-    if now_ms < game.started_ms.saturating_add(NIGHT_MS) {
+    let timeline = timeline(client);
+    if now_ms < timeline.local_ms(game.started_ms).saturating_add(NIGHT_MS) {
         return true;
     }
-    let since = Some(now_ms.saturating_sub(BREAK_MS));
+    let since = Some(timeline.block_ms(now_ms.saturating_sub(BREAK_MS)));
     let query = HistoryQuery { table: Some(game.table), since, ..HistoryQuery::default() };
     // Without the history, the night's age decides.
     let bank = client.history(&query).await.ok().and_then(|history| history.bank);
     let mut entries = bank.iter().flat_map(|bank| &bank.entries);
-    entries.any(|entry| entry.dice.is_some() && entry.time_ms.saturating_add(STARTUP_MS) < now_ms)
+    entries.any(|entry| {
+        entry.dice.is_some() && timeline.local_ms(entry.time_ms).saturating_add(STARTUP_MS) < now_ms
+    })
 }
 
 /// Returns the table for a new night: `current` if the host `may_reuse` it and can spare its bank,

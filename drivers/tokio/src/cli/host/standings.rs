@@ -22,7 +22,7 @@ use super::game::text::local_time;
 use crate::cli::args::game::Standings;
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, signed};
-use crate::cli::session::Session;
+use crate::cli::session::{Session, timeline};
 
 const MISSING_BLOCKS: &str = "A node that is light, prunes its history or joined later lacks the \
                               blocks of earlier nights: run this on the host's computer";
@@ -72,7 +72,8 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
         }
         return session.output.answer(&Report::of(&game, &[Period::Tonight]), || {
             let rows = lines(&game, Period::Tonight).join("\n");
-            format!("Night {night} ({})\n{rows}", local_time(game.started_ms))
+            let started = local_time(timeline(&session.client).local_ms(game.started_ms));
+            format!("Night {night} ({started})\n{rows}")
         });
     }
     let periods: &[Period] = match (tonight, overall) {
@@ -182,11 +183,12 @@ async fn print_nights(session: &Session, game: GameView, csv: bool) -> anyhow::R
     }
     let reports: Vec<_> = nights.iter().map(|game| Report::of(game, &[Period::Tonight])).collect();
     session.output.answer(&json!({ "nights": reports }), || {
+        let timeline = timeline(&session.client);
         let line = |game: &GameView| {
             let players = ranking(game, Period::Tonight);
             let best = players.first().filter(|row| row.place.is_some() && row.net > 0);
             let best = best.map(|row| format!("{} {}", name(game, row), signed(row.net)));
-            let started = local_time(game.started_ms);
+            let started = local_time(timeline.local_ms(game.started_ms));
             let line = format!("{:>5}  {started}  {:>7}", game.night, players.len());
             best.map_or_else(|| line.clone(), |best| format!("{line}  {best}"))
         };

@@ -20,7 +20,7 @@ use crate::cli::exit::Usage;
 use crate::cli::output::labels::Labels;
 use crate::cli::output::words::dice_text;
 use crate::cli::output::{Output, aside, grouped, json, signed};
-use crate::cli::session::Session;
+use crate::cli::session::{Session, timeline};
 
 const COLUMNS: [&str; 14] = [
     "ledger", "time", "event", "change", "balance", "table", "name", "round", "bet", "amount",
@@ -35,6 +35,7 @@ const STALLED_POLLS: u32 = 30;
 pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
     let args::History { table, last, since, player, csv } = arguments;
     let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
+    let since = since.map(|since| timeline(&session.client).block_ms(since));
     // An export has everything, unless a range is given.
     let since = since.or((csv && last.is_none()).then_some(0));
     let player = match player {
@@ -246,7 +247,13 @@ async fn print_text(
     output: Output,
 ) -> anyhow::Result<()> {
     let zone = TimeZone::system();
-    let at = |unix_ms| time(unix_ms).to_zoned_datetime(zone.clone()).strftime("%F %T").to_string();
+    let timeline = timeline(account.client);
+    let at = |block_ms| {
+        time(timeline.local_ms(block_ms))
+            .to_zoned_datetime(zone.clone())
+            .strftime("%F %T")
+            .to_string()
+    };
     for (name, pages) in [("account", Some(account)), ("table bank", bank)] {
         let Some(mut pages) = pages else { continue };
         let mut is_first = true;

@@ -257,6 +257,14 @@ impl Director {
         self.pages = table.seats.iter().filter(is_page).map(|(key, _)| key.clone()).collect();
         let tonight = &mut self.tonight;
         tonight.next_break.players.retain(|_, from_ms| scene.now_ms < *from_ms);
+        // The clock may have been set back.
+        for from_ms in tonight.next_break.players.values_mut() {
+            *from_ms = (*from_ms).min(scene.now_ms + BREAK_INTERVAL_MS);
+        }
+        if let Some(hold) = &mut tonight.hold {
+            let longest = if hold.kind == HoldKind::Break { BREAK_MS } else { REST_MS };
+            hold.until_ms = hold.until_ms.min(Some(scene.now_ms + longest));
+        }
         tonight.plays_on.take_if(|key| table.seated(key).is_none_or(|seat| seat.is_away));
         if scene.breaks_off {
             tonight.were_breaks_off = true;

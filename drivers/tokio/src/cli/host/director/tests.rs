@@ -129,6 +129,20 @@ impl Night {
 }
 
 #[test]
+fn a_break_ends_on_time_after_the_clock_is_set_back() {
+    let mut night = Night::new(Settings::default());
+    night.wait(100 * REST_MS);
+    assert_eq!(night.ask_for_break("anna"), [Action::Pause]);
+    night.scene.now_ms = 0;
+    night.tick();
+    assert_eq!(night.wait(BREAK_MS - 1), NOTHING);
+    assert_eq!(night.wait(1), [Action::Resume]);
+    night.roll(false);
+    night.wait(BREAK_INTERVAL_MS - BREAK_MS);
+    assert_eq!(night.ask_for_break("anna"), [Action::Pause]);
+}
+
+#[test]
 fn last_hand_is_called_before_a_last_roll_that_can_be_a_seven_out() {
     let mut night = Night::with_goal(2);
     assert_eq!(night.roll(false), [Action::CallLastHand]);

@@ -23,7 +23,7 @@ use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
 use crate::cli::exit::refusal;
 use crate::cli::output::{grouped, words};
-use crate::cli::session::Session;
+use crate::cli::session::{Session, timeline};
 
 /// The time that `status` waits for the game, which a light node must fetch from its peers.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,7 +38,8 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let is_host = game.host.peer == own;
             let code =
                 if is_host && !session.output.json { code_line(client, &game).await } else { None };
-            let words = || text::game(&game, is_host) + &code.unwrap_or_default();
+            let words =
+                || text::game(&game, is_host, &timeline(client)) + &code.unwrap_or_default();
             return session.output.answer(&game, words);
         }
         Game::Goal { rolls } => {

@@ -1,6 +1,6 @@
 //! A game as text: its state, its open requests, and the changes between two views of it.
 
-use bitcraps_host::api::{GameInvitationView, GameView};
+use bitcraps_host::api::{GameInvitationView, GameView, Timeline};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -8,7 +8,8 @@ use super::{plan, room};
 use crate::cli::output::{grouped, plain};
 
 /// Describes a game. Its host also sees the commands that answer requests.
-pub(crate) fn game(game: &GameView, is_host: bool) -> String {
+pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> String {
+    let started = local_time(timeline.local_ms(game.started_ms));
     let state = match (game.closing, game.paused, game.last_hand) {
         (true, ..) => ", closing",
         (false, true, true) => ", paused, last hand",
@@ -22,7 +23,7 @@ pub(crate) fn game(game: &GameView, is_host: bool) -> String {
     };
     [
         line("host", &game.host.called),
-        line("night", &format!("{}, since {}", game.night, local_time(game.started_ms))),
+        line("night", &format!("{}, since {started}", game.night)),
         line("table", &table),
         line("tonight", &plan::summary(game)),
         line("buy-in", &format!("{} chips", grouped(game.buy_in))),

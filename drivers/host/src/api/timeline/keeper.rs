@@ -1,0 +1,161 @@
+//! Keeps a running node's [`Timeline`], and ends its group invitation in real time.
+//!
+//! The chain compares an invitation's expiry with block time. If that would be too late, the node
+//! replaces the invitation with one that expires at once. Revoking it instead would give the next
+//! night another link.
+
+use std::path::Path;
+
+use bitcraps_protocol::chain::SignedTransaction;
+use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
+use bitcraps_protocol::time::BlockTime;
+use bitcraps_store::data_dir::DataDir;
+
+use super::{Link, Reading, Timeline};
+use crate::api::{GameInvitationView, GroupTerms};
+use crate::runtime::Handle;
+use crate::sys::clock::unix_ms;
+use crate::sys::sync::{Mutex, StdArc, lock};
+
+/// The error of a reading. A full node updates its time every second.
+const TOLERANCE_MS: u64 = 3_000;
+/// The same for a light node, which has only the time of the latest block.
+pub(in crate::api) const LIGHT_TOLERANCE_MS: u64 = 30_000;
+/// The lifetime of the invitation that ends a link. The chain rejects one that has expired on its
+/// way, so each retry doubles it.
+const CLOSING_MS: u64 = 250;
+
+/// The timeline of a running node.
+pub(in crate::api) struct Timekeeper {
+    data_dir: DataDir,
+    timeline: Timeline,
+    /// The timeline at the latest write.
+    stored: Timeline,
+    /// The block time of the latest reading.
+    previous_ms: u64,
+    closing_ms: u64,
+}
+
+impl Timekeeper {
+    /// Loads the timeline. Later queries of the node see it updated.
+    pub(in crate::api) fn start(handle: &Handle, data_dir: &Path) -> StdArc<Mutex<Self>> {
+        let data_dir = DataDir::new(data_dir);
+        let timeline = Timeline::load(&data_dir);
+        let this = StdArc::new(Mutex::new(Self {
+            data_dir,
+            stored: timeline.clone(),
+            timeline,
+            previous_ms: handle.initial_time().as_millis(),
+            closing_ms: CLOSING_MS,
+        }));
+        Self::advance(&this, handle);
+        this
+    }
+
+    /// Takes a reading, and ends the link if it is due.
+    pub(in crate::api) fn advance(this: &StdArc<Mutex<Self>>, handle: &Handle) {
+        let status = handle.status();
+        if status.light {
+            let mut this = lock(this);
+            if status.time.as_millis() != this.previous_ms {
+                this.observe(status.time, LIGHT_TOLERANCE_MS);
+            }
+            return;
+        }
+        let this = this.clone();
+        let submitter = handle.clone();
+        handle.query(move |node| {
+            let mut this = lock(&this);
+            this.observe(block_time(node), TOLERANCE_MS);
+            if let Some(transaction) = this.close_link(node) {
+                // The next reading retries.
+                submitter.submit(Command::Submit(transaction), drop);
+            }
+        });
+    }
+
+    pub(in crate::api) const fn timeline(&self) -> &Timeline {
+        &self.timeline
+    }
+
+    /// Returns the expiry for a link that is created at block time `now`, and records its end.
+    pub(in crate::api) fn begin_link(&mut self, now: BlockTime, lifetime_ms: u64) -> BlockTime {
+        let created_ms = unix_ms();
+        let expires = now.max(BlockTime(created_ms)).plus_millis(lifetime_ms);
+        let ends_ms = created_ms.saturating_add(lifetime_ms);
+        self.timeline.add_link(Link { expires_ms: expires.0, created_ms, ends_ms, taken: 0 });
+        self.store();
+        expires
+    }
+
+    /// Returns the terms of this node's invitation as the host chose them, with the real end.
+    pub(in crate::api) fn real_terms(&mut self, terms: InvitationTerms) -> InvitationTerms {
+        let Some(link) = self.link(terms.expires.as_millis()) else { return terms };
+        let places = terms.places.saturating_add(link.taken);
+        InvitationTerms { places, expires: BlockTime(link.ends_ms), ..terms }
+    }
+
+    /// Does the same to a view of this node's invitation.
+    pub(in crate::api) fn correct(&mut self, view: &mut GameInvitationView) {
+        let Some(link) = self.link(view.expires_ms) else { return };
+        view.expires_ms = link.ends_ms;
+        view.places = view.places.saturating_add(link.taken);
+        view.taken = view.taken.saturating_add(link.taken);
+        view.expired |= link.ends_ms <= unix_ms();
+    }
+
+    fn observe(&mut self, time: BlockTime, tolerance_ms: u64) {
+        let now = Reading { block_ms: time.as_millis(), local_ms: unix_ms() };
+        let previous_ms = std::mem::replace(&mut self.previous_ms, now.block_ms);
+        self.timeline.observe(previous_ms, now, tolerance_ms);
+        self.store();
+    }
+
+    /// Returns the transaction that ends the link, if only its real lifetime is over. It has the
+    /// next nonce, so it cannot undo a concurrent renewal or revocation.
+    fn close_link(&mut self, node: &Node) -> Option<SignedTransaction> {
+        let invitation = node.state().game(&node.address().peer)?.invitation.as_ref()?;
+        let link = self.link(invitation.terms.expires.as_millis())?;
+        if unix_ms() < link.ends_ms {
+            self.closing_ms = CLOSING_MS;
+            return None;
+        }
+        let expires = block_time(node).plus_millis(self.closing_ms);
+        let places = invitation.terms.places.saturating_sub(invitation.taken);
+        let is_open = !invitation.is_revoked && places > 0 && expires < invitation.terms.expires;
+        if !is_open || !node.withdrawals().is_empty() {
+            return None;
+        }
+        self.closing_ms = self.closing_ms.saturating_mul(2);
+        let taken = link.taken.saturating_add(invitation.taken);
+        self.timeline.add_link(Link { expires_ms: expires.as_millis(), taken, ..link });
+        self.store();
+        let terms = InvitationTerms { places, expires, ..invitation.terms };
+        node.presign(GameOperation::Invite(terms).into(), EXPIRES_AFTER_BLOCKS).ok()
+    }
+
+    fn link(&mut self, expires_ms: u64) -> Option<Link> {
+        let seconds = || GroupTerms::current(&self.data_dir, None, 0).expires_in_seconds;
+        let link = self.timeline.link(expires_ms, || seconds().saturating_mul(1000))?;
+        self.store();
+        // A fast clock may have used up the link's time on the chain.
+        Some(Link { ends_ms: link.ends_ms.min(self.timeline.local_ms(expires_ms)), ..link })
+    }
+
+    fn store(&mut self) {
+        if self.timeline == self.stored {
+            return;
+        }
+        self.stored.clone_from(&self.timeline);
+        if let Err(error) = self.timeline.store(&self.data_dir) {
+            tracing::warn!(%error, "cannot store how far block time is ahead; check the disk");
+        }
+    }
+}
+
+/// Returns the time that a block would have now.
+pub(in crate::api) fn block_time(node: &Node) -> BlockTime {
+    node.wall_clock().max(node.header().time)
+}
