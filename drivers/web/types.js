@@ -59,6 +59,7 @@
  * @typedef {object} NightTerms
  * @property {number} table
  * @property {number} started_ms
+ * @property {number} [lead_ms] How far block time was ahead of the node's clock then. Releases up to 0.5.0 leave it out.
  * @property {number | null} first_round A table can serve several nights.
  * @property {{rolls: number, last_round: number} | null} goal
  * @property {{limit: number, max_bought_in: number} | null} rebuys

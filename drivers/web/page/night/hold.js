@@ -7,7 +7,7 @@
  */
 
 import { sleep } from '../node/server.js';
-import { clock, say, sentence } from '../text/format.js';
+import { clock, leadOf, say, sentence } from '../text/format.js';
 import { words } from '../text/night.js';
 import { byId, h, mark, redraw } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
@@ -69,7 +69,8 @@ async function askForBreak(game) {
   const allowedAt = next?.players[node.key.peer] ?? 0;
   if (night.breaksOff) game.tell(text.off, true);
   else if (next && seat && seat.round < next.round) game.tell(text.tooSoon, true);
-  else if (node.condition.time_ms < allowedAt) game.tell(say(text.tooOften, { time: clock(allowedAt) }), true);
+  else if (node.condition.time_ms - leadOf(node.condition) < allowedAt)
+    game.tell(say(text.tooOften, { time: clock(allowedAt) }), true);
   else await request(game, BREAK, true);
 }
 

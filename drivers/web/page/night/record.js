@@ -27,6 +27,8 @@ export class NightRecord {
   stoppedAt = 0;
   /** Whether the page has shown the final standings. */
   isSeen = false;
+  /** How far block time was ahead when the night started, according to the host. */
+  leadMs = 0;
 
   /** @param {string} network @param {string} host @param {Night} night */
   constructor(network, host, night) {
@@ -50,6 +52,7 @@ export class NightRecord {
         bettors,
         stoppedAt,
         isSeen,
+        leadMs,
       } = JSON.parse(ofGame.get('night') ?? '');
       const rows = [...night.tonight.players, ...night.overall.players];
       if (
@@ -62,6 +65,7 @@ export class NightRecord {
       [record.name, record.members] = [name, new Map(members)];
       // Earlier versions did not store these.
       [record.stoppedAt, record.isSeen] = [Number(stoppedAt ?? 0), Boolean(isSeen ?? !night.is_open)];
+      record.leadMs = Number(leadMs ?? 0);
       record.addBettors(bettors?.tonight ?? [], bettors?.overall ?? []);
       if (log) record.log = RollLog.parse(night.started_ms, log);
       return record;
@@ -71,7 +75,7 @@ export class NightRecord {
   }
 
   store() {
-    const { network, host, night, name, log, bettors, stoppedAt, isSeen } = this;
+    const { network, host, night, name, log, bettors, stoppedAt, isSeen, leadMs } = this;
     const brief = {
       version: VERSION,
       network,
@@ -82,6 +86,7 @@ export class NightRecord {
       bettors,
       stoppedAt,
       isSeen,
+      leadMs,
     };
     const whole = JSON.stringify({ ...brief, log });
     if (whole.length > MAX_LENGTH || !ofGame.set('night', whole)) ofGame.set('night', JSON.stringify(brief));

@@ -10,6 +10,8 @@
  */
 
 import { hasCode, sleep } from '../node/server.js';
+import { STALL_MS } from '../node/stall.js';
+import { leadOf } from '../text/format.js';
 import { words } from '../text/night.js';
 
 /** @typedef {import('../../types.js').NightTerms} NightTerms */
@@ -125,11 +127,7 @@ export class NightState extends EventTarget {
   get breaksOff() {
     const { record } = this;
     if (!record || this.#terms) return Boolean(this.terms?.breaks_off);
-    const { table, started_ms: startedMs } = record.night;
-    const latest = this.#game.node
-      .chat(table)
-      .findLast(({ from, text }) => from === record.host && text.startsWith(BREAKS));
-    return latest?.text === `${BREAKS}off` && latest.at_ms >= startedMs;
+    return this.#hostLines(record).findLast(({ text }) => text.startsWith(BREAKS))?.text === `${BREAKS}off`;
   }
 
   /** Whether play has ceased because the host has stopped. With other validators, it may go on. */
@@ -187,11 +185,19 @@ export class NightState extends EventTarget {
   /** Reads the table's chat, because a notice can arrive before the record is proved. @param {NightRecord} record */
   #announcedFor(record) {
     if (this.#announced?.record !== record) {
-      const { table, started_ms: startedMs } = record.night;
-      const lines = this.#game.node.chat(table).filter((line) => line.from === record.host && line.at_ms >= startedMs);
+      const lines = this.#hostLines(record);
       this.#announced = { record, terms: lines.map(({ text }) => termsOf(text, record)).findLast(Boolean) ?? null };
     }
     return this.#announced.terms;
+  }
+
+  /** The host's chat lines of this night, which the page has dated by its own clock. @param {NightRecord} record */
+  #hostLines({ host, night }) {
+    const { node } = this.#game;
+    const lead = leadOf(node.condition);
+    // The lead is too small by the age of the latest block.
+    const since = night.started_ms - (lead && lead + STALL_MS);
+    return node.chat(night.table).filter((line) => line.from === host && line.at_ms >= since);
   }
 
   /** @param {string} notice */
@@ -227,6 +233,7 @@ export class NightState extends EventTarget {
   #adopt(record, terms) {
     // A closed table has no goal, but its last roll is still on screen.
     this.#terms = record.night.is_open ? terms : { ...terms, goal: this.#terms?.goal ?? null };
+    record.leadMs = terms.lead_ms ?? 0;
     record.addBettors(terms.bettors ?? [], terms.season_bettors ?? []);
     if (terms.closed) record.freeze(terms.closed);
     this.#changed();

@@ -64,7 +64,7 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
       : null;
   /** @type {'complete' | 'loading' | 'missing'} */
   const state = isComplete ? 'complete' : isLoading ? 'loading' : 'missing';
-  const date = new Date(night.started_ms).toLocaleDateString('en-GB', {
+  const date = new Date(night.started_ms - record.leadMs).toLocaleDateString('en-GB', {
     day: 'numeric',
     month: 'long',
     year: 'numeric',

@@ -6,7 +6,7 @@
  */
 
 import { callOf } from '../table/stage.js';
-import { say, signed } from '../text/format.js';
+import { leadOf, say, signed } from '../text/format.js';
 import { counted, words } from '../text/social.js';
 import { save } from '../ui/device.js';
 import { h, put, redraw, tell } from '../ui/dom.js';
@@ -69,7 +69,13 @@ export class Rolls {
       [this.#book, this.#seen] = [new Book(node.condition.network, scene.you.key), null];
     const { table, seat, roll } = scene;
     if (roll)
-      this.#book.add({ table: table.id, name: table.name, at: roll.time_ms, balance: seat.balance, roll: roll.own });
+      this.#book.add({
+        table: table.id,
+        name: table.name,
+        at: roll.time_ms - leadOf(node.condition),
+        balance: seat.balance,
+        roll: roll.own,
+      });
     if (!document.hidden && !this.#isFetching) void this.#catchUp(scene, this.#book);
     if (this.#sheet.isOpen) this.#draw(scene, this.#book);
   }
@@ -99,7 +105,7 @@ export class Rolls {
       const stored = book.find(id, round);
       if (stored) return stored.roll;
       const { own, time_ms: at } = await this.#game.node.company.roll(id, round);
-      book.add({ table: id, name, at, balance: null, roll: own });
+      book.add({ table: id, name, at: at - leadOf(this.#game.node.condition), balance: null, roll: own });
       return own;
     });
     this.#isFetching = false;

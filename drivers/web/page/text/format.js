@@ -24,6 +24,17 @@ export const chips = (amount) => numbers.format(amount);
 /** `+12`, `−5` or `0`. @param {number} amount */
 export const signed = (amount) => (amount > 0 ? `+${chips(amount)}` : amount < 0 ? `−${chips(-amount)}` : '0');
 
+/**
+ * How far block time is ahead of this device's clock, as it is after a validator's clock was fast. Up to a minute is
+ * ordinary skew, and counts as 0.
+ *
+ * @param {{time_ms: number}} condition
+ */
+export function leadOf({ time_ms: time }) {
+  const lead = time - Date.now();
+  return lead > 60_000 ? lead : 0;
+}
+
 /** A time of day, with the date unless it is today. @param {number} ms */
 export function clock(ms) {
   const date = new Date(ms);
