@@ -131,6 +131,11 @@ async fn a_link_admits_for_twelve_real_hours() {
     assert_ends(&host, since_ms, 12).await;
     let anna = laptop.guest("anna", &first);
     anna.prints("your name is anna").await;
+    // The block after a restart has the time of the last votes. After a pause between two blocks,
+    // that is too late for the node's first attempt to end the link.
+    let height = async || host.client.status().await.unwrap().height;
+    let played = height().await;
+    until("an idle block", async || (height().await > played).then_some(())).await;
     stop(host).await;
 
     // `host` would begin a night, and renew the link.

@@ -6,8 +6,8 @@
 
 use std::path::Path;
 
-use bitcraps_protocol::chain::SignedTransaction;
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::{SignedTransaction, TransactionId};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
 use bitcraps_protocol::time::BlockTime;
@@ -25,7 +25,7 @@ const TOLERANCE_MS: u64 = 3_000;
 pub(in crate::api) const LIGHT_TOLERANCE_MS: u64 = 30_000;
 /// The lifetime of the invitation that ends a link. The chain rejects one that has expired on its
 /// way, so each retry doubles it.
-const CLOSING_MS: u64 = 250;
+const CLOSING_MS: u64 = 500;
 
 /// The timeline of a running node.
 pub(in crate::api) struct Timekeeper {
@@ -36,6 +36,14 @@ pub(in crate::api) struct Timekeeper {
     /// The block time of the latest reading.
     previous_ms: u64,
     closing_ms: u64,
+    attempt: Option<Attempt>,
+}
+
+/// The latest transaction that should end the link.
+struct Attempt {
+    id: TransactionId,
+    expires: BlockTime,
+    withdrawal: Option<TransactionId>,
 }
 
 impl Timekeeper {
@@ -49,6 +57,7 @@ impl Timekeeper {
             timeline,
             previous_ms: handle.initial_time().as_millis(),
             closing_ms: CLOSING_MS,
+            attempt: None,
         }));
         Self::advance(&this, handle);
         this
@@ -116,6 +125,21 @@ impl Timekeeper {
     /// Returns the transaction that ends the link, if only its real lifetime is over. It has the
     /// next nonce, so it cannot undo a concurrent renewal or revocation.
     fn close_link(&mut self, node: &Node) -> Option<SignedTransaction> {
+        if let Some(attempt) = &mut self.attempt {
+            if block_time(node) < attempt.expires
+                || attempt.withdrawal.is_some_and(|id| node.is_waiting(&id))
+            {
+                return None;
+            }
+            // One that came too late stays in the mempool, where renewals would wait for it.
+            if let Some((_, no_op)) =
+                node.withdrawals().into_iter().find(|(id, _)| *id == attempt.id)
+            {
+                attempt.withdrawal = Some(no_op.id());
+                return Some(no_op);
+            }
+            self.attempt = None;
+        }
         let invitation = node.state().game(&node.address().peer)?.invitation.as_ref()?;
         let link = self.link(invitation.terms.expires.as_millis())?;
         if unix_ms() < link.ends_ms {
@@ -133,7 +157,10 @@ impl Timekeeper {
         self.timeline.add_link(Link { expires_ms: expires.as_millis(), taken, ..link });
         self.store();
         let terms = InvitationTerms { places, expires, ..invitation.terms };
-        node.presign(GameOperation::Invite(terms).into(), EXPIRES_AFTER_BLOCKS).ok()
+        let signed =
+            node.presign(GameOperation::Invite(terms).into(), EXPIRES_AFTER_BLOCKS).ok()?;
+        self.attempt = Some(Attempt { id: signed.id(), expires, withdrawal: None });
+        Some(signed)
     }
 
     fn link(&mut self, expires_ms: u64) -> Option<Link> {
