@@ -78,7 +78,7 @@ pub use change::{
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 #[doc(hidden)]
 pub use compat::*;
-pub use diagnosis::DiceWaitView;
+pub use diagnosis::{DiagnosticView, DiceWaitView, StallView, TimeAheadView};
 pub use error::{Code, RequestError};
 pub use event::{EventLine, EventView, event};
 pub use game::{

@@ -11,7 +11,7 @@ use bitcraps_protocol::node::{
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
-use crate::diagnosis::DiceWaitView;
+use crate::diagnosis::{DiceWaitView, StallView, TimeAheadView};
 use crate::gateway::IrohEndpoint;
 use crate::life::LifeView;
 use crate::trust::TrustView;
@@ -98,6 +98,12 @@ pub struct ConditionView {
     /// What the dice are waiting for, while no table can roll.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dice_wait: Option<DiceWaitView>,
+    /// Why the node has waited too long for a block or for its disk, while that lasts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall: Option<StallView>,
+    /// Why block time is more than ten seconds ahead of the node's clock, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub block_time_ahead: Option<TimeAheadView>,
 }
 
 /// The route of a link over iroh.
@@ -410,6 +416,8 @@ impl ConditionView {
             halt_cause: None,
             abstain_cause: None,
             dice_wait: None,
+            stall: None,
+            block_time_ahead: None,
         }
     }
 

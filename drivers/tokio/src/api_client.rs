@@ -19,8 +19,8 @@ use bitcraps_host::api::{
     TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Cause, Code, GameSummary, GameView, GroupRenewal, HostedSummary, HostedTable,
-    LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
+    ActivityView, Cause, Code, DiagnosticView, GameSummary, GameView, GroupRenewal, HostedSummary,
+    HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::sys::path_argument;
@@ -128,6 +128,11 @@ impl Client {
     /// Returns the status with further details, such as unreachable peers and the web URL.
     pub async fn condition(&self) -> Result<ConditionView, ClientError> {
         self.get("/v1/status").await
+    }
+
+    /// Returns the node's recent diagnostics, oldest first.
+    pub async fn diagnostics(&self) -> Result<Vec<DiagnosticView>, ClientError> {
+        self.get("/v1/diagnostics").await
     }
 
     /// Runs the health check `probe`: `live`, `ready` or `startup`.

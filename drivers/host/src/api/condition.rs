@@ -27,6 +27,14 @@ pub fn condition(handle: &Handle) -> ConditionView {
     view.gateways = handle.gateways().views();
     view.routes = routes;
     view.halt_cause = handle.halted().map(|halt| halt.cause.name().into());
+    let findings = handle.diagnosis().findings();
+    // The core's status is outdated while the disk blocks its thread.
+    if let Some(stall) = findings.stall.as_ref().filter(|_| findings.is_blocked) {
+        view.status.waiting_for.clone_from(&stall.description);
+    }
+    view.stall = findings.stall;
+    view.dice_wait = findings.dice_wait;
+    view.block_time_ahead = findings.time_ahead.map(|ahead| ahead.view());
     view.life = Some(handle.life());
     view
 }

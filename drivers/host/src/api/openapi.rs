@@ -76,6 +76,8 @@ struct Operation<'a> {
 fn describe_node(api: &mut Description) {
     api.get("/v1/status", "getStatus", "Get the status of the node and its network")
         .returns::<ConditionView>(200, "The status.");
+    api.get("/v1/diagnostics", "listDiagnostics", "List the node's recent diagnostics")
+        .returns::<Vec<super::DiagnosticView>>(200, "Up to 300 diagnostics, oldest first.");
     let text = json!({ "type": "string" });
     api.get("/v1/metrics", "getMetrics", "Get the node's metrics").content(
         200,

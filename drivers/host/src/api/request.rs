@@ -109,6 +109,8 @@ pub enum ApiRequest {
     /// `POST /host/tools` on the web listener. The driver must check
     /// [`is_host_secret`](super::Service::is_host_secret), and run one tool at a time.
     HostTool,
+    /// `GET /v1/diagnostics`
+    Diagnostics,
 }
 
 /// The sender of a request, and what came with it.
@@ -189,6 +191,7 @@ impl ApiRequest {
             Self::OpenApi => bare(Anybody, Short),
             Self::Status
             | Self::Metrics
+            | Self::Diagnostics
             | Self::Health(_)
             | Self::Supply
             | Self::Account(_)

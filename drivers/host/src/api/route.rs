@@ -59,6 +59,7 @@ impl ApiRequest {
         let (allowed, route) = match *segments {
             ["status"] => (GET, Ok(Self::Status)),
             ["metrics"] => (GET, Ok(Self::Metrics)),
+            ["diagnostics"] => (GET, Ok(Self::Diagnostics)),
             ["health", probe] => (GET, Probe::named(probe).map(Self::Health).ok_or_else(no_path)),
             ["supply"] => (GET, Ok(Self::Supply)),
             ["accounts", id] => (GET, Ok(Self::Account(decoded(id)))),

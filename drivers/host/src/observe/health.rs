@@ -125,7 +125,18 @@ fn blocks(handle: &Handle) -> CheckView {
             _ => CheckView::passed("blocks", "relaying"),
         };
     }
-    age(status.height.0, status.time.as_millis(), unix_ms(), &status.waiting_for)
+    let findings = handle.diagnosis().findings();
+    let now_ms = unix_ms();
+    // Block time that is ahead would make an old block look recent.
+    let arrived_ms = now_ms.saturating_sub(findings.since_block.as_millis() as u64);
+    let made_ms = status.time.as_millis().min(arrived_ms);
+    let disk = findings.stall.as_ref().filter(|stall| stall.is_disk());
+    let waiting_for = disk.map_or(&status.waiting_for, |stall| &stall.description);
+    let check = age(status.height.0, made_ms, now_ms, waiting_for);
+    match findings.stall {
+        Some(stall) if !check.ok => CheckView { next: Some(stall.next), ..check },
+        Some(_) | None => check,
+    }
 }
 
 fn age(height: u64, made_ms: u64, now_ms: u64, waiting_for: &str) -> CheckView {

@@ -187,6 +187,13 @@ impl Handle {
         self.inbox.contacts.silent(&Roster::of(&status, &standing))
     }
 
+    /// Stops the warnings about faults and stalls, for a node that shares its log with another one
+    /// of the same network.
+    #[doc(hidden)]
+    pub fn mute_diagnostics(&self) {
+        self.diagnosis().mute();
+    }
+
     pub(crate) fn diagnosis(&self) -> &Diagnosis {
         &self.status.diagnosis
     }

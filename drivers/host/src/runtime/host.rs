@@ -255,6 +255,7 @@ fn load_full(options: Options, clock: &Clock) -> Result<(Machine, Recovery), Sta
     let mut node = node.map_err(|node::StartError(reason)| {
         StartError::Refused(format!("{reason}; run: bitcraps store check"))
     })?;
+    node.enable_diagnostics();
     node.begin_with_newest_rules();
     node.enable_offloading();
     Ok((Machine::Full(Box::new(node)), recovery))

@@ -2,6 +2,7 @@
 //! requests, and [`Links`] connects transports. It opens no sockets.
 
 mod contacts;
+mod diagnosis;
 pub(crate) mod endpoint;
 mod faults;
 mod gateways;

@@ -6,15 +6,16 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::node::{Halt, Status, ValidatorReport};
 
+use crate::runtime::diagnosis::Diagnosis;
 use crate::sys::sync::{Arc, Bug, Mutex, StdArc, has, lock};
 
 /// The latest published status. A reader holds the lock only to clone a pointer, and the writer
 /// does not even wait for that.
-#[derive(Debug)]
 pub(crate) struct StatusCell {
     newest: Mutex<Published>,
     pub(crate) heartbeat: Heartbeat,
     pub(crate) halt: HaltCell,
+    pub(crate) diagnosis: StdArc<Diagnosis>,
 }
 
 /// Why the node has halted. It is set before the observers get the notice.
@@ -48,7 +49,12 @@ impl Heartbeat {
 impl StatusCell {
     pub(crate) fn new(first: Status, standing: ValidatorReport) -> Self {
         let newest = Mutex::new((Arc::new(first), Arc::new(standing)));
-        Self { newest, heartbeat: Heartbeat::new(), halt: HaltCell::default() }
+        Self {
+            newest,
+            heartbeat: Heartbeat::new(),
+            halt: HaltCell::default(),
+            diagnosis: StdArc::default(),
+        }
     }
 
     pub(crate) fn read(&self) -> Arc<Status> {

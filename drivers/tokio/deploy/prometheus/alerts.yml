@@ -22,6 +22,39 @@ groups:
           summary: "{{ $labels.instance }} has had no final block for {{ $value | humanizeDuration }}"
           next: "`bitcraps status` names whom the network misses."
 
+      - alert: BitcrapsWaitsForDisk
+        expr: bitcraps_stalled{cause="disk"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is stalled by its slow or hung disk"
+          next: "Check the data directory's disk, and what else writes to it. A restart does not help."
+
+      - alert: BitcrapsWaitsForValidators
+        expr: bitcraps_stalled{cause="absent_validators"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is stalled because validators do not vote"
+          next: "`bitcraps status` names them. Start them, or run `bitcraps doctor` on their machines."
+
+      - alert: BitcrapsInvalidBlock
+        expr: >
+          bitcraps_stalled{cause="invalid_block"} == 1 or on (job, instance)
+          increase(bitcraps_diagnostics_total{kind="block_rejected", reason="invalid"}[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found a leader's block invalid"
+          next: "The log names the leader and the error. Compare the validators' releases, and run `bitcraps bugreport`."
+
+      - alert: BitcrapsStalled
+        expr: bitcraps_stalled{cause="other"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is stalled, and no single cause is known"
+          next: "`bitcraps status` shows what the node is waiting for, and the recent faults."
+
       - alert: BitcrapsNoQuorum
         expr: bitcraps_quorum_available == 0
         for: 1m
@@ -60,12 +93,15 @@ groups:
           next: "`bitcraps status` says how far the making of the key is."
 
       - alert: BitcrapsViewsFail
-        expr: increase(bitcraps_consensus_failures_total[10m]) > 0.4 * delta(bitcraps_view[10m]) > 10
+        # Nodes before 0.6.0 have only the view's number, which can jump.
+        expr: >
+          increase(bitcraps_consensus_failures_total[10m])
+          > 0.4 * (increase(bitcraps_views_entered_total[10m]) or delta(bitcraps_view[10m])) > 10
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Most attempts at a block fail at {{ $labels.instance }}"
-          next: "Look at the round trips and at the times of journal syncs: validators are slow or away."
+          next: "`bitcraps status` and the log name the leaders and the reasons: validators are slow or away."
 
       - alert: BitcrapsEquivocation
         expr: increase(bitcraps_equivocations_total[1h]) > 0
@@ -82,12 +118,20 @@ groups:
           next: "Stop the node, keep its data directory, and report this as a fault of the program."
 
       - alert: BitcrapsClockWrong
-        expr: abs(bitcraps_clock_offset_seconds) > 10
+        expr: abs(bitcraps_clock_offset_seconds) > 10 unless bitcraps_block_time_ahead_seconds > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           next: "Switch on time synchronisation there: `timedatectl set-ntp true`."
+
+      - alert: BitcrapsBlockTimeAhead
+        expr: bitcraps_block_time_ahead_seconds > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Block time is {{ $value | humanizeDuration }} ahead at {{ $labels.instance }}, because a clock once was"
+          next: "If the validators' clocks are right now, leave them: block time runs 10 % slower until they agree."
 
       - alert: BitcrapsPartFails
         expr: bitcraps_service_health{service_name!~"node|blocks"} == 0

@@ -22,6 +22,11 @@ tests:
       - { series: 'bitcraps_dice_available{job="bitcraps", instance="a"}', values: "1x3000" }
       - { series: 'bitcraps_view{job="bitcraps", instance="a"}', values: "0+60x3000" }
       - { series: 'bitcraps_consensus_failures_total{job="bitcraps", instance="a"}', values: "0+15x3000" }
+      - { series: 'bitcraps_views_entered_total{job="bitcraps", instance="a"}', values: "0+60x3000" }
+      - { series: 'bitcraps_stalled{job="bitcraps", instance="a", cause="disk"}', values: "0 0 0 1 0x3000" }
+      - { series: 'bitcraps_diagnostics_total{job="bitcraps", instance="a", kind="block_rejected", reason="invalid"}', values: "0x3000" }
+      - { series: 'bitcraps_diagnostics_total{job="bitcraps", instance="a", kind="view_failed", reason="leader_absent"}', values: "0+15x3000" }
+      - { series: 'bitcraps_block_time_ahead_seconds{job="bitcraps", instance="a"}', values: "0x3000" }
       - { series: 'bitcraps_equivocations_total{job="bitcraps", instance="a"}', values: "0x3000" }
       - { series: 'bitcraps_supply_conserved{job="bitcraps", instance="a"}', values: "1x3000" }
       - { series: 'bitcraps_clock_offset_seconds{job="bitcraps", instance="a"}', values: "0.2 900 300 0.3x3000" }
@@ -126,7 +131,45 @@ tests:
         eval_time: 15m
         exp_samples: [{ labels: '{alertname="BitcrapsNoDice"}', value: 1 }]
 
-  - name: most views fail
+  - name: each stall has the alert of its cause
+    interval: 1m
+    input_series:
+      - { series: 'bitcraps_stalled{instance="a", cause="disk"}', values: "0x5 1x15" }
+      - { series: 'bitcraps_stalled{instance="b", cause="absent_validators"}', values: "0x5 1x15" }
+      - { series: 'bitcraps_stalled{instance="c", cause="invalid_block"}', values: "0x5 1x15" }
+      - { series: 'bitcraps_stalled{instance="d", cause="other"}', values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="BitcrapsWaitsForDisk", instance="a"}', value: 1 }
+          - { labels: '{alertname="BitcrapsWaitsForValidators", instance="b"}', value: 1 }
+          - { labels: '{alertname="BitcrapsInvalidBlock", instance="c"}', value: 1 }
+          - { labels: '{alertname="BitcrapsStalled", instance="d"}', value: 1 }
+
+  - name: one block is invalid, and play goes on
+    interval: 1m
+    input_series:
+      - { series: 'bitcraps_diagnostics_total{instance="a", kind="block_rejected", reason="invalid"}', values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="BitcrapsInvalidBlock", instance="a"}', value: 1 }
+
+  - name: most views fail, and the view jumps
+    interval: 1m
+    input_series:
+      - { series: 'bitcraps_view{instance="a"}', values: "0+60x24 1125899906842624+60x15" }
+      - { series: 'bitcraps_views_entered_total{instance="a"}', values: "0+60x40" }
+      - { series: 'bitcraps_consensus_failures_total{instance="a"}', values: "0+40x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="BitcrapsViewsFail", instance="a"}', value: 1 }
+
+  - name: most views fail at a node without the counter of entered views
     interval: 1m
     input_series:
       - { series: 'bitcraps_view{instance="a"}', values: "0+60x40" }
@@ -164,6 +207,20 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: [{ labels: '{alertname="BitcrapsClockWrong"}', value: 2 }]
+
+  - name: block time that is ahead is not blamed on a right clock
+    interval: 1m
+    input_series:
+      - { series: 'bitcraps_clock_offset_seconds{instance="a"}', values: "-3600+6x20" }
+      - { series: 'bitcraps_block_time_ahead_seconds{instance="a"}', values: "0 3594-6x19" }
+      - { series: 'bitcraps_clock_offset_seconds{instance="b"}', values: "-3600x20" }
+      - { series: 'bitcraps_block_time_ahead_seconds{instance="b"}', values: "0x20" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="BitcrapsBlockTimeAhead", instance="a"}', value: 1 }
+          - { labels: '{alertname="BitcrapsClockWrong", instance="b"}', value: 1 }
 
   - name: a part of a node fails
     interval: 1m

@@ -40,7 +40,8 @@ use self::play::{account, cancel, chat, hand, history, odds, receipt};
 use self::session::Session;
 
 /// The default log level of `dev` and `host`, which report on their nodes themselves.
-const QUIET_LOG: &str = "warn,bitcraps_host::runtime::lost_blocks=off";
+const QUIET_LOG: &str = "warn,bitcraps_host::runtime::lost_blocks=off,\
+    bitcraps_host::runtime::diagnosis=info,bitcraps_host::runtime::diagnosis::block_time=off";
 
 pub(crate) fn main() -> ExitCode {
     sys::prepare_terminal();

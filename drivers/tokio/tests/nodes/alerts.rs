@@ -176,5 +176,6 @@ async fn a_prometheus_sees_four_nodes_and_what_happens_to_them() {
     let quorum = query("BitcrapsNoQuorum");
     assert_eq!(prometheus.ask(&quorum), Vec::<Value>::new(), "three of four are enough");
     cluster.kill(2).await;
-    tokio::task::block_in_place(|| prometheus.answers(&[quorum, query("BitcrapsNoBlocks")]));
+    let causes = [quorum, query("BitcrapsNoBlocks"), query("BitcrapsWaitsForValidators")];
+    tokio::task::block_in_place(|| prometheus.answers(&causes));
 }

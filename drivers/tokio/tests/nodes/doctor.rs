@@ -287,6 +287,7 @@ fn bug_report_has_the_listed_files_and_no_secrets() {
         entry.read_to_string(&mut all).unwrap();
     }
     assert_eq!(names, listed);
+    assert!(names.contains(&"bitcraps-report/diagnostics.json".to_owned()), "{names:?}");
     assert!(all.contains("bitcraps_height") && all.contains("\"quorum\""), "{all}");
     let token = fs::read_to_string(home.join("api.token")).unwrap();
     for secret in [ticket.as_str(), token.trim(), phrase["phrase"].as_str().unwrap()] {

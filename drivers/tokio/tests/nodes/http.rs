@@ -1,7 +1,6 @@
 //! Raw HTTP requests, for tests that control every byte or call a server other than the API.
 
-use std::io::{self, Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::{self, Read, Write};
 use std::path::Path;
 
 use serde_json::Value;
@@ -62,7 +61,7 @@ pub(crate) fn request(line: &str, headers: &str, body: &str) -> Vec<u8> {
 }
 
 /// Sends `request` as it is, and blocks until the server closes the connection.
-pub(crate) fn blocking_send(mut stream: TcpStream, request: &str) -> io::Result<Response> {
+pub(crate) fn blocking_send(mut stream: impl Read + Write, request: &str) -> io::Result<Response> {
     stream.write_all(request.as_bytes())?;
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
@@ -70,6 +69,6 @@ pub(crate) fn blocking_send(mut stream: TcpStream, request: &str) -> io::Result<
 }
 
 /// Sends a `GET` request in HTTP/1.0, so that the response is not chunked.
-pub(crate) fn blocking_get(stream: TcpStream, path: &str) -> io::Result<Response> {
+pub(crate) fn blocking_get(stream: impl Read + Write, path: &str) -> io::Result<Response> {
     blocking_send(stream, &format!("GET {path} HTTP/1.0\r\n\r\n"))
 }

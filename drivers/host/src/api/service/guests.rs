@@ -102,6 +102,10 @@ impl Service {
 
     /// Updates the plugins' remaining budgets from the history, as far as it is indexed.
     pub(super) async fn count_budgets(&self) {
+        // The history is on the same disk, and the status must not wait for it.
+        if self.handle.diagnosis().findings().stall.is_some_and(|stall| stall.is_disk()) {
+            return;
+        }
         let purses: Vec<_> =
             lock(&self.plugins).iter().filter_map(|(_, guest)| guest.purse().cloned()).collect();
         let Some(history) = self.handle.history().filter(|_| !purses.is_empty()) else { return };

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::{Height, View};
 use bitcraps_protocol::chain::State;
+use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{CommandError, Fault, Notice, Suspicion};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
@@ -61,6 +62,9 @@ const SUSPICIONS: [Suspicion; 5] = [
 /// The maximum number of recent views to track.
 const VIEWS: usize = 1024;
 
+/// Counters by kind and reason.
+type Diagnostics = Family<[(&'static str, &'static str); 2], Counter>;
+
 /// The counters of one node. One thread writes them, and any thread can read them.
 pub(crate) struct Counters {
     messages: Counter,
@@ -72,6 +76,8 @@ pub(crate) struct Counters {
     turns: Histogram,
     longest_turn: OptionalGauge,
     failures: Counter,
+    entered: Counter,
+    diagnostics: Diagnostics,
     equivocations: Counter,
     inbound: Counter,
     faults: Family<Label, Counter>,
@@ -110,6 +116,12 @@ impl Counters {
         SUSPICIONS.iter().for_each(|it| {
             drop(suspicions.get_or_create(&[("suspicion", snake_case(it))]));
         });
+        let diagnostics: Diagnostics = reg.add(
+            "diagnostics",
+            "Failed views, rejected blocks, jumps, and steps of catch-up and key generation",
+        );
+        // An alert watches this series for its first increase.
+        drop(diagnostics.get_or_create(&[("kind", "block_rejected"), ("reason", "invalid")]));
         let relayed = "Time from receiving a frame to passing the resulting frames to other links";
         Self {
             messages: reg.add("messages_processed", "Frames from peers that were processed"),
@@ -133,6 +145,8 @@ impl Counters {
                 Some(Unit::Seconds),
             ),
             failures: reg.add("consensus_failures", "Views that ended without a final block"),
+            entered: reg.add("views_entered", "Views that the node entered; a jump counts once"),
+            diagnostics,
             equivocations: reg.add("equivocations", "Equivocation proofs against validators"),
             inbound: reg.add("inbound_peers", "Authenticated inbound connections"),
             faults,
@@ -223,6 +237,11 @@ impl Counters {
         self.api_refusals.get_or_create(&[("code", code.to_owned())]).inc();
     }
 
+    pub(crate) fn diagnosed(&self, diagnostic: &Diagnostic) {
+        let labels = [("kind", diagnostic.kind()), ("reason", diagnostic.reason())];
+        self.diagnostics.get_or_create(&labels).inc();
+    }
+
     pub(crate) fn note(&self, notice: &Notice) {
         match notice {
             Notice::Misbehaved { fault, .. } => {
@@ -234,7 +253,10 @@ impl Counters {
             Notice::Evidence { .. } => {
                 self.equivocations.inc();
             }
-            Notice::Entered { view } => lock(&self.views).enter(*view),
+            Notice::Entered { view } => {
+                self.entered.inc();
+                lock(&self.views).enter(*view);
+            }
             Notice::Finalized { height, view, time, .. } => self.finalized(*height, *view, *time),
             Notice::Rolled { view, .. } => {
                 if let Some(entered) = lock(&self.views).entered.get(view) {
@@ -346,6 +368,15 @@ mod tests {
         }
         let failed = [1, 2, 5, 7, 9].map(|view| views.settle(View(view)));
         assert_eq!(failed, [0, 0, 2, 1, 0], "3 and 4 failed before 5, and 6 before 7");
+    }
+
+    #[test]
+    fn jump_counts_as_one_entered_view() {
+        let metrics = super::super::Metrics::new();
+        for view in [1, 2, 1 << 50] {
+            metrics.counted.note(&Notice::Entered { view: View(view) });
+        }
+        assert!(metrics.encode().contains("\nbitcraps_views_entered_total 3\n"));
     }
 
     #[test]

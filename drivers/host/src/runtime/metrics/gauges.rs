@@ -12,6 +12,7 @@ use prometheus_client::registry::Unit;
 
 use super::{FloatGauge, IntGauge, Label, OptionalGauge, OptionalIntGauge, Registrar};
 use crate::runtime::contacts::present;
+use crate::runtime::diagnosis::{Findings, STALL_CAUSES, TimeAhead};
 use crate::runtime::{Gateways, Handle};
 use crate::sys::{memory, output, process};
 
@@ -29,6 +30,8 @@ pub(super) struct Gauges {
     light_clients: IntGauge,
     subscribers: IntGauge,
     final_block: OptionalGauge,
+    stalled: Family<Label, IntGauge>,
+    time_ahead: FloatGauge,
     validators: IntGauge,
     quorum: IntGauge,
     connected: IntGauge,
@@ -78,6 +81,12 @@ impl Gauges {
                 "Agreed Unix time of the newest final block",
                 Some(Unit::Seconds),
             ),
+            stalled: reg.add("stalled", "Whether the node is stalled, by cause, 1 or 0"),
+            time_ahead: reg.with_unit(
+                "block_time_ahead",
+                "How far block time is ahead because a clock once was; otherwise 0",
+                Unit::Seconds,
+            ),
             validators: reg.add("validators", "Size of the validator set"),
             quorum: reg.add("quorum", "Votes required for a quorum"),
             connected: reg.add(
@@ -125,6 +134,7 @@ impl Gauges {
         let status = handle.status();
         let is_fresh = parts.iter().any(|(name, is_healthy)| name == "blocks" && *is_healthy);
         self.follow(&status, is_fresh);
+        self.follow_findings(&handle.diagnosis().findings());
         self.follow_gateways(&status, handle.gateways());
         for (at, count) in handle.links().listeners().remote_connections() {
             let counter = self.remote_connections.get_or_create(&[("listener", at.to_string())]);
@@ -146,6 +156,14 @@ impl Gauges {
         self.files.set(process::open_files());
         self.dropped_lines.inc_by(output::dropped_lines().saturating_sub(self.dropped_lines.get()));
         guard
+    }
+
+    fn follow_findings(&self, findings: &Findings) {
+        for cause in STALL_CAUSES.map(|cause| cause.name()) {
+            let is_stalled = findings.stall.as_ref().is_some_and(|stall| stall.cause == cause);
+            self.stalled.get_or_create(&[("cause", cause.to_owned())]).set(is_stalled.into());
+        }
+        self.time_ahead.set(findings.time_ahead.and_then(TimeAhead::of_validators).unwrap_or(0.0));
     }
 
     fn follow_gateways(&self, status: &Status, gateways: &Gateways) {

@@ -49,8 +49,13 @@ impl Loop {
                     sink.send(frame);
                 }
             }
-            Action::Persist { position, record } => self.journal().append(position, record)?,
+            Action::Persist { position, record } => {
+                let _call = self.disk.begin();
+                self.journal().append(position, record)?;
+                self.recorder.appended(self.clock.now(), position);
+            }
             Action::Load { key } => {
+                let _call = self.disk.begin();
                 let bytes = self.journal().whole()?.load(key)?;
                 self.completions.push(Event::Loaded { key, bytes });
             }
@@ -63,6 +68,7 @@ impl Loop {
                 }
             }
             Action::KeepKeys(keys) => {
+                let _call = self.disk.begin();
                 // Not fatal: a peer supplies the keys after the next start.
                 if let Err(error) = self.data_dir.keep_keys(&keys) {
                     tracing::warn!(
@@ -104,6 +110,7 @@ impl Loop {
         };
         self.shared.contacts.reaches(&endpoint);
         self.shared.contacts.owns(peer, &endpoint);
+        let _call = self.disk.begin();
         if let Some(address) = lasting_address(&endpoint)
             && let Err(error) = self.data_dir.remember_peer(&address)
         {

@@ -37,6 +37,7 @@ impl Loop {
             }
             Input::Blocks(from, readout) => {
                 if let Some(journal) = &mut self.journal {
+                    let _call = self.disk.begin();
                     readout(read_blocks(journal.whole()?, from));
                 }
             }
@@ -60,9 +61,10 @@ impl Loop {
                 self.note_end(*link, None);
                 self.sinks.remove(link).is_some()
             }
-            Event::Persisted { .. } => {
+            Event::Persisted { position } => {
+                let _call = self.disk.begin();
                 let took = self.journal().synced()?;
-                self.metrics.counted.synced(took);
+                self.recorder.synced(self.clock.now(), *position, took);
                 true
             }
             Event::LinkUp { .. }

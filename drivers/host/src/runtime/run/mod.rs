@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_protocol::event::{Endpoint, Event, LinkId};
-use bitcraps_protocol::node::{RequestId, SubmissionId};
+use bitcraps_protocol::node::{RequestId, Status, SubmissionId};
 use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
 use bitcraps_store::history::Indexer;
@@ -22,6 +22,7 @@ use bitcraps_store::journal::{self, Background, Journal};
 use bitcraps_store::lock::Lock;
 
 use crate::runtime::contacts;
+use crate::runtime::diagnosis::{DiskCalls, Recorder, Watchdog};
 use crate::runtime::faults::Faults;
 use crate::runtime::host::Exit;
 use crate::runtime::inbox::{
@@ -75,6 +76,10 @@ pub(crate) struct Loop {
     data_dir: DataDir,
     status: Arc<StatusCell>,
     metrics: StdArc<Metrics>,
+    recorder: Recorder,
+    /// Marks each use of the disk on this thread, for the watchdog.
+    disk: DiskCalls,
+    _watchdog: Watchdog,
     measure_at: Time,
     supply_check: SupplyCheck,
     lost_blocks: LostBlocks,
@@ -119,7 +124,12 @@ impl Loop {
         let shared = inbox.shared();
         let on_synced = move |position| shared.complete(Event::Persisted { position });
         let journal = journal.map(|journal| Background::new(journal, on_synced)).transpose()?;
+        let disk = DiskCalls::default();
+        let name = status.read().peer.short();
         Ok(Self {
+            recorder: Recorder::new(status.diagnosis.clone(), metrics.clone()),
+            _watchdog: Watchdog::start(name, status.diagnosis.clone(), disk.clone())?,
+            disk,
             machine,
             faults,
             clock,
@@ -160,7 +170,8 @@ impl Loop {
             Exit::Stopped => None,
             Exit::Failed { reason, .. } => Some(reason.clone()),
         });
-        self.status.publish_now(self.machine.status(), self.machine.standing());
+        let status = self.diagnose(self.clock.now());
+        self.status.publish_now(status, self.machine.standing());
         self.header_file.write();
         self.remember_validators();
         self.faults.write(&self.machine);
@@ -177,6 +188,7 @@ impl Loop {
         let (mut cpu, mut longest) = (clock::thread_cpu_time(), Duration::ZERO);
         loop {
             if let Some(journal) = &mut self.journal {
+                let _call = self.disk.begin();
                 journal.sync()?;
             }
             if std::mem::take(&mut self.is_tick_postponed) {
@@ -227,10 +239,15 @@ impl Loop {
         self.is_tick_postponed = !self.tick_until(end)?;
         self.finish_jobs(end)?;
         let now = self.clock.now();
-        self.header_file.write_if_due(now);
-        self.faults.write_if_due(&self.machine, now);
+        self.write_state_files(now);
         self.publish(now);
         Ok(())
+    }
+
+    fn write_state_files(&mut self, now: Time) {
+        let _call = self.disk.begin();
+        self.header_file.write_if_due(now);
+        self.faults.write_if_due(&self.machine, now);
     }
 
     /// A turn for the ticks that the previous one had no time for. Inputs get the next turn.
@@ -332,6 +349,7 @@ impl Loop {
         let iroh = announced.values().flatten().filter_map(IrohEndpoint::from_endpoint);
         let keys = iroh.map(|endpoint| endpoint.key).chain(self.known_validators.link_keys());
         self.shared.gateways.set_validators(keys.collect());
+        let _call = self.disk.begin();
         self.known_validators.update(announced);
     }
 
@@ -354,6 +372,7 @@ impl Loop {
             if left.is_some_and(|left| self.shared.services.check_memory(left)) {
                 node.shrink_caches();
             }
+            let _call = self.disk.begin();
             let journal = journal::directory(self.data_dir.directory());
             let free = self.data_dir.free_bytes();
             self.metrics.counted.measured(journal::bytes(&journal), free);
@@ -368,13 +387,22 @@ impl Loop {
         self.perform()
     }
 
+    /// Updates the diagnosis, and returns the status of the same moment.
+    fn diagnose(&mut self, now: Time) -> Status {
+        let status = self.machine.status();
+        if let Some(node) = self.machine.full() {
+            self.recorder.update(now, clock::unix_ms(), node, &status);
+        }
+        status
+    }
+
     /// Publishes the status, or schedules that if it was published a moment ago.
     fn publish(&mut self, now: Time) {
         if now < self.publish_from {
             self.publish_at = Some(self.publish_from);
             return;
         }
-        let status = self.machine.status();
+        let status = self.diagnose(now);
         let lines = status.peers.len() + usize::from(status.validators);
         if self.status.try_publish(status, self.machine.standing()) {
             self.publish_from = now + STATUS_INTERVAL * (lines / STATUS_LINES).max(1) as u32;

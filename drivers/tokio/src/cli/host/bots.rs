@@ -145,6 +145,8 @@ async fn run_node(seat: &Seat, data_dir: &DataDir, number: u8) -> anyhow::Result
     flags.layer.peers = Some(vec![seat.peer.to_string()]);
     flags.layer.history = Some("light".to_owned());
     let node = Running::launch(&Settings::load(flags, [])?.settings, None, false).await?;
+    // The host's node knows the cause of a stall. This one would call the host absent.
+    node.handle().mute_diagnostics();
     let client = Client::new(data_dir.directory());
     let address = node.address().to_string();
     let nights = async {

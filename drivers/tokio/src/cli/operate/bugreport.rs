@@ -58,6 +58,9 @@ pub(crate) async fn run(
         condition.plugins.iter_mut().for_each(|plugin| plugin.reason = None);
         parts.push(("status.json", "the node's view of its network", pretty(&condition)));
     }
+    if let Ok(recent) = client.diagnostics().await {
+        parts.push(("diagnostics.json", "recent failed views and other events", pretty(&recent)));
+    }
     if let Ok(mut lines) = client.metrics().await {
         let mut text = Vec::new();
         while let Ok(Some(line)) = lines.next().await {
@@ -82,7 +85,7 @@ pub(crate) async fn run(
     let view = View { file: path.display().to_string(), contains };
     output.answer(&view, || {
         let line = |part: &ArchiveEntry| {
-            format!("  {:<14} {:>8} bytes: {}", part.name, grouped(part.bytes as u64), part.about)
+            format!("  {:<16} {:>8} bytes: {}", part.name, grouped(part.bytes as u64), part.about)
         };
         let lines = view.contains.iter().map(line).collect::<Vec<_>>().join("\n");
         format!(

@@ -1,13 +1,16 @@
 //! `status`: the state of the node and its network.
 
-use bitcraps_host::api::{ApplicantView, ApplicationView, CauseCode, ConditionView, ReasonView};
+use bitcraps_host::api::{
+    ApplicantView, ApplicationView, CauseCode, ConditionView, DiagnosticView, ReasonView,
+};
+use jiff::ZonedDateTime;
 use serde::Serialize;
 
 use crate::cli::exit::Stopped;
 use crate::cli::host::game;
 use crate::cli::network::{self, rotate, validators};
 use crate::cli::output::labels::Labels;
-use crate::cli::output::{absence, words};
+use crate::cli::output::{absence, diagnosis, words};
 use crate::cli::session::Session;
 
 #[derive(Serialize)]
@@ -18,6 +21,7 @@ struct View<'a> {
     application: Option<&'a ApplicationView>,
     /// The rules version to which the validators can upgrade.
     upgrade: Option<u32>,
+    diagnostics: &'a [DiagnosticView],
 }
 
 /// Prints the node's status, and fails if the node has halted.
@@ -32,7 +36,10 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     };
     let changes = validators::try_changes(&session.client).await;
     let changes = changes.as_ref();
+    // Relays and older releases have none.
+    let diagnostics = session.client.diagnostics().await.unwrap_or_default();
     let view = View {
+        diagnostics: &diagnostics,
         condition: &condition,
         applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
         application: changes.and_then(|it| it.application.as_ref()),
@@ -47,7 +54,12 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     session.output.answer(&view, || {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
+        if condition.stall.as_ref().is_some_and(|stall| stall.description == status.waiting_for) {
+            status.waiting_for.clear();
+        }
         let mut text = words::status(&status, &condition.routes, &labels);
+        text.push_str(&diagnosis::waits(&condition, &status.waiting_for));
+        text.push_str(&diagnosis::faults(&diagnostics, &ZonedDateTime::now()));
         text.push_str(&words::gateways(&condition.gateways));
         if condition.light_clients > 0 {
             let (all, subscribed) = (condition.light_clients, condition.subscribers);

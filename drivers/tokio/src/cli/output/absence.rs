@@ -102,7 +102,7 @@ pub(crate) fn advice(view: &ConditionView) -> String {
 }
 
 /// Formats a local time, with the date unless it is today.
-fn local_time(unix_ms: u64, now: &ZonedDateTime) -> String {
+pub(super) fn local_time(unix_ms: u64, now: &ZonedDateTime) -> String {
     let at = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
     let Some(at) = at else { return "an unknown time".into() };
     let at = at.to_zoned_datetime(now.time_zone().clone());

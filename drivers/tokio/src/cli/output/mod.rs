@@ -2,6 +2,8 @@
 //! here is sanitized, because it may contain users' text.
 
 pub(crate) mod absence;
+pub(crate) mod diagnosis;
+pub(crate) mod dice_wait;
 pub(crate) mod hosting;
 pub(super) mod labels;
 pub(crate) mod qr;

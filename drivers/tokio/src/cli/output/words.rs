@@ -263,6 +263,6 @@ pub(crate) fn short(id: &str) -> &str {
     id.get(..8).unwrap_or(id)
 }
 
-fn line(text: &mut String, label: &str, value: &str) {
+pub(super) fn line(text: &mut String, label: &str, value: &str) {
     writeln!(text, "{label:<9} {value}").expect("writing to a string cannot fail");
 }

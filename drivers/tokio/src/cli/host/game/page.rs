@@ -71,7 +71,12 @@ pub(crate) fn describe_link(view: &HostLinkView) -> String {
 
 /// Returns the waiting requests for keys and any damage, as lines for `status`.
 pub(crate) async fn status(client: &Client) -> String {
-    client.key_copies().await.as_ref().map(notices).unwrap_or_default()
+    try_key_copies(client).await.as_ref().map(notices).unwrap_or_default()
+}
+
+/// Returns the key copies, for commands that must work while the node is stuck.
+pub(crate) async fn try_key_copies(client: &Client) -> Option<KeyCopiesView> {
+    tokio::time::timeout(super::STATUS_TIMEOUT, client.key_copies()).await.ok()?.ok()
 }
 
 fn notices(copies: &KeyCopiesView) -> String {

@@ -81,10 +81,13 @@ fn clock(data_dir: &DataDir) -> Finding {
     match newest.map(|newest| newest.duration_since(SystemTime::now())) {
         Some(Ok(ahead)) if ahead > MTIME_TOLERANCE => {
             let state = format!(
-                "at least {} s behind: the node's files have timestamps in the future",
+                "the node's files have timestamps in the future: either the clock was ahead \
+                 earlier, or it is now at least {} s behind",
                 ahead.as_secs()
             );
-            Err((state, "enable time synchronisation: `timedatectl set-ntp true`"))
+            let next = "if this machine's date and time are right, leave them. Otherwise enable \
+                        time synchronisation: `timedatectl set-ntp true`";
+            Err((state, next))
         }
         _ => Ok("no file has a timestamp in the future".into()),
     }

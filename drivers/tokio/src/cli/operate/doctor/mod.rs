@@ -4,6 +4,7 @@ mod address;
 mod gateways;
 mod machine;
 mod running;
+mod stall;
 mod start;
 mod stopped;
 
@@ -15,6 +16,7 @@ use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::exit::No;
 use crate::cli::host::advice;
+use crate::cli::host::game::page;
 use crate::cli::output::Output;
 use crate::cli::variables;
 
@@ -83,6 +85,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
                 state: advice::abstention(&check.state, &condition),
                 ..check
             }));
+            stall::amend(&condition, &mut checks);
         }
         Err(error) => {
             let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
@@ -91,9 +94,9 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
         }
     }
     checks.extend(gateways::checks(&client, &config, &data_dir).await);
-    if let Ok(copies) = client.key_copies().await {
+    if let Some(copies) = page::try_key_copies(&client).await {
         let finding = match copies.problem {
-            Some(problem) => Err((problem, crate::cli::host::game::page::REPAIR)),
+            Some(problem) => Err((problem, page::REPAIR)),
             None => Ok(format!("{} stored for web players", copies.players.len())),
         };
         checks.push(check("key copies", finding));

@@ -90,9 +90,11 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
 fn dice(condition: &ConditionView) -> Finding {
     let next = "if the roll stays stuck, ask the validators' operators to do so; the table's bets \
                 stay locked until then";
-    match &condition.stranded_rolls {
-        Some(rolls) => Err((rolls.clone(), next)),
-        None => Ok(condition.status.dice.state.clone()),
+    let state = &condition.status.dice.state;
+    match (&condition.stranded_rolls, &condition.dice_wait) {
+        (Some(rolls), _) => Err((rolls.clone(), next)),
+        (None, Some(wait)) => Ok(format!("{state}; {}", wait.description)),
+        (None, None) => Ok(state.clone()),
     }
 }
 

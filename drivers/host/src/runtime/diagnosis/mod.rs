@@ -1,0 +1,72 @@
+//! Explains why play waits on a full node.
+//!
+//! The [`Recorder`] runs on the node's thread, where it logs and counts the core's diagnostics. The
+//! [`Watchdog`] logs stalls from a thread of its own, because a hung disk can block the node's.
+//! Both publish to the [`Diagnosis`], which any thread can read without waiting for either.
+
+mod block_time;
+mod disk;
+mod recent;
+mod recorder;
+mod stall;
+#[cfg(test)]
+mod tests;
+mod throttle;
+mod watchdog;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bitcraps_api::{DiagnosticView, DiceWaitView, StallView};
+
+use crate::sys::sync::{Mutex, lock};
+pub(crate) use block_time::TimeAhead;
+pub(crate) use disk::DiskCalls;
+use recent::Recent;
+pub(crate) use recorder::Recorder;
+pub(crate) use stall::STALL_CAUSES;
+pub(crate) use watchdog::Watchdog;
+
+/// The current findings and the recent diagnostics of one node.
+#[derive(Default)]
+pub(crate) struct Diagnosis {
+    findings: Mutex<Findings>,
+    /// Set while the node's thread is blocked on the disk, and so cannot update `findings`.
+    blocked: Mutex<Option<StallView>>,
+    recent: Mutex<Recent>,
+    is_muted: AtomicBool,
+}
+
+/// What a node is waiting for.
+#[derive(Clone, Default)]
+pub(crate) struct Findings {
+    pub(crate) stall: Option<StallView>,
+    /// Whether the stall blocks the node's thread.
+    pub(crate) is_blocked: bool,
+    pub(crate) dice_wait: Option<DiceWaitView>,
+    pub(crate) time_ahead: Option<TimeAhead>,
+    /// The time since the height last changed, or else since the start.
+    pub(crate) since_block: Duration,
+}
+
+impl Diagnosis {
+    pub(crate) fn findings(&self) -> Findings {
+        let findings = lock(&self.findings).clone();
+        let blocked = lock(&self.blocked).clone();
+        Findings { is_blocked: blocked.is_some(), stall: blocked.or(findings.stall), ..findings }
+    }
+
+    /// Returns the recent diagnostics, oldest first.
+    pub(crate) fn recent(&self) -> Vec<DiagnosticView> {
+        lock(&self.recent).to_vec()
+    }
+
+    /// Stops the warnings about faults and stalls.
+    pub(crate) fn mute(&self) {
+        self.is_muted.store(true, Ordering::Relaxed);
+    }
+
+    fn is_muted(&self) -> bool {
+        self.is_muted.load(Ordering::Relaxed)
+    }
+}

@@ -1,0 +1,124 @@
+//! Describes stalls, and logs each at its start, rarely while it lasts, and at its end.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bitcraps_api::StallView;
+use bitcraps_protocol::diagnostic::{Stall, StallCause};
+use bitcraps_protocol::time::Time;
+
+use super::disk::SyncTimes;
+use super::throttle::Throttle;
+
+pub(crate) const STALL_CAUSES: [StallCause; 4] =
+    [StallCause::Disk, StallCause::AbsentValidators, StallCause::InvalidBlock, StallCause::Other];
+
+/// The shortest wait without a known cause that is reported. A busy machine causes shorter ones.
+const UNEXPLAINED_WAIT: Duration = Duration::from_secs(10);
+/// The number of stalls with one cause that are logged before the rate limit applies.
+const BURST: usize = 5;
+
+/// Returns the stall to report, given the core's. A hung disk explains any other.
+pub(super) fn select(now: Time, core: Option<Stall>, syncs: &SyncTimes) -> Option<StallView> {
+    let blames_disk = core.as_ref().is_some_and(|stall| stall.cause == StallCause::Disk);
+    if let Some(waited) = syncs.hung(now).filter(|_| !blames_disk) {
+        let description = "the disk is slow or hung: a sync of the journal has not returned";
+        return Some(describe(StallCause::Disk, waited, description.into()));
+    }
+    let is_explained = core.as_ref().is_some_and(|stall| stall.cause != StallCause::Other);
+    if let Some(took) = syncs.slow().filter(|_| !is_explained) {
+        let description = format!("the disk is slow: a journal sync takes {} ms", took.as_millis());
+        return Some(describe(StallCause::Disk, took, description));
+    }
+    let stall = core.filter(|stall| is_explained || stall.waited >= UNEXPLAINED_WAIT)?;
+    let mut view = describe(stall.cause, stall.waited, stall.to_string());
+    view.validators = stall.validators.iter().map(|index| index.0).collect();
+    Some(view)
+}
+
+/// Returns the stall of a node whose thread is blocked on the disk.
+pub(super) fn blocked(waited: Duration) -> StallView {
+    let seconds = waited.as_secs();
+    let description = format!("the disk is slow or hung: it has blocked the node for {seconds} s");
+    describe(StallCause::Disk, waited, description)
+}
+
+fn describe(cause: StallCause, waited: Duration, description: String) -> StallView {
+    let next = match cause {
+        StallCause::Disk => "check the data directory's disk, and what else writes to it",
+        StallCause::AbsentValidators => "start them, or run `bitcraps doctor` on their machines",
+        StallCause::InvalidBlock => {
+            "compare the validators' releases, and report this with `bitcraps bugreport`"
+        }
+        _ => "`bitcraps status` shows what the node is waiting for",
+    };
+    let mut view = StallView::default();
+    view.cause = cause.name().into();
+    view.waited_ms = waited.as_millis() as u64;
+    view.description = description;
+    view.next = next.into();
+    view
+}
+
+/// Logs the stalls of one node.
+pub(super) struct StallLog {
+    node: String,
+    /// The rate limit for new stalls, by cause.
+    starts: BTreeMap<String, Throttle>,
+    current: Option<Episode>,
+}
+
+/// A stall, whose cause may change while it lasts.
+struct Episode {
+    noticed: Time,
+    waited_before: Duration,
+    /// The rate limit for reminders, for each cause so far.
+    reminders: BTreeMap<String, Throttle>,
+    /// The cause that was logged last.
+    logged: Option<String>,
+}
+
+impl StallLog {
+    pub(super) const fn new(node: String) -> Self {
+        Self { node, starts: BTreeMap::new(), current: None }
+    }
+
+    /// Takes a periodic sample. A stall must last for two, because a machine that wakes up from
+    /// sleep seems stalled for an instant.
+    pub(super) fn sample(&mut self, now: Time, stall: Option<&StallView>) {
+        let Some(StallView { cause, waited_ms, description, next, .. }) = stall else {
+            return self.end(now);
+        };
+        let Some(episode) = &mut self.current else {
+            self.current = Some(Episode {
+                noticed: now,
+                waited_before: Duration::from_millis(*waited_ms),
+                reminders: BTreeMap::new(),
+                logged: None,
+            });
+            return;
+        };
+        let is_new = !episode.reminders.contains_key(cause);
+        if episode.reminders.entry(cause.clone()).or_insert(Throttle::new(1)).admit(now).is_none() {
+            return;
+        }
+        let node = &self.node;
+        if is_new {
+            let starts = self.starts.entry(cause.clone()).or_insert(Throttle::new(BURST));
+            let Some(suppressed) = starts.admit(now) else { return };
+            tracing::warn!(node, cause, suppressed, next, "stalled: {description}");
+        } else {
+            tracing::warn!(node, cause, waited_ms, next, "still stalled: {description}");
+        }
+        episode.logged = Some(cause.clone());
+    }
+
+    fn end(&mut self, now: Time) {
+        if let Some(episode) = self.current.take()
+            && let Some(cause) = episode.logged
+        {
+            let seconds = (episode.waited_before + now.since(episode.noticed)).as_secs();
+            tracing::info!(node = self.node, cause, "the stall has ended after {seconds} s");
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Describes why play waits, and the node's recent faults.
+
+use std::collections::BTreeSet;
+
+use bitcraps_host::api::{ConditionView, DiagnosticView};
+use jiff::ZonedDateTime;
+
+use super::absence::local_time;
+use super::words::line;
+
+/// The number of different faults that `status` lists.
+const MAX_FAULTS: usize = 5;
+
+/// Formats the current waits, except for what `waiting_for` already says.
+pub(crate) fn waits(view: &ConditionView, waiting_for: &str) -> String {
+    let mut text = String::new();
+    if let Some(stall) = &view.stall {
+        line(&mut text, "stalled", &stall.description);
+        line(&mut text, "", &stall.next);
+    }
+    if let Some(wait) = view.dice_wait.as_ref().filter(|it| !waiting_for.contains(&it.description))
+    {
+        line(&mut text, "no dice", &wait.description);
+    }
+    if let Some(ahead) = &view.block_time_ahead {
+        line(&mut text, "time", &ahead.description);
+        line(&mut text, "", &ahead.next);
+    }
+    text
+}
+
+/// Formats the latest fault of each kind, reason and leader, newest first.
+pub(crate) fn faults(recent: &[DiagnosticView], now: &ZonedDateTime) -> String {
+    let mut seen = BTreeSet::new();
+    let faults = recent.iter().rev().filter(|it| it.fault);
+    let latest = faults.filter(|it| seen.insert((&it.kind, &it.reason, it.leader)));
+    let mut text = String::new();
+    for fault in latest.take(MAX_FAULTS) {
+        let label = if text.is_empty() { "recently" } else { "" };
+        let time = local_time(fault.time_ms, now);
+        line(&mut text, label, &format!("{time}: {}", fault.description));
+    }
+    text
+}

@@ -1,0 +1,196 @@
+//! Real nodes name the cause of a stall in their log, `status`, `doctor` and metrics.
+
+use std::fs::{self, File};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, SystemTime};
+
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use crate::cli::blocking::{answer, command, json, run};
+use crate::cli::text;
+use crate::cluster::{Cluster, block_until};
+use crate::http::blocking_get;
+use crate::process::Process;
+use crate::support::{dealt_validator, has};
+
+/// Starts a node that logs at the default level.
+fn start(home: &Path, variables: &[(&str, &str)]) -> Process {
+    let mut node = command(home, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
+    node.envs(variables.iter().copied()).stderr(File::create(home.join("log")).unwrap());
+    Process::spawn_ready(&mut node)
+}
+
+/// Starts a payment, so that the node needs a block.
+fn start_payment(home: &Path) -> Process {
+    let status = json(home, &["status"]);
+    Process::spawn_quiet(&mut command(
+        home,
+        &["transfer", status["address"].as_str().unwrap(), "1"],
+    ))
+}
+
+fn pay(home: &Path) {
+    assert!(start_payment(home).child.wait().unwrap().success());
+}
+
+fn get(home: &Path, path: &str) -> String {
+    blocking_get(UnixStream::connect(home.join("api.sock")).unwrap(), path).unwrap().body.unwrap()
+}
+
+fn doctor(home: &Path) -> String {
+    text(&run(home, &["doctor"]).stdout)
+}
+
+/// Prints the first line of `output` that has all `parts`, if there is one.
+fn find_line(output: &str, parts: &[&str]) -> Option<()> {
+    let line = output.lines().find(|line| parts.iter().all(|part| line.contains(part)))?;
+    println!("{line}");
+    Some(())
+}
+
+#[track_caller]
+fn assert_line(output: &str, parts: &[&str]) {
+    assert!(find_line(output, parts).is_some(), "no {parts:?} in:\n{output}");
+}
+
+fn await_log(home: &Path, parts: &[&str]) {
+    let log = || fs::read_to_string(home.join("log")).unwrap();
+    block_until(&format!("the log has {parts:?}"), || find_line(&log(), parts));
+}
+
+/// A sole validator whose syncs are delayed.
+struct SlowDisk {
+    _node: Process,
+    payment: Process,
+    home: PathBuf,
+    lag: PathBuf,
+    _directory: TempDir,
+}
+
+impl SlowDisk {
+    fn start(delay: Duration) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let library = directory.path().join("slow_disk.so");
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/slow_disk.c");
+        let cc = Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library).status();
+        assert!(cc.unwrap().success());
+        let home = dealt_validator(directory.path());
+        let lag = directory.path().join("lag");
+        let variables = [("LD_PRELOAD", library.to_str().unwrap()), ("LAG", lag.to_str().unwrap())];
+        let node = start(&home, &variables);
+        pay(&home);
+        fs::write(&lag, delay.as_millis().to_string()).unwrap();
+        Self { _node: node, payment: start_payment(&home), home, lag, _directory: directory }
+    }
+
+    fn assert_is_named(&self) {
+        let home = &self.home;
+        await_log(home, &["WARN", "stalled: ", "cause=\"disk\""]);
+        assert_line(&answer(home, &["status"]), &["stalled ", "disk"]);
+        assert_line(&get(home, "/v1/metrics"), &["bitcraps_stalled{cause=\"disk\"} 1"]);
+        let doctor = doctor(home);
+        assert_line(&doctor, &["FAIL   disk: "]);
+        assert!(!doctor.contains("ok     disk") && !doctor.contains("machine's clock"), "{doctor}");
+    }
+
+    fn assert_recovers(mut self) {
+        fs::remove_file(&self.lag).unwrap();
+        self.payment.child.wait().unwrap();
+        pay(&self.home);
+        await_log(&self.home, &["the stall has ended", "cause=\"disk\""]);
+    }
+}
+
+#[test]
+fn hung_disk_is_named_also_once_it_blocks_the_nodes_thread() {
+    let disk = SlowDisk::start(Duration::from_secs(3600));
+    disk.assert_is_named();
+    answer(&disk.home, &["health", "live"]);
+
+    // Reading blocks waits for the sync.
+    let socket = UnixStream::connect(disk.home.join("api.sock")).unwrap();
+    std::thread::spawn(move || blocking_get(socket, "/v1/blocks?from=1").is_ok());
+    block_until("the watchdog notices", || {
+        get(&disk.home, "/v1/status").contains("has blocked the node").then_some(())
+    });
+    disk.assert_is_named();
+    disk.assert_recovers();
+}
+
+#[test]
+fn slow_disk_is_named() {
+    let disk = SlowDisk::start(Duration::from_millis(600));
+    block_until("the syncs count as slow", || {
+        get(&disk.home, "/v1/status").contains("a journal sync takes").then_some(())
+    });
+    disk.assert_is_named();
+    disk.assert_recovers();
+}
+
+#[test]
+fn right_clock_is_not_blamed_for_block_time_that_is_ahead() {
+    if !has("faketime", "the test of a clock that was ahead") {
+        return;
+    }
+    let library = Command::new("faketime").args(["-m", "now", "printenv", "LD_PRELOAD"]).output();
+    let library = text(&library.unwrap().stdout);
+    let fast = [("LD_PRELOAD", library.trim()), ("FAKETIME", "+30d"), ("DONT_FAKE_MONOTONIC", "1")];
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let node = start(&home, &fast);
+    pay(&home);
+    pay(&home);
+    node.stop(Signal::TERM);
+    // A real clock also dates the files.
+    let later = SystemTime::now() + Duration::from_secs(30 * 86_400);
+    File::open(home.join("genesis")).unwrap().set_modified(later).unwrap();
+
+    let _node = start(&home, &[]);
+    pay(&home);
+    await_log(&home, &["WARN", "block time is 259", "cause=\"clock_was_ahead\""]);
+    assert_line(&answer(&home, &["status"]), &["time      block time is 259"]);
+    assert_line(&get(&home, "/v1/metrics"), &["bitcraps_block_time_ahead_seconds 259"]);
+    let doctor = doctor(&home);
+    assert_line(&doctor, &["time: block time is 259"]);
+    assert!(!doctor.contains("s behind") && !doctor.contains("set-ntp"), "{doctor}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn absent_validators_are_named() {
+    let mut cluster = Cluster::start(4).await;
+    let home = cluster.members[0].data_dir.clone();
+    let absent = cluster.members[3].client.status().await.unwrap().validator.unwrap();
+    cluster.kill(3).await;
+    block_until("a view of the absent leader fails", || {
+        pay(&home);
+        let status = json(&home, &["status"]);
+        status["diagnostics"].as_array()?.iter().any(|it| it["leader"] == absent).then_some(())
+    });
+    await_log(&home, &["WARN", "view_failed", &format!("leader={absent}")]);
+    assert_line(&answer(&home, &["status"]), &["recently ", "view "]);
+
+    cluster.kill(2).await;
+    let _payment = start_payment(&home);
+    block_until("both are missed", || {
+        (json(&home, &["status"])["stall"]["validators"].as_array()?.len() == 2).then_some(())
+    });
+    await_log(&home, &["stalled: ", "cause=\"absent_validators\""]);
+    assert_line(&doctor(&home), &["FAIL   progress: ", "validators "]);
+    assert_line(&get(&home, "/v1/metrics"), &["bitcraps_stalled{cause=\"absent_validators\"} 1"]);
+}
+
+#[test]
+fn dice_wait_is_reported_while_a_founder_is_missing() {
+    let directory = tempfile::tempdir().unwrap();
+    let [home, other] = ["one", "two"].map(|name| directory.path().join(name));
+    let [one, two] = [&home, &other].map(|home| answer(home, &["key", "card"]));
+    answer(&home, &["network", "new", "--validator", &one, "--validator", &two]);
+    let _node = start(&home, &[]);
+    let wait = block_until("the dice wait", || json(&home, &["status"]).get("dice_wait").cloned());
+    assert_eq!(wait["cause"], "key_generation");
+    assert_line(&answer(&home, &["status"]), &["the dice wait"]);
+    assert_line(&doctor(&home), &[" dice: ", "the dice wait"]);
+}
