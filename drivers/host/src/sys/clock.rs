@@ -5,6 +5,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bitcraps_protocol::time::Time;
 
+/// The start of 2026. A clock before it has not been set.
+pub(crate) const MIN_CLOCK_MS: u64 = 1_767_225_600_000;
+
 /// A monotonic clock that starts at [`Time::ZERO`].
 #[derive(Clone, Debug)]
 pub struct Clock {

@@ -11,13 +11,13 @@ mod tests;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use serde::{Deserialize, Serialize};
 
+use crate::sys::clock::MIN_CLOCK_MS;
+
 /// The file's name. It has the line [`HEADER`], and then the timeline as JSON.
 const FILE: &str = "timeline";
 const HEADER: &str = "bitcraps timeline 1";
 /// Block time counts as ahead from this lead on. Less is ordinary clock skew.
 const MIN_LEAD_MS: u64 = 60_000;
-/// The start of 2026. A clock before it has not been set.
-const MIN_CLOCK_MS: u64 = 1_767_225_600_000;
 /// The maximum number of segments, about one per start. The oldest are dropped.
 const MAX_SEGMENTS: usize = 256;
 /// The maximum number of links, which include rejected renewals. The oldest are dropped.

@@ -11,6 +11,8 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::node::Status;
 use bitcraps_protocol::time::Time;
 
+use crate::sys::clock::MIN_CLOCK_MS;
+
 /// The largest difference that is not reported.
 const TOLERANCE_MS: u64 = 10_000;
 /// The length of the first measurement of block time's speed.
@@ -102,7 +104,9 @@ impl BlockTimes {
             self.window = None;
             self.cause = Cause::Unknown;
         } else if self.ahead_ms > TOLERANCE_MS {
-            if status.validators == 1 && status.validator.is_some() {
+            if unix_ms < MIN_CLOCK_MS {
+                self.cause = Cause::ClockBehind;
+            } else if status.validators == 1 && status.validator.is_some() {
                 self.cause = Cause::ClockWasAhead;
             } else if self.has_advanced {
                 self.measure(voted, status.time.as_millis());

@@ -51,9 +51,13 @@ pub(crate) struct Findings {
 
 impl Diagnosis {
     pub(crate) fn findings(&self) -> Findings {
-        let findings = lock(&self.findings).clone();
+        let mut findings = lock(&self.findings).clone();
         let blocked = lock(&self.blocked).clone();
-        Findings { is_blocked: blocked.is_some(), stall: blocked.or(findings.stall), ..findings }
+        findings.is_blocked = blocked.is_some();
+        findings.stall = blocked.or(findings.stall);
+        // The dice then wait for the disk, not for other validators.
+        findings.dice_wait.take_if(|_| findings.stall.as_ref().is_some_and(StallView::is_disk));
+        findings
     }
 
     /// Returns the recent diagnostics, oldest first.

@@ -52,7 +52,8 @@ impl Recorder {
     /// Drains the diagnostics of `node`, whose status is `status`, and publishes what it waits for.
     pub(crate) fn update(&mut self, now: Time, unix_ms: u64, node: &mut Node, status: &Status) {
         while let Some(diagnostic) = node.poll_diagnostic() {
-            let view = DiagnosticView::of(&diagnostic, unix_ms);
+            let mut view = DiagnosticView::of(&diagnostic, unix_ms);
+            view.fault = is_fault(&diagnostic, status);
             self.metrics.counted.diagnosed(&diagnostic);
             self.log(now, status, &diagnostic, view.leader);
             lock(&self.diagnosis.recent).push(view);
@@ -73,10 +74,7 @@ impl Recorder {
         let kind = diagnostic.kind();
         let reason = diagnostic.reason();
         let is_failed_view = matches!(diagnostic, Diagnostic::ViewFailed { .. });
-        // A sole validator's view fails whenever its laptop sleeps. A slow disk and an invalid
-        // block have warnings of their own.
-        let is_routine = is_failed_view && status.validators == 1 && status.validator.is_some();
-        let warns = diagnostic.is_fault() && !is_routine && !self.diagnosis.is_muted();
+        let warns = is_fault(diagnostic, status) && !self.diagnosis.is_muted();
         let throttle = self.throttles.entry((kind, reason, leader)).or_insert(Throttle::new(1));
         match warns.then(|| throttle.admit(now)).flatten() {
             // The logger also limits each call site, and failed views must not crowd out the rest.
@@ -89,4 +87,11 @@ impl Recorder {
             None => tracing::debug!(node, kind, reason, leader, "{diagnostic}"),
         }
     }
+}
+
+/// A sole validator's view fails whenever its laptop sleeps, which is no fault. A slow disk and an
+/// invalid block have warnings of their own.
+const fn is_fault(diagnostic: &Diagnostic, status: &Status) -> bool {
+    let is_sole = status.validators == 1 && status.validator.is_some();
+    diagnostic.is_fault() && !(is_sole && matches!(diagnostic, Diagnostic::ViewFailed { .. }))
 }

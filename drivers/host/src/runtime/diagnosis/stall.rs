@@ -46,7 +46,9 @@ pub(super) fn blocked(waited: Duration) -> StallView {
 fn describe(cause: StallCause, waited: Duration, description: String) -> StallView {
     let next = match cause {
         StallCause::Disk => "check the data directory's disk, and what else writes to it",
-        StallCause::AbsentValidators => "start them, or run `bitcraps doctor` on their machines",
+        StallCause::AbsentValidators => {
+            "if this machine is online, start them or run `bitcraps doctor` on their machines"
+        }
         StallCause::InvalidBlock => {
             "compare the validators' releases, and report this with `bitcraps bugreport`"
         }
