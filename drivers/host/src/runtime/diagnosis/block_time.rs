@@ -104,7 +104,7 @@ impl BlockTimes {
             self.window = None;
             self.cause = Cause::Unknown;
         } else if self.ahead_ms > TOLERANCE_MS {
-            if unix_ms < MIN_CLOCK_MS {
+            if unix_ms < MIN_CLOCK_MS && status.time.as_millis() >= MIN_CLOCK_MS {
                 self.cause = Cause::ClockBehind;
             } else if status.validators == 1 && status.validator.is_some() {
                 self.cause = Cause::ClockWasAhead;
