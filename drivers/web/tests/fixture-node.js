@@ -96,6 +96,10 @@ export class PageNode extends EventTarget {
     return structuredClone(this.member);
   }
 
+  async diceWait() {
+    return null;
+  }
+
   async nightTerms() {
     return structuredClone(this.answers.terms ?? null);
   }

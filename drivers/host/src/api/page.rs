@@ -67,6 +67,8 @@ pub struct HostLinkView {
 pub(super) enum KeyRequest {
     /// Returns the goal, the limit, the break and the results of the night of `host`.
     Night { host: String },
+    /// Returns what the dice are waiting for, if no table can roll.
+    DiceWait {},
     /// Returns the terms of a deposit, and whether `player` has a copy.
     Terms { player: String },
     /// Stores or removes a copy.

@@ -442,7 +442,21 @@ export class PageNode extends EventTarget {
    * @returns {Promise<import('../../types.js').NightTerms | null>}
    */
   nightTerms(host) {
-    const request = { type: 'night', host };
+    return this.#askServer(host, { type: 'night', host });
+  }
+
+  /**
+   * Asks the same node what the dice are waiting for. The answer has no proof.
+   *
+   * @param {string} host
+   * @returns {Promise<import('../../api.js').DiceWaitView | null>}
+   */
+  diceWait(host) {
+    return this.#askServer(host, { type: 'dice_wait' });
+  }
+
+  /** @param {string} host @param {{type: string, host?: string}} request */
+  #askServer(host, request) {
     if (!this.isStandalone) return post('keys', request);
     if (this.#hostSession?.host !== host)
       this.#hostSession = new KeySession(this.condition.network, host, () => this.endpointsOf(host));

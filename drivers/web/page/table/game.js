@@ -12,6 +12,7 @@ import { causeOf, hasCode } from '../node/server.js';
 import { messageOf, say, sentence } from '../text/format.js';
 import { words } from '../text/table.js';
 import { execute } from '../ui/forms.js';
+import { DiceWait } from './dice-wait.js';
 
 /** @typedef {import('../node/node.js').PageNode} PageNode */
 /** @typedef {import('../../types.js').Operation} Operation */
@@ -122,6 +123,7 @@ export class Game extends EventTarget {
   betting = new Countdown(this);
   /** The time at which the house throws for the shooter. */
   house = new Countdown(this);
+  diceWait = new DiceWait(this);
   /** The latest bets at this table that were sent but not placed. @type {(import('../felt/bets.js').Stake & {round: number})[]} */
   unplaced = [];
 

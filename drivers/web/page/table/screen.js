@@ -140,9 +140,19 @@ export class Screen {
     });
     setInterval(() => {
       if (document.hidden) return;
+      game.diceWait.tick();
+      this.#showWarning();
       showTimer(game);
       if (this.#clocks !== this.#readClocks()) this.draw();
     }, TICK_MS);
+  }
+
+  /** The countdown is an attribute, so that screen readers do not announce every second. */
+  #showWarning() {
+    const warning = warningOf(this.game);
+    const { sentence, countdown } = this.game.diceWait;
+    tell(byId('banner'), warning);
+    mark(byId('banner'), { 'data-countdown': (warning === sentence && countdown) || null });
   }
 
   /** The facts that can change without a new scene. */
@@ -287,7 +297,7 @@ export class Screen {
   #drawAll(hasLanded) {
     const { game, dice, wagers, isTv } = this;
     this.#clocks = this.#readClocks();
-    tell(byId('banner'), warningOf(game));
+    this.#showWarning();
     showTimer(game);
     if (dice.isTumbling && !hasLanded) return;
     const isOfEarlierNight = (dice.shown?.round ?? Infinity) < (game.table?.first_round ?? 0);

@@ -35,7 +35,7 @@ export function warningOf(game) {
   if (game.node.condition.deceived) return status.deceived;
   if (game.isOffline) return status.offline;
   if (game.scene?.stuck && !game.scene.stall) return status.stuck;
-  return game.scene?.stall?.text ?? '';
+  return game.scene?.stall?.text ?? game.diceWait.sentence;
 }
 
 /**
@@ -103,6 +103,7 @@ function turnOf(game, { seat, table, players }, { isStaying, seconds }) {
   if (shooter?.isYou) {
     const [who, values] = [names(late), { n: late.length }];
     if (game.doing.has('roll')) {
+      if (game.diceWait.sentence) return { sentence: status.diceWait, button: 'diceWait', isUrgent: true };
       return late.length
         ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values }
         : { sentence: status.rolling, button: 'rolling' };

@@ -15,6 +15,15 @@ export const words = {
     ifLost: 'If they are gone for good, the host can move everyone’s chips to a new game.',
   },
 
+  diceWait: {
+    making: 'New dice are being made. Waiting for {who}.',
+    checking: 'The new dice wait for a check by {who}.',
+    /** For no name, one and several. */
+    who: ['the computers that run the game', '{names}’s computer', 'the computers of {names}'],
+    left: 'At most {n} s more.',
+    late: 'The roll is late. New dice can take a minute or two if one of the game’s computers is off.',
+  },
+
   header: {
     chips: ' chips',
     inPlay: '{n} in play',
@@ -105,6 +114,7 @@ export const words = {
     deceived:
       'A computer in this game sent a false proof. The page ignored it, and your chips are safe. If you cannot play on, write down your 24 words (menu, “Key and recovery”) and enter them at another member’s link.',
     rolling: 'The dice are rolling.',
+    diceWait: 'Your roll follows as soon as the dice are ready.',
     stuck: 'This roll is waiting for a validator. All bets stay up. Ask the host to run “bitcraps doctor”.',
     noChips: 'You’re watching. To play, ask the host for an invitation or a friend for chips.',
     broke: 'You’re out of chips. Ask the host for more.',
@@ -151,6 +161,7 @@ export const words = {
     needsBet: ['Roll', 'Place a bet first'],
     roll: ['Roll', 'Throw the dice'],
     rollEarly: ['Roll', '{n} still betting'],
+    diceWait: ['Roll sent', 'waiting for the dice'],
     rollSent: ['Rolling…', '{n} still betting'],
     ready: ['Ready', '{who} has the dice'],
     readyFirst: ['Ready', 'Place a bet first'],
@@ -291,6 +302,7 @@ export const words = {
     shooter_needs_line_bet: 'Bet on the pass line or don’t pass before you roll.',
     nothing_to_roll: 'Place a bet before you roll.',
     paused: 'The game is paused.',
+    no_dice_key: 'The dice are not ready yet. Roll again in a moment.',
     bank_cannot_cover: 'The bank cannot cover that bet. Try a smaller one.',
   },
   /** `no_flat_bet`, by the kind of the missing bet. @type {Record<string, string>} */

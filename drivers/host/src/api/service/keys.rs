@@ -154,6 +154,7 @@ impl Service {
         let invalid = || RequestError::invalid("a key or message is not valid hex");
         Ok(match parse(body)? {
             KeyRequest::Night { host } => self.night_for_page(parse_peer(&host)?).await?,
+            KeyRequest::DiceWait {} => Answer::of(&crate::api::condition(&self.handle).dice_wait),
             KeyRequest::Terms { player } => {
                 Answer::of(&lock(&keys.copies).terms(parse_peer(&player)?))
             }

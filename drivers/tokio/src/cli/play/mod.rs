@@ -14,7 +14,7 @@ use bitcraps_tokio::strategy::calls;
 
 use super::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
 use super::exit::Usage;
-use super::output::{aside, grouped, hosting, seat};
+use super::output::{aside, dice_wait, grouped, hosting, seat};
 use super::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
@@ -96,6 +96,11 @@ async fn bet(
 
 /// Tells the shooter whom the roll will wait for, if anybody.
 pub(crate) async fn announce_wait(session: &Session, table: u32) {
+    if let Ok(condition) = session.client.condition().await
+        && let Some(wait) = dice_wait::describe(&session.client, &condition).await
+    {
+        return aside(&wait);
+    }
     // The table is cheaper to read than the seat. The roll itself reports any error.
     let Ok(table) = session.client.hosted_table(table).await else { return };
     if table.hosting.is_none_or(|hosting| hosting.waiting_for.is_empty()) {

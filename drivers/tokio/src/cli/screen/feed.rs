@@ -15,7 +15,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::model::Game;
 use crate::cli::events::non_table_event;
 use crate::cli::host::unseat::skip_shooter;
-use crate::cli::output::absence;
+use crate::cli::output::{absence, dice_wait};
 use crate::cli::session::wait_until_final;
 
 /// The minimum time between refreshes; blocks can arrive faster than anyone can read.
@@ -110,7 +110,9 @@ async fn follow(
         if height.replace(game.condition.status.height) != Some(game.condition.status.height) {
             since = Instant::now();
         }
-        if since.elapsed() > STALL_THRESHOLD {
+        if let Some(wait) = dice_wait::describe(client, &game.condition).await {
+            game.stall = wait;
+        } else if since.elapsed() > STALL_THRESHOLD {
             game.stall = absence::waiting_for_whom(client, &game.condition).await;
         }
         let _ = update.send(Update::Table(Box::new(game))).await;

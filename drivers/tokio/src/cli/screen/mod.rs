@@ -27,12 +27,12 @@ use futures_util::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::feed::{Action, Feed, Payload, Submitter, Update};
-use self::model::{Request, Screen};
+use self::model::{Game, PendingRequest, Request, Screen};
 use self::terminal::Tty;
 use self::theme::Theme;
 use super::args;
 use super::exit::{Interrupted, Stopped, refusal};
-use super::output::{Output, aside, words};
+use super::output::{Output, aside, dice_wait, words};
 use super::session::Session;
 use super::sys::{Signals, has_unicode};
 
@@ -76,6 +76,8 @@ struct App {
     /// The table being followed.
     table: Option<u32>,
     read_at: Instant,
+    /// The round whose roll is due, and since when.
+    due: Option<(u64, Instant)>,
 }
 
 impl App {
@@ -95,6 +97,7 @@ impl App {
             tty: Tty::take(theme)?,
             table,
             read_at: Instant::now(),
+            due: None,
             session,
         })
     }
@@ -152,6 +155,7 @@ impl App {
             Update::Table(game) => {
                 self.read_at = Instant::now();
                 self.screen.show(*game);
+                self.explain_late_roll();
             }
             Update::Tables(tables) => self.screen.list(tables),
             Update::Closed => {
@@ -167,6 +171,22 @@ impl App {
             }
         }
         Ok(())
+    }
+
+    /// Says that a roll is late, on a light node, which cannot know the cause.
+    fn explain_late_roll(&mut self) {
+        let Some(Game { seat, condition, stall, .. }) = &mut self.screen.game else { return };
+        let is_thrown = self.screen.pending.iter().any(PendingRequest::is_roll)
+            && seat.betting_left_ms.is_none_or(|ms| ms == 0);
+        let is_held = seat.rolling || seat.hosting.as_ref().is_some_and(|it| it.paused);
+        let is_due = !is_held && (is_thrown || seat.house_throws_in_ms == Some(0));
+        let known = self.due.filter(|(round, _)| *round == seat.round);
+        self.due = is_due.then(|| known.unwrap_or_else(|| (seat.round, Instant::now())));
+        let is_late = self.due.is_some_and(|(_, since)| since.elapsed() >= dice_wait::LATE_AFTER);
+        if is_late && stall.is_empty() && condition.status.light && condition.status.validators > 1
+        {
+            dice_wait::LATE.clone_into(stall);
+        }
     }
 
     /// Executes a request, and returns whether to quit.

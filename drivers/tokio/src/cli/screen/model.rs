@@ -40,7 +40,7 @@ pub(super) struct Game {
     pub(super) chat: Vec<LineView>,
     /// Dice that have been rolled but not settled yet.
     pub(super) thrown: Option<[u8; 2]>,
-    /// The reason the network has stalled; empty if it has not.
+    /// The reason the network has stalled or the dice wait; empty otherwise.
     pub(super) stall: String,
     /// The time since `seat` was fetched.
     pub(super) age_ms: u64,
@@ -552,6 +552,10 @@ impl Game {
 }
 
 impl PendingRequest {
+    pub(super) fn is_roll(&self) -> bool {
+        matches!(self.operations[..], [OperationRequest::Roll { .. }])
+    }
+
     /// Returns the bets that this request places.
     pub(super) fn bets(&self) -> impl Iterator<Item = String> {
         self.operations.iter().filter_map(|operation| match operation {

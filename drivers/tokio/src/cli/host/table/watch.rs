@@ -46,6 +46,10 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         let event = tokio::select! {
             event = events.next() => event?,
             _ = tick.tick(), if session.output.is_screen() => {
+                // A wait counts down, and can end without a change of the table.
+                if !watch.waiting_for.is_empty() && let Ok(status) = session.client.status().await {
+                    watch.waiting_for = status.waiting_for;
+                }
                 watch.draw()?;
                 continue;
             }
