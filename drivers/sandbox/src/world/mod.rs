@@ -10,6 +10,7 @@ use core::time::Duration;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice};
 use bitcraps_protocol::identity::{Address, Epoch};
 use bitcraps_protocol::journal::Entry;
@@ -31,9 +32,6 @@ const SYNC_DELAY: Duration = Duration::from_millis(2);
 const REDIAL_DELAY: Duration = Duration::from_secs(1);
 /// The block interval without transactions: a tenth of the default, so that faults show at once.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The longest view timeout. After an outage, the default of 30 s would stall play for that long in
-/// each view whose leader is down.
-const MAX_VIEW_TIMEOUT: Duration = Duration::from_secs(1);
 /// A notarize vote contains the voter's clock, so this makes a copy's votes differ.
 const COPY_CLOCK_SKEW_MS: u64 = 7;
 /// An account's balance sets its rate limit, and validators submit accusations from theirs.
@@ -78,6 +76,7 @@ pub(crate) enum Report {
     Page(Output),
     Durable { from: Source, entry: Box<Entry> },
     Notice { from: Source, notice: Notice },
+    Diagnostic { from: Source, diagnostic: Diagnostic },
 }
 
 /// The node from which a report comes.
@@ -211,11 +210,12 @@ impl World {
         setup.past = machine.disk.state;
         setup.begins = machine.disk.begins;
         setup.config.consensus.idle_quiet = IDLE_INTERVAL;
-        setup.config.consensus.timeout_max = MAX_VIEW_TIMEOUT;
         setup.config.snapshots.interval = SNAPSHOT_INTERVAL;
         setup.config.snapshots.threshold = 2 * SNAPSHOT_INTERVAL;
         let node = Node::new(setup, self.now, machine.disk.durable.iter().cloned());
-        machine.node.insert(node.expect("the journal is intact")).begin_with_newest_rules();
+        let node = machine.node.insert(node.expect("the journal is intact"));
+        node.begin_with_newest_rules();
+        node.enable_diagnostics();
         self.execute(index);
         self.report_wall_clock(index);
         self.rewire();
@@ -307,6 +307,11 @@ impl World {
             if let Some(event) = completion {
                 self.schedule(Duration::ZERO, Task::Deliver(index, event));
             }
+        }
+        while let Some(diagnostic) =
+            self.machines[index].node.as_mut().and_then(Node::poll_diagnostic)
+        {
+            self.reports.push_back(Report::Diagnostic { from: self.source(index), diagnostic });
         }
         let machine = &mut self.machines[index];
         machine.deadline = machine.node.as_ref().and_then(Node::deadline);
