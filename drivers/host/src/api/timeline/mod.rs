@@ -18,7 +18,7 @@ const FILE: &str = "timeline";
 const HEADER: &str = "bitcraps timeline 1";
 /// Block time counts as ahead from this lead on. Less is ordinary clock skew.
 const MIN_LEAD_MS: u64 = 60_000;
-/// The maximum number of segments, about one per start. The oldest are dropped.
+/// The maximum number of segments, about one per start. The oldest but one is dropped.
 const MAX_SEGMENTS: usize = 256;
 /// The maximum number of links, which include rejected renewals. The oldest are dropped.
 const MAX_LINKS: usize = 16;
@@ -115,7 +115,10 @@ impl Timeline {
         self.links.retain(|link| link.created_ms <= local_ms);
         self.segments.retain(|segment| segment.after_ms < after_ms);
         self.segments.push(Segment { after_ms, reading: now });
-        self.segments.drain(..self.segments.len().saturating_sub(MAX_SEGMENTS));
+        if self.segments.len() > MAX_SEGMENTS {
+            // The first one marks where the times diverged.
+            self.segments.remove(1);
+        }
     }
 
     /// Returns the link that expires at a block time. An unknown one is derived from its lifetime.
