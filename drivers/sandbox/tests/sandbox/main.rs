@@ -189,16 +189,20 @@ fn play_resumes_at_full_speed_after_a_long_loss_of_quorum() {
 
 #[test]
 fn catching_up_from_a_snapshot_keeps_the_traced_transactions() {
-    let mut visit = Visit::new(0);
-    visit.control(1, Control::CutOff);
-    while visit.network().height < 300 {
-        visit.play_roll();
-    }
+    let play = |seed| {
+        let mut visit = Box::new(Visit::new(seed));
+        visit.control(1, Control::CutOff);
+        while visit.network().height < 300 {
+            visit.play_roll();
+        }
+        visit
+    };
     let transactions = |visit: &Visit| {
         visit.views.values().find(|view| view.height == Some(256)).unwrap().transactions
     };
+    // Whether the snapshot's block has transactions depends on the core's timing.
+    let mut visit = (0..16).map(play).find(|visit| transactions(visit) > Some(0)).unwrap();
     let before = transactions(&visit);
-    assert!(before > Some(0), "the snapshot's block is empty: choose another seed");
     repair(&mut visit);
     assert_eq!(transactions(&visit), before);
 }
