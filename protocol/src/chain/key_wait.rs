@@ -5,7 +5,7 @@ use alloc::collections::BTreeMap;
 
 use super::Chain;
 use super::execute::Execution;
-use crate::block::{BlockHash, ValidatorIndex, View};
+use crate::block::{BlockHash, Header, ValidatorIndex, View};
 use crate::hooks::LimitGroup;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -90,9 +90,19 @@ impl Chain {
 
     /// Notes that a present leader's `view` on `parent` has failed, perhaps because other
     /// validators still wait.
-    pub(crate) fn note_disputed_view(&mut self, parent: &BlockHash, view: View) {
+    pub(crate) fn note_disputed_view(
+        &mut self,
+        parent: &BlockHash,
+        view: View,
+        proposal: Option<&Header>,
+    ) {
         let Some(key) = self.new_unconfirmed_key(parent) else { return };
-        if self.key_wait.failures.last != view && self.rolls_wait_until(parent).is_none() {
+        // A voter that still waits refuses a roll, and such a leader proposes nothing.
+        let may_be_refusal = proposal.map_or(!key.has_rolled, |it| it.commitments.has_rolls);
+        if may_be_refusal
+            && self.key_wait.failures.last != view
+            && self.rolls_wait_until(parent).is_none()
+        {
             let count = self.key_wait.failures_under(key) + 1;
             self.key_wait.failures = Failures { key_since: key.since, count, last: view };
         }
@@ -164,8 +174,12 @@ impl Chain {
         let generation = state.generation()?;
         let members = (0..).map(ValidatorIndex).zip(generation.members.iter());
         let missing = members.filter(|(index, _)| !generation.attested.contains(index));
-        let left_at = |peer| self.key_wait.absences.get(&peer).copied().unwrap_or(key.since);
-        let latest = missing.map(|(_, member)| left_at(member.peer)).max();
+        // A member that has dealt was there a moment ago, even if its votes do not arrive.
+        let left_at = |index, peer| {
+            self.key_wait.absences.get(&peer).filter(|_| !generation.deals.contains_key(&index))
+        };
+        let latest =
+            missing.map(|(index, it)| *left_at(index, it.peer).unwrap_or(&key.since)).max();
         Some(latest.map_or(key.since, |latest| latest.min(key.since)))
     }
 

@@ -1,23 +1,26 @@
 //! Which validators have voted recently. The views of the others are skipped without a timeout.
 
 use super::{Certificate, Consensus, Vote};
-use crate::block::{ValidatorIndex, View};
+use crate::block::{Header, ValidatorIndex, View};
+use crate::link::{Fault, LinkId};
 
 /// After this many views without a vote a validator counts as inactive.
 pub(super) const INACTIVE_AFTER: u64 = 10;
 
-/// What is known about one validator in this epoch. Both views start as the epoch's base.
+/// What is known about one validator in this epoch. The views start as the epoch's base.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Activity {
     /// The newest view in which it has voted.
     voted: View,
+    /// The same, including votes that arrived after their view was final.
+    heard: View,
     /// The newest view that it led and that was nullified.
     failed: View,
 }
 
 impl Activity {
     pub(super) const fn new(base: View) -> Self {
-        Self { voted: base, failed: base }
+        Self { voted: base, heard: base, failed: base }
     }
 
     /// Whether it has voted shortly before `view`.
@@ -27,15 +30,34 @@ impl Activity {
 
     /// Whether it is active, and has voted in or after its last failed view.
     fn is_present(&self, view: View) -> bool {
-        self.is_active(view) && self.voted >= self.failed
+        self.is_active(view) && self.heard >= self.failed
     }
 }
 
 impl Consensus {
     pub(super) fn note_activity(&mut self, vote: &Vote) {
         let activity = &mut self.activity[usize::from(vote.voter.0)];
-        if vote.view() > activity.voted {
-            activity.voted = vote.view();
+        activity.voted = activity.voted.max(vote.view());
+        self.note_heard(vote);
+    }
+
+    /// Handles a vote that is too late to be stored. A distant validator may send no others, so it
+    /// is verified if its author is thought to be absent.
+    pub(super) fn on_late_vote(&mut self, link: LinkId, vote: Vote) {
+        let Activity { heard, failed, .. } = self.activity[usize::from(vote.voter.0)];
+        if heard >= failed || vote.view() <= heard {
+            return;
+        }
+        match vote.verify(&self.validators, &self.context) {
+            Some(verified) => self.note_heard(verified.get()),
+            None => self.blame(link, Fault::BadSignature),
+        }
+    }
+
+    fn note_heard(&mut self, vote: &Vote) {
+        let activity = &mut self.activity[usize::from(vote.voter.0)];
+        if vote.view() > activity.heard {
+            activity.heard = vote.view();
             self.validators.peer(vote.voter).into_iter().for_each(|peer| self.note_contact(peer));
         }
     }
@@ -60,10 +82,12 @@ impl Consensus {
             && present() >= self.validators.quorum()
     }
 
-    /// The previous view, if it failed although its leader voted in it or just before.
-    pub(crate) fn disputed_view(&self) -> Option<View> {
+    /// The previous view, if it failed although its leader voted in it or just before, and the
+    /// header of its proposal.
+    pub(crate) fn disputed_view(&self) -> Option<(View, Option<&Header>)> {
         let Some(Certificate::Nullification(failed, _)) = &self.entered_by else { return None };
         let voted = self.activity[usize::from(self.validators.leader(failed.view).0)].voted;
-        (voted > self.base.view && voted.next() >= failed.view).then_some(failed.view)
+        let proposal = self.rounds.get(&failed.view).and_then(|it| self.header(&it.proposal?));
+        (voted > self.base.view && voted.next() >= failed.view).then_some((failed.view, proposal))
     }
 }

@@ -205,6 +205,15 @@ impl Consensus {
         (waited >= self.pacemaker.base_timeout()).then_some(waited)
     }
 
+    /// Whether only this node may expect a block, as with a fast clock or a transaction that the
+    /// validators lack: no other has nullified since the last block, and no idle block is due.
+    pub(crate) fn waits_alone(&self, now: Time) -> bool {
+        let round = self.rounds.get(&self.view);
+        round.iter().flat_map(|it| it.heard_from(Kind::Nullify)).all(|it| Some(it) == self.index())
+            && self.tip().view.next() == self.view
+            && now < self.pacemaker.idle_until(false) + self.pacemaker.timeout()
+    }
+
     /// How long this view's timer has run.
     fn view_wait(&self, now: Time) -> Duration {
         now.since(self.pacemaker.starts_at(self.demand.brisk))

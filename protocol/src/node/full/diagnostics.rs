@@ -123,6 +123,10 @@ impl Node {
             (StallCause::Other, Vec::new(), reason)
         } else if let Some((leader, description)) = self.blocking_invalid_block(now) {
             (StallCause::InvalidBlock, vec![leader], description)
+        } else if self.consensus.waits_alone(now) && self.reaches_leader() {
+            return None;
+        } else if self.sync.is_downloading() {
+            (StallCause::Other, Vec::new(), "this node is downloading a snapshot".to_string())
         } else if awaited.is_empty() {
             let reason = Some(self.waiting_for()).filter(|it| !it.is_empty());
             (StallCause::Other, awaited, reason.unwrap_or_else(|| "a block is overdue".into()))
@@ -174,6 +178,11 @@ impl Node {
         let lacks_quorum = self.consensus.awaited_validators(now).len() > faults
             && self.consensus.silent_validators().len() > faults;
         Some((leader, self.diagnostics.describe_invalid()?)).filter(|_| !lacks_quorum)
+    }
+
+    fn reaches_leader(&self) -> bool {
+        let leader = self.validator(self.consensus.validators().leader(self.consensus.view()));
+        leader.is_some_and(|peer| self.mesh.is_linked(peer) || self.mesh.is_near(peer))
     }
 
     fn describe_absence(&self, awaited: &[ValidatorIndex]) -> String {

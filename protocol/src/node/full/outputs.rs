@@ -80,8 +80,8 @@ impl Node {
                 self.suspect(suspicion, self.validator(validator), Response::Ignored);
             }
             consensus::Output::Entered(view) => {
-                if let Some(failed) = self.consensus.disputed_view() {
-                    self.chain.note_disputed_view(&self.consensus.tip().hash, failed);
+                if let Some((failed, proposal)) = self.consensus.disputed_view() {
+                    self.chain.note_disputed_view(&self.consensus.tip().hash, failed, proposal);
                 }
                 self.dice.handle(self.now, beacon::Input::Entered { view });
                 let (series, below) = (packet::views(epoch), view.0.saturating_sub(1));

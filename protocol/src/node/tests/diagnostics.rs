@@ -133,6 +133,34 @@ fn a_lost_quorum_names_the_absent_validators() {
 }
 
 #[test]
+fn a_guest_with_a_fast_clock_does_not_blame_the_host() {
+    let mut net = diagnosed(1, 1);
+    net.pay(0, 1, 500);
+    net.open_table_with_pass_bet(10);
+    net.deliver(1, Event::WallClock { unix_ms: net.unix_ms() + 20_000 });
+    assert!(!net.run_until(2 * MINUTE, |net| stall(net, 1).is_some()));
+    assert!(net.round() > Round(1));
+}
+
+#[test]
+fn a_distant_leader_is_not_skipped_for_one_failed_view() {
+    let mut net = diagnosed(4, 0);
+    net.run_for(MINUTE);
+    let distant = leader(&net);
+    let other = (distant + 1) % 4;
+    net.disconnect(distant);
+    net.submit(other, Operation::Transfer { to: net.address(distant), amount: Chips(1) }).unwrap();
+    net.run_for(SECOND);
+    // Its votes now leave after their views are final.
+    net.hosts[distant].sync_time = Duration::from_millis(60);
+    net.link_up(distant);
+    net.run_for(3 * MINUTE);
+    let mut faults = drain(&mut net, other);
+    faults.retain(Diagnostic::is_fault);
+    assert_eq!(reasons(&faults), ["no_proposal"]);
+}
+
+#[test]
 fn a_healthy_hour_has_no_fault_and_no_stall() {
     for validators in [1, 4] {
         let mut net = diagnosed(validators, 1);

@@ -96,6 +96,10 @@ impl Fetcher {
         self.download.is_some()
     }
 
+    pub(super) fn has_sources(&self) -> bool {
+        self.download.as_ref().is_some_and(Download::has_sources)
+    }
+
     pub(super) fn has_timed_out(&self, now: Time) -> bool {
         self.download.as_ref().is_some_and(|download| download.deadline_passed(now))
     }

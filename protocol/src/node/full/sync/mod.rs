@@ -69,6 +69,11 @@ impl StateSync {
         self.subscribers.needs_review(now)
     }
 
+    /// Whether a peer is sending a snapshot that is proved final.
+    pub(super) fn is_downloading(&self) -> bool {
+        self.fetcher.has_sources()
+    }
+
     pub(super) fn subscribers(&self) -> usize {
         self.subscribers.len()
     }
