@@ -1,14 +1,16 @@
-//! The queue of actions for the driver.
+//! The queues of actions and diagnostics for the driver.
 
 use alloc::collections::VecDeque;
 
+use super::diagnostics::Diagnostics;
 use crate::consensus::halt::Halt;
 use crate::event::{Action, Notice};
 
-/// The actions that the driver has not polled yet, and whether the node has halted.
+/// What the driver has not polled yet, and whether the node has halted.
 #[derive(Debug, Default)]
 pub(crate) struct Actions {
     queue: VecDeque<Action>,
+    diagnostics: Diagnostics,
     halt: Option<Halt>,
 }
 
@@ -23,6 +25,14 @@ impl Actions {
 
     pub(super) fn pop(&mut self) -> Option<Action> {
         crate::outputs::pop(&mut self.queue)
+    }
+
+    pub(super) const fn diagnostics(&self) -> &Diagnostics {
+        &self.diagnostics
+    }
+
+    pub(super) const fn diagnostics_mut(&mut self) -> &mut Diagnostics {
+        &mut self.diagnostics
     }
 
     /// Stops the node permanently and notifies the driver.

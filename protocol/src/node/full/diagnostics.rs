@@ -91,8 +91,8 @@ impl Node {
     /// Starts collecting diagnostics for [`poll_diagnostic`](Self::poll_diagnostic). This changes
     /// no action and no deadline.
     pub fn enable_diagnostics(&mut self) {
-        self.diagnostics.queue.get_or_insert_default();
-        self.diagnostics.key_steps = key_steps(self.chain.state());
+        self.actions.diagnostics_mut().queue.get_or_insert_default();
+        self.actions.diagnostics_mut().key_steps = key_steps(self.chain.state());
         self.consensus.enable_findings();
     }
 
@@ -100,7 +100,7 @@ impl Node {
     ///
     /// Peers can cause many, so limit the rate at which you log them.
     pub fn poll_diagnostic(&mut self) -> Option<Diagnostic> {
-        self.diagnostics.pop()
+        self.actions.diagnostics_mut().pop()
     }
 
     /// Returns the stall at `now`: a block or a sync of the journal is overdue by 2 s, or by four
@@ -140,7 +140,7 @@ impl Node {
     /// Returns what the dice of all tables wait for at `now`.
     pub fn dice_wait(&self, now: Time) -> Option<DiceWait> {
         let key = self.chain.state().generation()?;
-        let (cause, validators, remaining) = match key.stage {
+        let (cause, mut validators, remaining) = match key.stage {
             Stage::Dealing { .. } => (DiceWaitCause::KeyGeneration, without_deal(key), None),
             Stage::Attesting { .. } => {
                 (DiceWaitCause::KeyGeneration, without_attestation(key), None)
@@ -153,6 +153,8 @@ impl Node {
                 (DiceWaitCause::Confirmation, without_attestation(key), Some(remaining))
             }
         };
+        // This validator's own record only waits for a block.
+        validators.retain(|index| Some(*index) != self.consensus.index());
         Some(DiceWait { cause, validators, remaining })
     }
 
@@ -161,23 +163,29 @@ impl Node {
         let view = header.view;
         let leader = self.consensus.validators().leader(view);
         if let BlockFault::Invalid(error) = &error {
-            self.diagnostics.invalid = Some(InvalidBlock { view, leader, error: error.clone() });
+            self.actions.diagnostics_mut().invalid =
+                Some(InvalidBlock { view, leader, error: error.clone() });
         } else if self.consensus.index().is_none() || view != self.consensus.view() {
             // Policy applies only to votes.
             return;
         }
         let block = header.hash();
-        self.diagnostics.push(Diagnostic::BlockRejected { view, leader, block, error });
+        self.actions.diagnostics_mut().push(Diagnostic::BlockRejected {
+            view,
+            leader,
+            block,
+            error,
+        });
     }
 
     /// The leader and the description of an invalid block, unless the lack of a quorum is the
     /// more pressing reason why no later block is final.
     pub(super) fn blocking_invalid_block(&self, now: Time) -> Option<(ValidatorIndex, String)> {
-        let leader = self.diagnostics.invalid.as_ref()?.leader;
+        let leader = self.actions.diagnostics().invalid.as_ref()?.leader;
         let faults = self.consensus.validators().faults();
         let lacks_quorum = self.consensus.awaited_validators(now).len() > faults
             && self.consensus.silent_validators().len() > faults;
-        Some((leader, self.diagnostics.describe_invalid()?)).filter(|_| !lacks_quorum)
+        Some((leader, self.actions.diagnostics().describe_invalid()?)).filter(|_| !lacks_quorum)
     }
 
     fn reaches_leader(&self) -> bool {

@@ -121,7 +121,7 @@ impl Node {
             if let Some(absences) = self.consensus.take_absences() {
                 self.chain.set_absences(absences);
             } else if let Some(finding) = self.consensus.poll_finding() {
-                self.diagnostics.push(Diagnostic::of(finding));
+                self.actions.diagnostics_mut().push(Diagnostic::of(finding));
             } else if let Some(output) = self.consensus.poll() {
                 self.on_consensus(output);
             } else if let Some((key, output)) = self.dice.poll() {

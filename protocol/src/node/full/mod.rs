@@ -47,7 +47,6 @@ use crate::time::{BlockTime, Time};
 use crate::wire::DecodeError;
 use actions::Actions;
 use clock::Clock;
-use diagnostics::Diagnostics;
 use dice::DiceState;
 use epochs::Epochs;
 use offload::Offload;
@@ -126,7 +125,6 @@ pub struct Node {
     circuits: Circuits,
     messenger: Messenger,
     offload: Offload,
-    diagnostics: Diagnostics,
     pub(super) gossip: Option<Gossip>,
     pub(super) actions: Actions,
     pub(super) hooks: Hooks,
@@ -212,7 +210,6 @@ impl Node {
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
             offload: Offload::default(),
-            diagnostics: Diagnostics::default(),
             gossip: None,
             actions: Actions::default(),
             hooks,

@@ -95,7 +95,7 @@ impl Node {
             consensus::Output::Halt(mut reason) => {
                 let cause = self.consensus.halt_cause().expect("consensus has halted");
                 if cause == HaltCause::InvalidBlock
-                    && let Some(invalid) = self.diagnostics.describe_invalid()
+                    && let Some(invalid) = self.actions.diagnostics().describe_invalid()
                 {
                     reason = format!("{reason} ({invalid})");
                 }
@@ -151,9 +151,9 @@ impl Node {
         self.sync.on_finalized(block, &hash, finalization, self.chain.state());
         self.privacy.index_block(block);
         let effects = finalized.effects;
-        self.diagnostics.settle(header.view);
+        self.actions.diagnostics_mut().settle(header.view);
         if effects.key_generation {
-            self.diagnostics.report_keys(self.chain.state());
+            self.actions.diagnostics_mut().report_keys(self.chain.state());
             self.update_mesh_validators();
             self.schedule_key_generation();
         }

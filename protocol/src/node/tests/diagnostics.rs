@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::compact::{leader, proposal, sign};
 use super::epochs::{await_epoch, pass};
 use super::*;
-use crate::block::{ValidatorIndex, View};
+use crate::block::{Header, ValidatorIndex, View};
 use crate::chain::BlockError;
 use crate::consensus::{Block, Message};
 use crate::diagnostic::{BlockFault, CatchUpStep, Diagnostic, StallCause};
@@ -63,29 +63,39 @@ fn a_silent_leader_times_out_once_and_is_then_skipped() {
     }
 }
 
+/// Four validators, whose leader sends a spoiled block and falls silent. Returns the block's header,
+/// and the validators, beginning with that leader.
+fn with_spoiled_block(spoil: fn(&mut Block)) -> (Network, Header, [usize; 4]) {
+    let mut net = Network::validators(4).rules(rules::FIRST).start();
+    net.run_for(SECOND);
+    let (hostile, mut proposal) = proposal(&mut net);
+    spoil(&mut proposal.block);
+    let header = proposal.block.header;
+    let message = Message::Proposal(sign(&net, hostile, proposal.block));
+    let packet = Packet::of_agreement(header.epoch, Agreement::Consensus(message));
+    net.crash(hostile);
+    let [first, second, third] = [1, 2, 3].map(|turn| (hostile + turn) % 4);
+    net.node_mut(first).enable_diagnostics();
+    for (from, to) in [(second, first), (first, second), (first, third)] {
+        let link = net.hosts[from].links[&to];
+        net.node_mut(from).unicast(link, &packet);
+        net.deliver(from, Event::Tick);
+    }
+    (net, header, [hostile, first, second, third])
+}
+
+fn spoil_state(block: &mut Block) {
+    block.header.commitments.state = Hash([7; 32]);
+}
+
 #[test]
 fn a_rejected_block_is_reported_with_its_leader_and_error() {
-    let wrong_state: fn(&mut Block) = |block| block.header.commitments.state = Hash([7; 32]);
-    let wrong_time: fn(&mut Block) = |block| block.header.time.0 += 1;
+    let spoil_time: fn(&mut Block) = |block| block.header.time.0 += 1;
     for (spoil, error) in [
-        (wrong_state, BlockFault::Invalid(BlockError::WrongCommitments)),
-        (wrong_time, BlockFault::Unjustified),
+        (spoil_time, BlockFault::Unjustified),
+        (spoil_state, BlockFault::Invalid(BlockError::WrongCommitments)),
     ] {
-        let mut net = Network::validators(4).rules(rules::FIRST).start();
-        net.run_for(SECOND);
-        let (hostile, mut proposal) = proposal(&mut net);
-        spoil(&mut proposal.block);
-        let header = proposal.block.header;
-        let message = Message::Proposal(sign(&net, hostile, proposal.block));
-        let packet = Packet::of_agreement(header.epoch, Agreement::Consensus(message));
-        net.crash(hostile);
-        let [honest, second, third] = [1, 2, 3].map(|turn| (hostile + turn) % 4);
-        net.node_mut(honest).enable_diagnostics();
-        for (from, to) in [(honest, second), (second, third), (third, honest)] {
-            let link = net.hosts[from].links[&to];
-            net.node_mut(from).unicast(link, &packet);
-            net.deliver(from, Event::Tick);
-        }
+        let (mut net, header, [hostile, honest, ..]) = with_spoiled_block(spoil);
         net.run_for(SECOND);
         let seen = drain(&mut net, honest);
         assert_eq!(reasons(&seen), [error.name(), "invalid_block"]);
@@ -93,6 +103,16 @@ fn a_rejected_block_is_reported_with_its_leader_and_error() {
         let block = header.hash();
         assert_eq!(seen[0], Diagnostic::BlockRejected { view: header.view, leader, block, error });
     }
+}
+
+#[test]
+fn a_stall_names_the_invalid_block_of_a_needed_validator() {
+    let (mut net, _, [hostile, honest, _, absent]) = with_spoiled_block(spoil_state);
+    net.crash(absent);
+    net.run_for(3 * SECOND);
+    let error = BlockError::WrongCommitments;
+    let expected = format!("the block of validator {hostile} in view 1 is invalid: {error}");
+    assert_eq!(stall(&net, honest), Some((StallCause::InvalidBlock, expected)));
 }
 
 #[test]

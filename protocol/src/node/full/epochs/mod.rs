@@ -157,7 +157,7 @@ impl Node {
         if let Err(halt) = self.epochs.enter(closing) {
             return self.actions.halt(halt);
         }
-        self.diagnostics.settle(View(u64::MAX));
+        self.actions.diagnostics_mut().settle(View(u64::MAX));
         self.privacy.enter_epoch(closing, self.consensus.validators().faults());
         self.update_mesh_validators();
         // A non-member of a private network only gets sealed messages, which it does not decode.

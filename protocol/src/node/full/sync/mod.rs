@@ -182,7 +182,7 @@ impl Node {
             self.consensus.handle(self.now, consensus::Input::Fetching(false));
         } else if !was_active && self.sync.fetcher.is_active() {
             let step = CatchUpStep::SnapshotWanted(self.consensus.finalized_elsewhere());
-            self.diagnostics.push(Diagnostic::CatchUp(step));
+            self.actions.diagnostics_mut().push(Diagnostic::CatchUp(step));
         }
         if self.sync.fetcher.has_timed_out(self.now) {
             self.drive_download(download::Input::Tick);
@@ -360,8 +360,10 @@ impl Node {
         self.consensus.handle(self.now, consensus::Input::Snapshot { certified, parts });
         self.schedule_key_generation();
         self.notify(Notice::Finalized { height, view, hash, time, transactions: 0 });
-        self.diagnostics.settle(view);
-        self.diagnostics.push(Diagnostic::CatchUp(CatchUpStep::SnapshotAdopted(height)));
+        self.actions.diagnostics_mut().settle(view);
+        self.actions
+            .diagnostics_mut()
+            .push(Diagnostic::CatchUp(CatchUpStep::SnapshotAdopted(height)));
         self.resolve_skipped();
     }
 }
