@@ -473,6 +473,10 @@ impl Consensus {
         let Some(certificate) = self.entered_by.clone() else { return };
         known.next_certificate = now + self.pacemaker.certificate_timeout();
         self.outputs.push_back(Output::Send { link, message: Message::Certificate(certificate) });
+        // The neighbour has dropped the votes after a jump, and so does not know of their blocks.
+        if super::branches::is_jump(above, self.view) {
+            self.send_status(link);
+        }
     }
 
     /// Asks a neighbour that is far ahead for the certificate of its view.
@@ -570,6 +574,9 @@ impl Consensus {
                     self.respond(link, Message::Block((**block).clone()));
                 } else if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
                     wanted.asked_by.insert(link);
+                } else if self.tree.root().height > Height(0) {
+                    // The block may be final by now, and those are fetched by height.
+                    self.send_status_to_lagging(link);
                 }
             }
             Request::Decided { from } => self.serve(link, from),

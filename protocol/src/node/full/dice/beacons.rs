@@ -179,6 +179,8 @@ impl Beacons {
         if chain.state().dice_key(key.epoch, key.version)?.hash() != hash {
             return None;
         }
+        // Just after a start, the secret is not open yet. The share must then not count as sent.
+        self.by_key.get(&key).filter(|beacon| beacon.has_secret())?;
         Some((key, self.handle(now, key, beacon::Input::Voted { view })?.attachment(view)?))
     }
 

@@ -95,6 +95,11 @@ impl ProofCache {
             Some(leaves) => self.transactions.note(header.height, leaves),
             None => self.transactions.note_body(header.height, body.clone()),
         }
+        self.set_tip(header, finalization);
+    }
+
+    /// Records the newest final header, against which the state is proved.
+    pub(super) fn set_tip(&mut self, header: &Header, finalization: Option<&Finalization>) {
         self.headers.note(header, finalization);
         self.tip = finalization.map(|finalization| (*header, finalization.block));
         (self.pieces, self.timers) = Default::default();

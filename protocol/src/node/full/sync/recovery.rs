@@ -164,6 +164,9 @@ impl Node {
             recovered.blocks.retain(|it| it.block.header.height > header.height);
             recovered.bytes = recovered.blocks.iter().map(|it| it.block.body.len()).sum();
             self.chain.adopt(header.hash(), slot(header), state.clone());
+            // If no block follows, light nodes would get no proof until the next one.
+            let finalization = certified.descendants.is_empty().then_some(&certified.finalization);
+            self.sync.proofs.set_tip(header, finalization);
             self.privacy.reset_sponsors(&self.chain);
         }
         self.sync.snapshots.insert(certified.clone(), state);
