@@ -348,6 +348,16 @@ impl Consensus {
         }
     }
 
+    /// Executes a tip that was notarized without this validator, if the caller measures the demand
+    /// on it. Otherwise there would seem to be nothing to order until the quiet interval ends.
+    pub(super) fn execute_tip(&mut self) {
+        let tip = self.tip().hash;
+        let is_due = self.signer.is_some() && self.demand_on.is_some() && self.validating.is_none();
+        if is_due && !self.tip_is_executed() && self.tree.path(&tip).is_ok() {
+            self.execute_up_to(&tip);
+        }
+    }
+
     /// Asks the caller to validate the blocks up to `hash` in order, and requests any that is
     /// missing. Returns the verdict on `hash` once there is one.
     fn execute_up_to(&mut self, hash: &BlockHash) -> Option<Verdict> {
