@@ -148,7 +148,7 @@ fn a_lost_quorum_names_the_absent_validators() {
             assert_eq!(stall(&net, index), Some((StallCause::AbsentValidators, expected.into())));
         }
         net.start(2);
-        net.wait_until(bound, |net| stall(net, 0).is_none());
+        net.wait_until(2 * SECOND, |net| stall(net, 0).is_none());
     }
 }
 
