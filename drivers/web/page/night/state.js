@@ -195,8 +195,9 @@ export class NightState extends EventTarget {
   #hostLines({ host, night }) {
     const { node } = this.#game;
     const lead = leadOf(node.condition);
-    // The lead is too small by the age of the latest block.
-    const since = night.started_ms - (lead && lead + STALL_MS);
+    // The lead has shrunk by a ninth of the block time since then, and is too small by the latest block's age.
+    const shrunk = Math.max(node.condition.time_ms - night.started_ms, 0) / 9;
+    const since = night.started_ms - (lead && lead + shrunk + STALL_MS);
     return node.chat(night.table).filter((line) => line.from === host && line.at_ms >= since);
   }
 

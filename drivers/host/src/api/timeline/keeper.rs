@@ -5,18 +5,19 @@
 //! night another link.
 
 use std::path::Path;
+use std::time::Duration;
 
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{SignedTransaction, TransactionId};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, Node};
-use bitcraps_protocol::time::BlockTime;
+use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_store::data_dir::DataDir;
 
 use super::{Link, Reading, Timeline};
 use crate::api::{GameInvitationView, GroupTerms};
 use crate::runtime::Handle;
-use crate::sys::clock::unix_ms;
+use crate::sys::clock::{Clock, MIN_CLOCK_MS, unix_ms};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The error of a reading. A full node updates its time every second.
@@ -26,6 +27,8 @@ pub(in crate::api) const LIGHT_TOLERANCE_MS: u64 = 30_000;
 /// The lifetime of the invitation that ends a link. The chain rejects one that has expired on its
 /// way, so each retry doubles it.
 const CLOSING_MS: u64 = 500;
+/// The delay before a failed write is repeated.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// The timeline of a running node.
 pub(in crate::api) struct Timekeeper {
@@ -33,6 +36,12 @@ pub(in crate::api) struct Timekeeper {
     timeline: Timeline,
     /// The timeline at the latest write.
     stored: Timeline,
+    store_from: Time,
+    /// The timeline at the start, which applies again if the clock turns out to have been slow.
+    loaded: Timeline,
+    clock: Clock,
+    /// The wall clock minus `clock` at the latest reading. It changes when the wall clock is set.
+    origin_ms: Option<u64>,
     /// The block time of the latest reading.
     previous_ms: u64,
     closing_ms: u64,
@@ -49,18 +58,26 @@ struct Attempt {
 impl Timekeeper {
     /// Loads the timeline. Later queries of the node see it updated.
     pub(in crate::api) fn start(handle: &Handle, data_dir: &Path) -> StdArc<Mutex<Self>> {
-        let data_dir = DataDir::new(data_dir);
-        let timeline = Timeline::load(&data_dir);
-        let this = StdArc::new(Mutex::new(Self {
-            data_dir,
-            stored: timeline.clone(),
-            timeline,
-            previous_ms: handle.initial_time().as_millis(),
-            closing_ms: CLOSING_MS,
-            attempt: None,
-        }));
+        let this = StdArc::new(Mutex::new(Self::load(data_dir, handle.initial_time())));
         Self::advance(&this, handle);
         this
+    }
+
+    pub(super) fn load(data_dir: &Path, initial_time: BlockTime) -> Self {
+        let data_dir = DataDir::new(data_dir);
+        let timeline = Timeline::load(&data_dir);
+        Self {
+            data_dir,
+            stored: timeline.clone(),
+            store_from: Time::ZERO,
+            loaded: timeline.clone(),
+            timeline,
+            clock: Clock::start(),
+            origin_ms: None,
+            previous_ms: initial_time.as_millis(),
+            closing_ms: CLOSING_MS,
+            attempt: None,
+        }
     }
 
     /// Takes a reading, and ends the link if it is due.
@@ -94,8 +111,10 @@ impl Timekeeper {
         let created_ms = unix_ms();
         let expires = now.max(BlockTime(created_ms)).plus_millis(lifetime_ms);
         let ends_ms = created_ms.saturating_add(lifetime_ms);
-        self.timeline.add_link(Link { expires_ms: expires.0, created_ms, ends_ms, taken: 0 });
-        self.store();
+        if created_ms >= MIN_CLOCK_MS {
+            self.timeline.add_link(Link { expires_ms: expires.0, created_ms, ends_ms, taken: 0 });
+            self.store();
+        }
         expires
     }
 
@@ -117,7 +136,19 @@ impl Timekeeper {
 
     fn observe(&mut self, time: BlockTime, tolerance_ms: u64) {
         let now = Reading { block_ms: time.as_millis(), local_ms: unix_ms() };
+        self.record(self.clock.now(), now, tolerance_ms);
+    }
+
+    /// Records a reading that was taken at `uptime`.
+    pub(super) fn record(&mut self, uptime: Time, now: Reading, tolerance_ms: u64) {
         let previous_ms = std::mem::replace(&mut self.previous_ms, now.block_ms);
+        let origin_ms = now.local_ms.saturating_sub(uptime.as_micros() / 1000);
+        let step =
+            self.origin_ms.replace(origin_ms).and_then(|it| Timeline::lead_ms(origin_ms, it));
+        // The clock was set forward to block time or beyond, so block time only seemed ahead.
+        if step.is_some() && Timeline::lead_ms(previous_ms, now.local_ms).is_none() {
+            self.timeline.clone_from(&self.loaded);
+        }
         self.timeline.observe(previous_ms, now, tolerance_ms);
         self.store();
     }
@@ -172,12 +203,14 @@ impl Timekeeper {
     }
 
     fn store(&mut self) {
-        if self.timeline == self.stored {
+        if self.timeline == self.stored || self.clock.now() < self.store_from {
             return;
         }
-        self.stored.clone_from(&self.timeline);
         if let Err(error) = self.timeline.store(&self.data_dir) {
+            self.store_from = self.clock.now() + RETRY_AFTER;
             tracing::warn!(%error, "cannot store how far block time is ahead; check the disk");
+        } else {
+            self.stored.clone_from(&self.timeline);
         }
     }
 }

@@ -1,5 +1,8 @@
 //! The timeline against the readings that wrong clocks produce.
 
+use bitcraps_protocol::time::{BlockTime, Time};
+
+use super::keeper::Timekeeper;
 use super::*;
 
 const HOUR: u64 = 3_600_000;
@@ -58,6 +61,18 @@ fn a_second_fast_clock_is_corrected_too() {
 #[test]
 fn a_slow_clock_that_is_corrected_leaves_nothing() {
     assert_eq!(after(&[(NOW, NOW - DAY), (NOW + 9_000, NOW + 10_000)]), Timeline::default());
+}
+
+#[test]
+fn a_slow_clock_at_the_start_is_told_from_a_sleep_that_outlasts_the_lead() {
+    for (uptime_ms, expected) in [(1_000, NOW), (DAY + HOUR, NOW - DAY)] {
+        let home = tempfile::tempdir().unwrap();
+        let mut keeper = Timekeeper::load(home.path(), BlockTime(NOW));
+        keeper.record(Time::ZERO, Reading { block_ms: NOW, local_ms: NOW - DAY }, 3_000);
+        let later = Reading { block_ms: NOW + HOUR, local_ms: NOW + HOUR };
+        keeper.record(Time::from_micros(uptime_ms * 1_000), later, 3_000);
+        assert_eq!(Timeline::load(&DataDir::new(home.path())).local_ms(NOW), expected);
+    }
 }
 
 #[test]
