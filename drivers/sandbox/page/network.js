@@ -12,8 +12,7 @@
 /** @typedef {{validator: number, kind: 'notarize' | 'finalize' | 'nullify', block: string | null, is_copy: boolean}} Vote */
 /**
  * @typedef {{epoch: number, view: number, leader: number, votes: Vote[], outcome: 'open' | 'notarized' | 'nullified' | 'final',
- *   height: number | null, transactions: number | null, dice: [number, number] | null, equivocator: number | null,
- *   failure?: string | null}} View
+ *   height: number | null, transactions: number | null, dice: [number, number] | null, equivocator: number | null}} View
  */
 /** @typedef {{reporter: number, validator: number, what: string}} Evidence */
 /** @typedef {{kind: 'download' | 'browser' | 'trap', detail: string}} Failure */

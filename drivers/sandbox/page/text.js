@@ -102,16 +102,6 @@ export const words = {
     view: 'View',
     outcome: 'Outcome',
     outcomes: { open: 'Open', notarized: 'Notarized', nullified: 'Nullified', final: 'Block {n}' },
-    /** The core's reasons for a failed view. @type {Record<string, string>} */
-    failures: {
-      no_proposal: 'No block in time',
-      missing_votes: 'Too few votes',
-      leader_absent: 'Leader absent',
-      leader_gave_up: 'Leader gave up',
-      invalid_block: 'Invalid block',
-      unwanted_block: 'Block refused',
-      slow_disk: 'Slow disk',
-    },
     equivocation: '{who} voted twice',
     transactions: '{n} tx',
     dice: 'Dice: {a} and {b}',

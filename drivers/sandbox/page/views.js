@@ -105,12 +105,10 @@ function cell({ leader, votes, equivocator }, index) {
 }
 
 /** @param {View} view */
-function outcome({ outcome, height, transactions, dice, equivocator, failure }) {
+function outcome({ outcome, height, transactions, dice, equivocator }) {
   const result = say(text.outcomes[outcome], { n: height ?? 0 });
   if (equivocator !== null && !dice)
     return h('td', { title: result }, say(text.equivocation, { who: equivocator + 1 }));
-  const reason = outcome === 'nullified' && text.failures[failure ?? ''];
-  if (reason) return h('td', { title: result }, reason);
   const detail = dice
     ? h('span', { role: 'img', 'aria-label': say(text.dice, { a: dice[0], b: dice[1] }) }, pair(dice, 'red'))
     : Boolean(transactions) && h('small', {}, say(text.transactions, { n: transactions ?? 0 }));

@@ -274,9 +274,6 @@ impl Sandbox {
                     self.faults.on_durable(&mut self.world, from, &entry);
                     self.trace.on_durable(from, &entry);
                 }
-                Report::Diagnostic { from, diagnostic } => {
-                    self.trace.on_diagnostic(from, &diagnostic)
-                }
                 Report::Notice { from, notice } => {
                     self.faults.on_notice(&mut self.world, from, &notice);
                     self.outputs.extend(self.trace.on_notice(from, &notice).map(Output::Update));

@@ -8,7 +8,6 @@ use alloc::vec::Vec;
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::consensus::{Certificate, Statement, ValidatorSet};
-use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{Context, Epoch, NetworkId, PeerId};
 use bitcraps_protocol::journal::Entry;
@@ -33,8 +32,6 @@ pub struct TracedView {
     pub votes: Vec<TracedVote>,
     /// The strongest certificate that any validator has.
     pub outcome: Outcome,
-    /// The first reason that a validator gave for its failure, such as `leader_absent`.
-    pub failure: Option<&'static str>,
     /// The height of its block, once that is final.
     pub height: Option<u64>,
     /// The number of transactions in that block.
@@ -162,14 +159,6 @@ impl Trace {
             self.update_existing(from.epoch, *view, |row| row.dice = Some(dice.faces().into()));
         }
         None
-    }
-
-    pub(crate) fn on_diagnostic(&mut self, from: Source, diagnostic: &Diagnostic) {
-        if let Diagnostic::ViewFailed { view, reason, .. } = diagnostic {
-            self.update(from.epoch, *view, |row| {
-                row.failure.get_or_insert(reason.name());
-            });
-        }
     }
 
     /// Returns a view that has changed, oldest first.

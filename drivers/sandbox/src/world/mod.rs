@@ -10,7 +10,6 @@ use core::time::Duration;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice};
 use bitcraps_protocol::identity::{Address, Epoch};
 use bitcraps_protocol::journal::Entry;
@@ -76,7 +75,6 @@ pub(crate) enum Report {
     Page(Output),
     Durable { from: Source, entry: Box<Entry> },
     Notice { from: Source, notice: Notice },
-    Diagnostic { from: Source, diagnostic: Diagnostic },
 }
 
 /// The node from which a report comes.
@@ -213,9 +211,7 @@ impl World {
         setup.config.snapshots.interval = SNAPSHOT_INTERVAL;
         setup.config.snapshots.threshold = 2 * SNAPSHOT_INTERVAL;
         let node = Node::new(setup, self.now, machine.disk.durable.iter().cloned());
-        let node = machine.node.insert(node.expect("the journal is intact"));
-        node.begin_with_newest_rules();
-        node.enable_diagnostics();
+        machine.node.insert(node.expect("the journal is intact")).begin_with_newest_rules();
         self.execute(index);
         self.report_wall_clock(index);
         self.rewire();
@@ -307,11 +303,6 @@ impl World {
             if let Some(event) = completion {
                 self.schedule(Duration::ZERO, Task::Deliver(index, event));
             }
-        }
-        while let Some(diagnostic) =
-            self.machines[index].node.as_mut().and_then(Node::poll_diagnostic)
-        {
-            self.reports.push_back(Report::Diagnostic { from: self.source(index), diagnostic });
         }
         let machine = &mut self.machines[index];
         machine.deadline = machine.node.as_ref().and_then(Node::deadline);

@@ -140,9 +140,6 @@ fn rolls_settle_with_any_one_validator_down_and_it_has_no_votes() {
         let outcomes = decided.map(|view| (view.leader == validator, view.outcome));
         let expected = [(false, Outcome::Final), (true, Outcome::Nullified)];
         assert_eq!(BTreeSet::from_iter(outcomes), expected.into());
-        for view in later.iter().filter(|view| view.outcome == Outcome::Nullified) {
-            assert!(matches!(view.failure, Some("no_proposal" | "leader_absent")), "{view:?}");
-        }
         repair(&mut visit);
     }
     let finals: Vec<_> = visit.views.values().filter(|it| it.outcome == Outcome::Final).collect();
