@@ -31,7 +31,7 @@ pub mod world;
 pub use self::compat::runner::*;
 pub use self::config::{latency, plan, scenario, topology};
 pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
-pub use self::report::{compare, failure, recorder, show, timing, verdict};
+pub use self::report::{compare, diagnosis, failure, recorder, show, timing, verdict};
 pub use self::runner::Runner;
 pub use self::workload::owners;
 pub use self::world::{air, clock, decision, digest, disk, network, process, queue};

@@ -15,6 +15,7 @@ use crate::checks::{Check, Tally, Violation};
 pub use crate::compat::run::*;
 use crate::config::RunConfig;
 use crate::decision::Decision;
+use crate::diagnosis::Diagnosis;
 use crate::extension::{self, Extensions};
 use crate::isolated;
 use crate::network::Traffic;
@@ -80,6 +81,9 @@ pub struct RunReport {
     /// The latencies that players saw.
     #[serde(default)]
     pub timing: Timing,
+    /// The longest pause, and the diagnostics of sound nodes.
+    #[serde(default)]
+    pub diagnosis: Diagnosis,
 }
 
 /// The duration of the recovery phase, and its deadline.
@@ -169,7 +173,34 @@ pub(crate) fn replay(
     execute(config, Some(listed), watch, extensions, with_isolated)
 }
 
+/// Runs a configuration and, if it is a drawn one that passes, its calm run. If that fails, the
+/// outcome is the calm run's, so that it is the one to be saved, replayed and shown.
 pub(crate) fn execute(
+    config: &RunConfig,
+    listed: Option<&[Decision]>,
+    watch: Watch<'_>,
+    extensions: &Extensions,
+    with_isolated: bool,
+) -> RunOutcome {
+    let mut outcome = execute_alone(config, listed, watch, extensions, with_isolated);
+    let report = &mut outcome.report;
+    let is_due = with_isolated && listed.is_none() && report.violation.is_none();
+    let Some(calm) = config.calm_run().filter(|_| is_due && report.is_drawn()) else {
+        return outcome;
+    };
+    let run = |watch| execute_alone(&calm, None, watch, &Extensions::default(), false);
+    let measured = run(Watch::default()).report;
+    if measured.violation.is_some() {
+        return run(watch);
+    }
+    report.real_us += measured.real_us;
+    report
+        .counters
+        .extend(measured.counters.into_iter().filter(|it| it.0.starts_with("wait for ")));
+    outcome
+}
+
+fn execute_alone(
     config: &RunConfig,
     listed: Option<&[Decision]>,
     watch: Watch<'_>,
@@ -230,6 +261,7 @@ pub(crate) fn execute(
         liveness,
         changed: world.owners.changed.clone(),
         timing: world.stopwatch.timing(),
+        diagnosis: std::mem::take(&mut world.diagnosis).finish(world.now),
         config: config.clone(),
     };
     world.extensions.annotate(&mut report);
@@ -260,6 +292,7 @@ fn not_started(
         liveness: None,
         changed: Vec::new(),
         timing: Timing::default(),
+        diagnosis: Diagnosis::default(),
     };
     RunOutcome { report, decisions: Vec::new(), timeline: None }
 }
@@ -287,6 +320,9 @@ fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
 }
 
 fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
+    if let Some(result) = world::waits::run(world) {
+        return (None, result.and_then(|()| account(world)).and_then(|()| extension::ended(world)));
+    }
     let faulty = Time::from_micros(world.run_config.faulty_ms * 1_000);
     if let Err(violation) = world.run_until(faulty).and_then(|()| crate::workload::complete(world))
     {

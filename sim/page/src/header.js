@@ -45,6 +45,7 @@ export function showHeader(run) {
     warnings.unshift('No roll was settled: this run says nothing about dice or payouts.');
     byId('totals').firstElementChild?.classList.add('zero');
   }
+  byId('pause').textContent = header.pause && `Longest pause: ${header.pause}.`;
   byId('warnings').textContent = warnings.join(' ');
   byId('omitted').textContent = omissions(run.data).join(' ');
   showRepeat(run.data);

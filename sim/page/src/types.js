@@ -34,6 +34,7 @@
  * @property {number} bets
  * @property {{ to_final: Percentiles, to_dice: Percentiles }} timing
  * @property {'passed' | 'incomplete' | 'violated'} verdict
+ * @property {string | null} pause The longest pause with its cause.
  * @property {string[]} vacuous Requested events that never happened.
  * @property {{ command: string, file: [name: string, text: string] | null }} repeat
  */

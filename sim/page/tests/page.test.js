@@ -227,7 +227,7 @@ test('text from the run stays text, and the offered file can be downloaded', asy
   data.violation = { at: 0, check: markup, place: 0, message: markup };
   data.notes = [[0, 0, markup]];
   data.messages.contents.forEach((it) => Object.assign(it, { summary: markup, fields: markup }));
-  Object.assign(data.header, { setup: [markup], config: markup, vacuous: [markup] });
+  Object.assign(data.header, { setup: [markup], config: markup, pause: markup, vacuous: [markup] });
   data.header.repeat = { command: markup, file: ['offered.sim', markup] };
   save('markup.html', data);
   await open(t, page, 'markup.html');

@@ -106,7 +106,7 @@ fn drawn_runs_include_adversaries_at_expected_rates() {
         let follows = |it: &&RunConfig| it.strategies.iter().filter_map(|it| named(it)).any(wanted);
         drawn.iter().filter(follows).count()
     };
-    assert!((80..=120).contains(&runs(&Strategy::is_generic)));
+    assert!((60..=100).contains(&runs(&Strategy::is_generic)));
     for name in ["misplaced-body", "early-deal", "unpayable-flood", "payment-flood"] {
         assert!(runs(&|strategy| strategy.name == name) >= 3, "{name}");
     }

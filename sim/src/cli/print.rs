@@ -82,6 +82,9 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
         let time = seconds(first.simulated_us);
         let _ = writeln!(text, "first roll settled at height {}, after {time}", first.height);
     }
+    if let Some(pause) = &report.diagnosis.longest_pause {
+        let _ = writeln!(text, "longest pause: {pause}");
+    }
     if let Some(Views { least, most, diameter, connected }) = report.views {
         let apart = if connected { "" } else { "; not all honest nodes are connected" };
         let _ = writeln!(text, "links: {least} to {most} per node, diameter {diameter}{apart}");
@@ -116,6 +119,9 @@ fn details(report: &RunReport) -> String {
     let mut lines = vec![frames(&report.traffic), gossip(&report.gossip), bytes(report), faults];
     if !report.followed.is_empty() {
         lines.push(format!("strategies: {}", counters(report.followed.iter())));
+    }
+    if !report.diagnosis.counts.is_empty() {
+        lines.push(format!("diagnostics: {}", counters(report.diagnosis.counts.iter())));
     }
     lines.join("\n") + "\n"
 }

@@ -43,7 +43,8 @@ pub struct Report {
 conversions! {
     Report, RunReport, config;
     digest, violation, events, simulated_us, real_us, traffic, views, gossip, tally,
-    counters, followed, liveness, changed, timing
+    counters, followed, liveness, changed, timing;
+    diagnosis: Default::default()
 }
 
 #[doc(hidden)]

@@ -21,6 +21,7 @@ impl RunConfig {
         self.check_basics()?;
         self.check_roles()?;
         self.check_ranges()?;
+        self.check_calm()?;
         self.timeline.iter().try_for_each(|(at, fault)| self.check_timed(*at, fault))
     }
 

@@ -1,6 +1,7 @@
 //! The configuration of a run. Together with the program, it determines the whole run; reports and
 //! saved failures contain it as JSON.
 
+mod calm;
 mod check;
 pub(crate) mod draw;
 mod json;

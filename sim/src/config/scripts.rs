@@ -1,6 +1,7 @@
 //! Scripts: faults and attacks that are triggered by the state of a run, not by its clock.
 //!
-//! They must not make a run fail. A script does nothing in a network that lacks the nodes it needs.
+//! They must not make a run fail. A script does nothing in a network that lacks the nodes it needs,
+//! except those of calm runs, which refuse it.
 
 use std::fmt;
 
@@ -28,6 +29,12 @@ pub enum Script {
     FirstRoll,
     /// After the recovery, up to three validators go back in time, several times
     Rollback,
+    /// Instead of faults and a workload, measures the waits of play, restarts and newcomers
+    Waits,
+    /// Likewise, measures the rolls after two minutes without a quorum
+    Outage,
+    /// Likewise, measures the rolls around a validator change while one validator is down
+    AbsentValidator,
 }
 
 /// Its name on the command line and in files.

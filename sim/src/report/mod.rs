@@ -1,6 +1,7 @@
 //! The results of a run: verdicts, measurements, traces, saved runs and the viewer.
 
 pub mod compare;
+pub mod diagnosis;
 pub mod failure;
 pub mod recorder;
 pub mod show;

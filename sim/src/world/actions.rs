@@ -35,6 +35,7 @@ impl World {
             self.release_packets(index);
         }
         self.observe(index);
+        self.diagnose(index);
         self.check_relaying(index);
         self.check_withheld(index);
         self.count_exceeded_budgets(index);
@@ -72,6 +73,18 @@ impl World {
         }
         self.try_restart(index);
         self.rearm(index);
+    }
+
+    /// Passes a sound node's explanations to the report and the page.
+    fn diagnose(&mut self, index: usize) {
+        let is_sound = self.is_sound(index);
+        let it = &mut self.places[index];
+        let Some(Process::Honest(node)) = it.process.as_mut().filter(|_| is_sound) else { return };
+        while let Some(diagnostic) = node.poll_diagnostic() {
+            self.diagnosis.record(self.now, node, &diagnostic);
+            self.recorder.diagnosed(self.now, index, &diagnostic);
+        }
+        self.diagnosis.sample(self.now, node, it.clock.local(self.now));
     }
 
     /// Passes what a process did internally to the checks and the recorder.
@@ -290,7 +303,8 @@ impl World {
                 }
             }
             Notice::Abstains { .. } => self.count("validator abstained"),
-            Notice::PeerUp { .. } | Notice::PeerDown { .. } => {}
+            Notice::PeerUp { peer, .. } => self.note_peer(node, peer, true),
+            Notice::PeerDown { peer, .. } => self.note_peer(node, peer, false),
         }
     }
 }

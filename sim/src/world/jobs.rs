@@ -13,7 +13,7 @@ use crate::process::Process;
 use crate::queue::Queue as _;
 
 /// The longest duration of a signature job, in microseconds.
-const SIGNATURES_MICROS: u64 = 3_000;
+pub(super) const SIGNATURES_MICROS: u64 = 3_000;
 /// The longest duration of a snapshot job, in microseconds: a few blocks.
 const SNAPSHOT_MICROS: u64 = 60_000;
 
@@ -52,6 +52,9 @@ impl World {
     }
 
     pub(super) fn finish_job(&mut self, number: u64) {
+        if let Some(suspension) = &self.places[self.jobs.running[&number].0].suspension {
+            return self.queue.push(suspension.until, Step::JobDone { number });
+        }
         let (index, life, job) = self.jobs.running.remove(&number).expect("a job finishes once");
         let it = &mut self.places[index];
         let (true, Some(Process::Honest(node))) = (it.life == life, &mut it.process) else {

@@ -40,6 +40,8 @@ pub(super) struct Client {
     /// The height of the newest pushed entries, if the current process has subscribed.
     pub(super) pushed: Option<Height>,
     pub(super) receipts: Receipts,
+    /// The table that it subscribes to, if it does not move from one to the next.
+    pub(super) table: Option<TableId>,
 }
 
 impl World {
@@ -95,7 +97,8 @@ impl World {
         let tables: Vec<_> =
             self.beliefs.newest_state().iter().flat_map(|it| it.tables()).collect();
         let turn = number + (it.height.0 / BLOCKS_PER_TABLE) as usize;
-        let table = tables.get(turn % tables.len().max(1));
+        let chosen = tables.iter().find(|(id, _)| Some(*id) == it.client.table);
+        let table = chosen.or(tables.get(turn % tables.len().max(1)));
         let keys =
             table.iter().flat_map(|(id, it)| [StateKey::Table(*id), StateKey::Game(it.owner)]);
         let keys = keys.chain([StateKey::Account(it.keypair.peer())]).collect();

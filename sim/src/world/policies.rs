@@ -2,14 +2,16 @@
 //! key that lacks attestations, and other players' tables in the reserved slots. Hostile validators
 //! ignore both policies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::block::Header;
+use bitcraps_protocol::block::{Header, ValidatorIndex};
 use bitcraps_protocol::chain::{PendingRoll, State};
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
 
 use super::World;
+use super::clock::START_UNIX_MS;
 use super::deadline::Deadline;
 use super::decision::TimedFault;
 use super::steps::WALL_CLOCK_MICROS;
@@ -18,6 +20,9 @@ use crate::config::Scaled;
 
 /// The table slots that are not reserved, with `few-table-slots`.
 const UNRESERVED_TABLES: usize = 1;
+
+/// The largest error of a wall clock that has not jumped.
+const CLOCK_ERROR_MS: u64 = 100;
 
 /// What is known about the age of the newest dice key.
 #[derive(Debug, Default)]
@@ -28,6 +33,11 @@ pub(super) struct KeyAge {
     since: BlockTime,
     /// Whether the first roll under the key was checked.
     has_rolled: bool,
+    /// The time of each validator's last checked block: by now, and before the key.
+    led: BTreeMap<PeerId, BlockTime>,
+    led_before: BTreeMap<PeerId, BlockTime>,
+    /// Since when each process, by node and life, has been linked to a peer.
+    links: BTreeMap<(usize, u32, PeerId), BlockTime>,
 }
 
 impl World {
@@ -39,12 +49,52 @@ impl World {
             return;
         }
         if before.is_none_or(|it| it.commitments.dice_key != header.commitments.dice_key) {
-            let since = before.map(|it| it.time).unwrap_or_default();
-            self.key_age = KeyAge { since, ..KeyAge::default() };
+            self.key_age.since = before.map(|it| it.time).unwrap_or_default();
+            self.key_age.has_rolled = false;
+            self.key_age.led_before = self.key_age.led.clone();
         }
+        let validators = self.node(index).map(Node::validators);
+        let validators = validators.filter(|(_, context)| context.epoch == header.epoch);
+        let leader = validators.and_then(|(set, _)| set.peer(set.leader(header.view)));
+        self.key_age.led.extend(leader.map(|peer| (peer, header.time)));
         self.key_age.header = Some(header);
         self.check_key_wait(index);
         self.check_table_slots(index);
+    }
+
+    /// Notes that a node has gained or lost a peer.
+    pub(super) fn note_peer(&mut self, node: usize, peer: PeerId, is_up: bool) {
+        let link = (node, self.places[node].life, peer);
+        if is_up {
+            let latest = START_UNIX_MS + self.now.as_micros() / 1_000 + CLOCK_ERROR_MS;
+            self.key_age.links.insert(link, BlockTime(latest));
+        } else {
+            self.key_age.links.remove(&link);
+        }
+    }
+
+    /// The earliest time from which a quorum may count its wait for the key in `state` (F6): the last
+    /// block of a validator without an attestation, or the key if that validator is still linked.
+    fn key_wait_start(&self, state: &State) -> Option<BlockTime> {
+        let KeyAge { since, led_before, links, .. } = &self.key_age;
+        let key = state.generation()?;
+        let voters = key.members.iter().filter_map(|member| self.node_of_peer(&member.peer));
+        let voters: Vec<usize> =
+            voters.filter(|node| self.is_sound(*node) && self.node(*node).is_some()).collect();
+        let last_seen = |peer: PeerId| {
+            let is_linked = |node: &&usize| {
+                links.get(&(**node, self.places[**node].life, peer)).is_some_and(|at| at < since)
+            };
+            let others = key.members.len() - voters.iter().filter(is_linked).count();
+            // In a private network, a link counts only after a proof that is not visible here.
+            if others < crate::oracle::quorum(key.members.len()) && !self.run_config.private {
+                return *since;
+            }
+            led_before.get(&peer).copied().unwrap_or(BlockTime(START_UNIX_MS)).min(*since)
+        };
+        let members = (0..).map(ValidatorIndex).zip(key.members.iter());
+        let missing = members.filter(|(index, _)| !key.attested.contains(index));
+        missing.map(|(_, member)| last_seen(member.peer)).max()
     }
 
     fn check_key_wait(&mut self, node: usize) {
@@ -63,11 +113,12 @@ impl World {
         let drift_us = self.now.as_micros().min(WALL_CLOCK_MICROS)
             * u64::from(self.run_config.faults.drift_ppm)
             / 1_000_000;
-        let age_ms = (now + drift_us.div_ceil(1_000)).saturating_sub(self.key_age.since.0);
+        let start = self.node(node).and_then(|node| self.key_wait_start(node.state()));
+        let age_ms = (now + drift_us.div_ceil(1_000)).saturating_sub(start.unwrap_or_default().0);
         // Voters wait for five sixths of the time.
         if age_ms < key_wait_us(self) / 1_000 * 5 / 6 {
             let message =
-                format!("a roll is final under an unconfirmed key that is {age_ms} ms old");
+                format!("a roll is final under an unconfirmed key after a wait of {age_ms} ms");
             self.violate(Check::Dice, node, message);
         }
     }

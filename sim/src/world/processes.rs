@@ -94,6 +94,7 @@ impl World {
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
             node.begin_with_rules(self.owners.first_rules);
+            node.enable_diagnostics();
             node.set_dealer_removal(!self.run_config.has_script(Script::ManualRemoval));
             if self.run_config.offloading && self.jobs.draw_use() {
                 node.enable_offloading();
@@ -179,6 +180,10 @@ impl World {
         it.client.requests.clear();
         it.client.pushed = None;
         self.note(Kind::Stop, node, 0);
+        let mut running = (0..self.places.len()).filter_map(|index| self.node(index));
+        if !running.any(|it| it.validators().0.index(&it.address().peer).is_some()) {
+            self.diagnosis.lost_validators(self.now);
+        }
         for pair in self.network.pairs_of(node).to_vec() {
             self.disconnect(pair, Some(node));
         }

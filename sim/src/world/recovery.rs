@@ -37,6 +37,9 @@ const LIGHT_POLL_US: u64 = 16_000_000;
 /// Maximum time until a throw by the house for the run to wait for it.
 const DUE_SOON_MS: u64 = 6_000;
 
+/// The time after which a node closes a link whose handshake is incomplete.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Ends all faults and checks that the network recovers.
 pub(crate) fn recover(world: &mut World) -> (Liveness, Result<(), Violation>) {
     let core = heal(world);
@@ -145,7 +148,8 @@ fn require_progress(
         }
         if is_over {
             let missing = missing(world, &full, goal, &pending).join("; ");
-            let message = format!("after {} ms, {}: {missing}", elapsed_us / 1_000, lasso(&seen));
+            let cause = slow_handshakes(&world.run_config).unwrap_or_else(|| lasso(&seen));
+            let message = format!("after {} ms, {cause}: {missing}", elapsed_us / 1_000);
             break Err(world.failure(Check::Liveness, None, message));
         }
     };
@@ -425,6 +429,17 @@ fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
         digest.bytes(words.as_bytes());
     }
     digest.value()
+}
+
+/// Explains why links do not come up, if their latency is the reason.
+fn slow_handshakes(config: &RunConfig) -> Option<String> {
+    let latency = Duration::from_micros(config.link.latency.typical());
+    (3 * latency >= HANDSHAKE_TIMEOUT).then(|| {
+        format!(
+            "a latency of {latency:?} is too high, because the three messages of a handshake must \
+             arrive within {HANDSHAKE_TIMEOUT:?}. This is not a bug; lower --latency"
+        )
+    })
 }
 
 /// Distinguishes a livelock, in which the last states repeat, from slow progress.

@@ -23,6 +23,7 @@ pub(super) enum Step {
     Synced { node: u32, life: u32, count: u32 },
     Restart { place: u32, life: u32 },
     Wake { node: u32 },
+    Resume { node: u32 },
     Dial { pair: u32 },
     Dialled { node: u32, life: u32, endpoint: Endpoint },
     WallClock { node: u32, life: u32 },
@@ -51,6 +52,7 @@ impl World {
             Step::Synced { node, life, count } => self.synced(node as usize, life, count),
             Step::Restart { place: node, life } => self.restart(node as usize, life),
             Step::Wake { node } => self.wake(node as usize),
+            Step::Resume { node } => self.resume(node as usize),
             Step::Dial { pair } => self.dial(pair as usize),
             Step::Dialled { node, life, endpoint } => {
                 self.dialled(node as usize, life, endpoint);

@@ -11,7 +11,7 @@ use crate::checks::Check;
 #[derive(Debug, Default)]
 pub(super) struct Receipts {
     table: Option<TableId>,
-    newest: Option<Round>,
+    pub(super) newest: Option<Round>,
     /// Whether it has been without links since its first receipt. Only then does every subscription
     /// name the next round; a first one asks for whichever is the latest.
     has_returned: bool,

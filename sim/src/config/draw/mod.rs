@@ -29,6 +29,7 @@ impl RunConfig {
         let (config, aim) = Self::drawn_independently(seed);
         let (mut config, aim) = match aimed::draw(&config) {
             Some((aimed, aim)) => (aimed, Some(aim)),
+            None if small::is_usual_game(seed) => small::usual_game(config),
             None if aim.is_none() => small::draw(config),
             None => (config, aim),
         };
@@ -289,6 +290,21 @@ impl Faults {
 mod tests {
     use super::*;
     use crate::plan::Roles;
+
+    #[test]
+    fn one_of_every_ten_seeds_is_the_usual_game() {
+        let is_usual = |seed: &u64| {
+            RunConfig::drawn_with_aim(*seed).1.is_some_and(|aim| aim.name == "usual game")
+        };
+        assert!(is_usual(&1));
+        for first in (0..600).step_by(10) {
+            let seeds: Vec<u64> = (first..first + 10).filter(is_usual).collect();
+            assert_eq!(seeds.len(), 1, "from seed {first}");
+            let config = RunConfig::drawn(seeds[0]);
+            assert_eq!((config.nodes, config.rules), (1, Some(rules::NEWEST)));
+            assert!(config.light > 0);
+        }
+    }
 
     #[test]
     fn every_feature_is_drawn_and_has_the_nodes_that_it_needs() {

@@ -3,8 +3,9 @@
 //! players of the draw.
 
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::rng::Rng;
 
-use super::{Aim, HOUR_MS};
+use super::{Aim, HOUR_MS, aimed};
 use crate::adversary;
 use crate::config::{DiceKeySource, RunConfig, Script, root};
 use crate::topology::Topology;
@@ -21,21 +22,58 @@ const USUAL_GAME: Aim = Aim::new(
 );
 const FEW_VALIDATORS: Aim = Aim::new("few validators", &["all validators went back in time"]);
 
-/// Returns a small network instead of `drawn` for some seeds, including the first of a swarm.
+/// Whether a seed draws the usual game. Of the ten seeds that differ only in their last digit, it is
+/// the one whose own draw a swarm misses least, or seed 1.
+pub(super) fn is_usual_game(seed: u64) -> bool {
+    let rarity = |seed: &u64| {
+        let (drawn, aim) = RunConfig::drawn_independently(*seed);
+        let is_aimed = aimed::draw(&drawn).is_some();
+        let is_quiet = drawn.faulty_ms >= HOUR_MS;
+        let is_sole = aim.is_none() && draw(drawn.clone()).0.nodes == 1;
+        // These two kinds of attack are in about half of all draws.
+        let is_common = !drawn.strategies.is_empty()
+            && drawn.strategies.iter().all(|name| is_generic(name) || name == "misplaced-body");
+        let has_old_rules = drawn.rules != Some(rules::NEWEST);
+        (is_aimed, *seed != 1, is_quiet, !is_sole, !is_common, has_old_rules)
+    };
+    let first = seed - seed % 10;
+    (first..=first.saturating_add(9)).min_by_key(rarity) == Some(seed)
+}
+
+/// Returns one validator on the newest rules, with light guests, instead of `drawn`.
+pub(super) fn usual_game(drawn: RunConfig) -> (RunConfig, Option<Aim>) {
+    let rng = &mut root(drawn.seed).fork("drawn small network");
+    let config = RunConfig {
+        rules: Some(rules::NEWEST),
+        upgrade_ms: None,
+        dice_key: DiceKeySource::Chain,
+        changes: 0,
+        ..shrunk(drawn, 1, rng)
+    };
+    (config, Some(USUAL_GAME))
+}
+
+/// Returns another small network instead of `drawn` for some seeds.
 pub(super) fn draw(drawn: RunConfig) -> (RunConfig, Option<Aim>) {
     let rng = &mut root(drawn.seed).fork("drawn small network");
-    // Generic strategies need many runs to reach every rejection.
-    let is_generic = |name: &String| adversary::named(name).is_some_and(|it| it.is_generic());
     let percent = match drawn.byzantine {
         0 => 80,
-        _ if drawn.strategies.iter().any(is_generic) => 0,
+        _ if drawn.strategies.iter().any(|name| is_generic(name)) => 0,
         _ => 30,
     };
-    let is_first = drawn.seed == 1;
-    if !is_first && (rng.below(100) >= percent || drawn.faulty_ms >= HOUR_MS) {
+    if rng.below(100) >= percent || drawn.faulty_ms >= HOUR_MS {
         return (drawn, None);
     }
-    let nodes = if is_first { 1 } else { [1, 1, 1, 1, 2, 2, 3][rng.below(7) as usize] };
+    let nodes = [1, 1, 1, 1, 2, 2, 3][rng.below(7) as usize];
+    (shrunk(drawn, nodes, rng), (nodes > 1).then_some(FEW_VALIDATORS))
+}
+
+/// Whether a strategy is generic. These need many runs to reach every rejection.
+fn is_generic(name: &str) -> bool {
+    adversary::named(name).is_some_and(|it| it.is_generic())
+}
+
+fn shrunk(drawn: RunConfig, nodes: u16, rng: &mut Rng) -> RunConfig {
     let light = 1 + rng.below(3) as u16;
     let mut config = RunConfig {
         nodes,
@@ -55,14 +93,6 @@ pub(super) fn draw(drawn: RunConfig) -> (RunConfig, Option<Aim>) {
     if config.full_node_count() > 3 || config.hostile_players > 0 {
         config.changes = 0;
     }
-    let is_usual = nodes == 1 && (is_first || rng.below(4) > 0);
-    if is_usual {
-        config.rules = Some(rules::NEWEST);
-        config.upgrade_ms = None;
-        config.dice_key = DiceKeySource::Chain;
-        config.changes = 0;
-    }
     config.scripts.insert(Script::Rollback);
-    let aim = if is_usual { Some(USUAL_GAME) } else { (nodes > 1).then_some(FEW_VALIDATORS) };
-    (config, aim)
+    config
 }

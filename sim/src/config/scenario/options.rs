@@ -348,6 +348,10 @@ impl NetworkOptions {
         if self.draw && (is_chosen || usize::from(config.nodes) > MEMBERS) {
             (config.rules, config.upgrade_ms) = (None, None);
         }
+        if config.calm_script().is_some() {
+            config.rules = Some(bitcraps_protocol::chain::rules::NEWEST);
+            config.dice_key = self.dice_key.unwrap_or(DiceKeySource::Chain);
+        }
         config.rules = self.rules.or(config.rules);
         config.upgrade_ms = self.upgrade.map(millis).transpose()?.or(config.upgrade_ms);
         Ok(())

@@ -37,6 +37,7 @@ mod sessions;
 mod signatures;
 mod snapshots;
 mod submissions;
+mod timers;
 mod wires;
 
 use std::fmt::Debug;
@@ -58,6 +59,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("first rules", leading::first_rules),
         ("deferred supplement", rotations::deferred_supplement),
         ("rival rotations", rotations::rivals),
+        ("timers of a mesh", timers::mesh::test),
     ],
     &[
         ("full mempool", mempool::full),
@@ -66,6 +68,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("key sync requests", key_sync::requester),
         ("outbound pacing", outbound::test),
         ("redrawn receipt", redrawn::test),
+        ("timers of a full node", timers::full::test),
     ],
     &[
         ("heavy mempool", mempool::heavy),
@@ -109,6 +112,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("commands", requests::commands),
         ("queries", queries::test),
         ("key sync responses", key_sync::responder),
+        ("timers of a light node", timers::light::test),
     ],
 ];
 

@@ -196,7 +196,7 @@ pub(super) struct Rig<M: Machine> {
 
 pub(super) struct Neighbour {
     session: Session,
-    inbox: Vec<Wire>,
+    pub(super) inbox: Vec<Wire>,
     pub(super) closed: Option<CloseReason>,
     /// The number of acknowledgements that it has received.
     pub(super) acknowledgements: usize,

@@ -24,6 +24,8 @@ pub(super) struct Wires<M: Machine> {
     pub(super) now: Time,
     /// One datagram in this many is lost, one is duplicated and one is late; zero for none.
     pub(super) fault_rate: u64,
+    /// Whether streams silently deliver nothing.
+    pub(super) are_streams_dead: bool,
     /// All frames that were sent over streams.
     pub(super) frames: Vec<Bytes>,
     links: BTreeMap<LinkId, Link>,
@@ -50,6 +52,7 @@ impl<M: Machine> Wires<M> {
             reports,
             now,
             fault_rate: 0,
+            are_streams_dead: false,
             frames,
             links,
             opened: 0,
@@ -129,6 +132,7 @@ impl<M: Machine> Wires<M> {
         let (to, mut delays) = (link.ends[1 - side], vec![LATENCY_US]);
         if link.kind == LinkKind::Stream {
             self.frames.push(frame.clone());
+            delays.retain(|_| !self.are_streams_dead);
         } else {
             check_acknowledgements(&frame, &link.arrived[side])?;
             let late = LATENCY_US + self.rng.below(20 * LATENCY_US);

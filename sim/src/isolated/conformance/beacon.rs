@@ -2,6 +2,7 @@
 //! shares it accepts, and when it requests missing ones.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use bitcraps_protocol::beacon::{
     self, Beacon, CoinId, CoinShare, DiceRelease, Input, Output, SealingSecret, Setup, ShareSecret,
@@ -20,6 +21,10 @@ const THRESHOLD: usize = 3;
 const OWN: ValidatorIndex = ValidatorIndex(0);
 const STEPS: usize = 30;
 
+/// The first and the longest interval between requests for the shares of a final roll.
+const FIRST_REQUEST: Duration = Duration::from_millis(500);
+const LONGEST_REQUEST: Duration = Duration::from_secs(30);
+
 /// The beacon's inputs and outputs for one view.
 #[derive(Debug, Default)]
 struct Roll {
@@ -30,6 +35,8 @@ struct Roll {
     shares: BTreeSet<ValidatorIndex>,
     is_released: bool,
     is_known: bool,
+    /// When it became final or its shares were last requested, and the interval from then.
+    request: Option<(Time, Duration)>,
 }
 
 struct Walk {
@@ -85,6 +92,7 @@ impl Walk {
             }
             3..7 => {
                 roll.is_final = true;
+                roll.request.get_or_insert((self.now, FIRST_REQUEST));
                 Input::Final { view }
             }
             7 if roll.is_final && self.beacon.has_secret() => {
@@ -126,13 +134,18 @@ impl Walk {
 
     /// Lets time pass. Shares are requested for exactly the final rolls that lack their coin.
     fn wait(&mut self) -> Outcome {
-        let (end, mut asked) = (self.now + beacon::Config::default().ask_at_most, BTreeSet::new());
+        let (end, mut asked) = (self.now + LONGEST_REQUEST, BTreeSet::new());
         while let Some(due) = self.beacon.deadline().filter(|due| *due <= end) {
             require(due > self.now, "its deadline is not in the future")?;
             self.now = due;
             self.beacon.handle(due, Input::Tick);
             while let Some(Output::Ask { view, .. }) = self.beacon.poll() {
                 asked.insert(view);
+                if let Some((since, interval)) = &mut self.rolls.entry(view).or_default().request {
+                    expect("the wait for a request for shares", due.since(*since), *interval)?;
+                    *since = due;
+                    *interval = LONGEST_REQUEST.min(*interval * 2);
+                }
             }
         }
         self.now = end;

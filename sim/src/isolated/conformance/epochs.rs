@@ -76,7 +76,14 @@ fn fetch_end(it: &mut Harness, rng: &mut Rng) -> Outcome<Decided> {
     it.receive_on(second, Message::Status(Status { view: View(0), finalized: from }))?;
     let outputs = it.receive_on(first, Message::Decided(list(vec![forged])))?;
     require(outputs.blamed() == [first], "it does not reject a forged end")?;
-    it.receive_on(second, Message::Decided(list(vec![end])))?;
+    let requests = it.receive_on(second, Message::Decided(list(vec![end])))?.requests();
+    let is_asked = requests.contains(&(first, Request::Decided { from }));
+    require(is_asked, "it forgets the height of a neighbour in the new epoch")?;
+    // That request is never answered.
+    for link in it.links.clone() {
+        it.step(Input::LinkDown { link })?;
+        it.step(it.link_up(link))?;
+    }
     enter(it, &closing)
 }
 

@@ -14,6 +14,7 @@ mod key_generation;
 mod limits;
 mod model;
 mod peers;
+mod retries;
 mod sync;
 mod timers;
 mod voting;
@@ -28,7 +29,7 @@ type Outcome<T = ()> = Result<T, String>;
 type Test = fn(&mut Rng) -> Outcome;
 
 /// Each test with its name, and the number of runs of which one includes it.
-const TESTS: [(&str, u64, Test); 21] = [
+const TESTS: [(&str, u64, Test); 22] = [
     ("voting", 1, voting::in_first_epoch),
     ("voting in a later epoch", 2, voting::in_later_epoch),
     ("amnesia recovery", 1, amnesia::recovery),
@@ -44,6 +45,7 @@ const TESTS: [(&str, u64, Test); 21] = [
     ("vote sync", 4, sync::votes),
     ("missing blocks", 4, sync::blocks),
     ("gathered votes", 2, sync::gathering),
+    ("retries", 2, retries::test),
     ("vote limits", 4, limits::votes),
     ("invalid own blocks", 8, limits::invalid_builds),
     ("unfinalized blocks", 12, limits::unfinalized),

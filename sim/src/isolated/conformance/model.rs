@@ -75,6 +75,8 @@ pub(super) struct Model {
     /// The last votes that it may have stored, and those that it must have stored.
     last_received: LastVotes,
     last_stored: LastVotes,
+    /// The last view of each leader that it has left by a nullification.
+    last_failed: BTreeMap<ValidatorIndex, View>,
     guilty: BTreeSet<ValidatorIndex>,
     accused: BTreeSet<ValidatorIndex>,
     /// Own votes, with their positions in the journal.
@@ -139,6 +141,7 @@ impl Model {
             equivocated: BTreeSet::new(),
             last_received: BTreeMap::new(),
             last_stored: BTreeMap::new(),
+            last_failed: BTreeMap::new(),
             guilty: BTreeSet::new(),
             accused: BTreeSet::new(),
             cast: votes,
@@ -304,6 +307,7 @@ impl Model {
         if view >= self.view {
             (self.view, self.active) = (view.next(), it.now);
             self.timers.end_view(it.now, has_succeeded);
+            self.last_failed.extend((!has_succeeded).then(|| (it.peers.leader(view), view)));
         }
     }
 }
@@ -368,6 +372,7 @@ impl Model {
                 let has_reason = it.now + ROUNDING >= self.timers.view_end()
                     || self.defect().is_some()
                     || self.has_leader_given_up(it)
+                    || self.have_others_given_up(it)
                     || self.is_leader_absent(it, &self.last_stored, &self.last_received);
                 require(has_reason, "the view has not timed out, and its leader is not at fault")
             }
@@ -456,7 +461,8 @@ impl Model {
             (it.now >= self.timers.view_end() + ROUNDING, "it has timed out"),
             (is_invalid, "the proposal is invalid"),
             (self.has_leader_given_up(it), "its leader has"),
-            (is_absent, "its leader has been silent for ten views"),
+            (self.have_others_given_up(it), "f + 1 validators have"),
+            (is_absent, "its leader has been silent for ten views or since its failed one"),
         ];
         reasons.into_iter().find_map(|(holds, why)| holds.then_some(why))
     }
@@ -533,12 +539,17 @@ impl Model {
         self.votes.contains_key(&(self.view, Kind::Nullify, it.peers.leader(self.view)))
     }
 
+    fn have_others_given_up(&self, it: &Harness) -> bool {
+        let faults = (it.peers.keys.len() - 1) / 3;
+        faults > 0 && self.votes_of(self.view, Kind::Nullify).count() > faults
+    }
+
     /// Whether the leader is silent while a quorum is active, each by its record of the last
     /// votes.
     fn is_leader_absent(&self, it: &Harness, of_leader: &LastVotes, of_all: &LastVotes) -> bool {
         let is_active = |votes: &LastVotes, validator| {
             let last = votes.get(&validator).copied().unwrap_or_default().max(it.peers.base.view);
-            self.view.0 <= last.0 + SILENT_VIEWS
+            self.view.0 <= last.0 + SILENT_VIEWS && self.last_failed.get(&validator) <= Some(&last)
         };
         let all = (0..it.peers.keys.len() as u16).map(ValidatorIndex);
         !it.leads()

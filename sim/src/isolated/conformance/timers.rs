@@ -34,7 +34,10 @@ impl Timers {
         self.started.get_or_insert(now);
     }
 
-    pub(super) fn end_view(&mut self, now: Time, has_succeeded: bool) {
+    pub(super) fn end_view(&mut self, now: Time, is_notarized: bool) {
+        // Karn's algorithm.
+        let is_late = self.started.is_some_and(|started| now.since(started) > self.timeout());
+        let has_succeeded = is_notarized && !is_late;
         if let Some(started) = self.started.take().filter(|_| has_succeeded) {
             self.smoothed = (self.smoothed * 7 + now.since(started)) / 8;
         }
@@ -52,7 +55,11 @@ impl Timers {
 
     /// When the view times out.
     pub(super) fn view_end(&self) -> Time {
+        self.started.unwrap_or(self.idle_end()) + self.timeout()
+    }
+
+    fn timeout(&self) -> Duration {
         let timeout = (self.smoothed * 4).max(SHORTEST_TIMEOUT) * 2_u32.pow(self.doublings);
-        self.started.unwrap_or(self.idle_end()) + timeout.min(LONGEST_TIMEOUT)
+        timeout.min(LONGEST_TIMEOUT)
     }
 }

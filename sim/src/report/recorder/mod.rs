@@ -9,9 +9,11 @@ mod overview;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
+use std::time::Duration;
 
 use bitcraps_protocol::block::BlockHash;
 use bitcraps_protocol::consensus::{Statement, Vote};
+use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -188,6 +190,9 @@ const RECENT_VOTES: usize = 64;
 /// A vote that is repeated within this time is shown only once.
 const REPEATED_US: u64 = 10_000_000;
 
+/// Diagnostics with one reason become one note within this time.
+const DIAGNOSTIC_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Size of an entry in a trace file.
 pub const ENTRY_BYTES: usize = 32;
 
@@ -209,6 +214,8 @@ struct Trace {
 pub struct Recorder {
     trace: Option<Trace>,
     timeline: Option<Timeline>,
+    /// The reason of the latest diagnostic that became a note, and when.
+    last_diagnostic: Option<(&'static str, Time)>,
 }
 
 impl Recorder {
@@ -279,6 +286,17 @@ impl Recorder {
         if let Some(Timeline { said, span, complete, .. }) = &mut self.timeline {
             let text = what().chars().take(MAX_NOTE_CHARS).collect();
             push(said, (now.as_micros(), node as u16, text), |it| it.0, MAX_NOTES, *span, complete);
+        }
+    }
+
+    /// Notes a diagnostic, unless a node has just given the same reason. Hundreds of nodes would
+    /// otherwise displace all other notes.
+    pub(crate) fn diagnosed(&mut self, now: Time, node: usize, diagnostic: &Diagnostic) {
+        let reason = diagnostic.reason();
+        let is_new = |(last, at)| last != reason || now.since(at) >= DIAGNOSTIC_INTERVAL;
+        if self.last_diagnostic.is_none_or(is_new) {
+            self.last_diagnostic = Some((reason, now));
+            self.say(now, node, || diagnostic.to_string());
         }
     }
 

@@ -34,6 +34,8 @@ pub(super) struct Header {
     settled: u64,
     bets: u64,
     timing: Timing,
+    /// The longest pause with its cause.
+    pause: Option<String>,
     verdict: Verdict,
     /// Requested events that never happened.
     vacuous: Vec<String>,
@@ -69,6 +71,7 @@ impl Header {
             settled: timeline.map_or_else(|| tally.rolls.iter().sum(), |it| it.overview.settled),
             bets: tally.bets.values().sum(),
             timing: report.timing,
+            pause: report.diagnosis.longest_pause.as_ref().map(ToString::to_string),
             verdict: summary.verdict(),
             vacuous: if report.violation.is_none() { summary.vacuous } else { Vec::new() },
             repeat: Repeat::new(config, failure, timeline.is_some_and(|it| it.replayed)),

@@ -1,0 +1,50 @@
+//! Calm runs, which bound the waits of players.
+
+use bitcraps_protocol::testing::sampling::sample;
+use bitcraps_sim::config::RunConfig;
+
+use crate::shell::Shell;
+
+#[test]
+fn play_resumes_within_seconds_of_the_quorums_return() {
+    let shell = Shell::new();
+    shell.write("outage.toml", include_str!("../../scenarios/outage.toml"));
+    for seed in sample(1..=100, 12) {
+        let report = shell.expect(0, &format!("run outage.toml --seed {seed} --json")).json();
+        assert_eq!(report["counters"]["wait for a roll after the quorum's return"], 1);
+        assert_eq!(report["counters"]["wait for a later roll after an outage"], 16);
+    }
+}
+
+#[test]
+fn drawn_calm_runs_stay_within_their_bounds() {
+    for config in sample((1..=200).filter_map(|seed| RunConfig::drawn(seed).calm_run()), 12) {
+        config.check().unwrap();
+        let report = config.run().report;
+        assert_eq!(report.violation, None, "seed {}", config.seed);
+        assert_eq!(report.counters["wait for the first dice key"], 1);
+    }
+}
+
+#[test]
+fn the_usual_game_is_followed_by_a_calm_run() {
+    let report = Shell::new().expect(0, "run --draw --seed 1 --json").json();
+    assert_eq!(report["counters"]["wait for a roll after a restart"], 3);
+}
+
+#[test]
+fn a_calm_script_refuses_a_network_for_which_it_has_no_bounds() {
+    for (options, advice) in [
+        ("--nodes 3", "needs --nodes 4 to 7"),
+        ("--latency 3s", "at most 60 ms"),
+        ("--crashes 1", "no fault"),
+    ] {
+        Shell::new().expect(2, &format!("run --script outage {options}")).says(advice);
+    }
+}
+
+#[test]
+fn a_latency_above_the_handshake_timeout_is_explained() {
+    let ran = Shell::new().run("run --latency 4s --stand-in --blocks 1");
+    ran.says("a latency of 4s is too high");
+}
