@@ -94,7 +94,7 @@ fn draw_focused(config: &mut RunConfig, rng: &mut Rng) -> Option<Aim> {
             // A hostile dealer cheats the first member that has not dealt, so that one is away.
             let node = plan::first_honest(&Roles::draw(config, &root(config.seed))) as u16;
             // It returns about when both stages of key generation have timed out.
-            let back_us = 4_000_000 + rng.below(1_500_000);
+            let back_us = 2_500_000 + rng.below(1_000_000);
             config.workload.every_ms = 20;
             let crash = TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place: node })];
