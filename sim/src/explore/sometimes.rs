@@ -165,6 +165,7 @@ const MORE_STATES: &[&str] = &[
     "wait for a burst",
     "wait for a block after a partition",
     "wait for a roll after a sleep",
+    "wait for a house roll after a sleep",
     "wait for a roll after a restart",
     "wait for an idle block after a restart",
     "wait for a roll after a player's restart",

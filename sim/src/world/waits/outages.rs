@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::Command;
 
 use super::bound::{
-    BLOCK_REQUEST, Bound, FIRST_TIMEOUT, GOSSIP_REPAIR, HANDSHAKE, OFFER, QUIET, VOTE_RETRY,
+    BLOCK_REQUEST, Bound, FIRST_TIMEOUT, GOSSIP_REPAIR, HANDSHAKE, OFFER, QUIET, VOTE_RETRY, timer,
 };
 use super::play::Seat;
 use super::{Calm, HOST, Outcome};
@@ -58,7 +59,18 @@ impl Calm<'_> {
         self.world.suspend(HOST, end);
         self.world.run_until(end)?;
         let bound = self.round_bound(seat.player).messages(HANDSHAKE);
-        self.round("wait for a roll after a sleep", seat, &bound)
+        self.round("wait for a roll after a sleep", seat, &bound)?;
+
+        // A shooter whose round an outage has interrupted gets the full time once more.
+        let shooter_ms = 3_000 + self.rng.below(3_000);
+        self.rest()?;
+        let seat = self.sit_with(HOST, Rules { window_ms: 0, shooter_ms, ..Rules::default() })?;
+        self.prepare(HOST, seat.bet(self.world))?;
+        let end = self.world.now + Duration::from_secs(30);
+        self.world.suspend(HOST, end);
+        self.world.run_until(end)?;
+        let bound = self.round_bound(HOST).blocks(2).and(timer("shooter's time", shooter_ms));
+        self.house_rolls("wait for a house roll after a sleep", seat, &bound)
     }
 
     /// All validators restart, once for each player and once without play. Then the players do.

@@ -69,7 +69,7 @@ impl Calm<'_> {
         self.sit_with(player, Rules { window_ms: 0, shooter_ms: 3_600_000, ..Rules::default() })
     }
 
-    fn sit_with(&mut self, player: usize, rules: Rules) -> Outcome<Seat> {
+    pub(super) fn sit_with(&mut self, player: usize, rules: Rules) -> Outcome<Seat> {
         let to = self.world.address(player);
         if host(self.world).state().account(&to.peer).is_none() {
             self.prepare(HOST, Operation::Transfer { to, amount: Chips(20_000) })?;
@@ -239,12 +239,14 @@ impl Calm<'_> {
 
         self.world.submit(HOST, Command::Operate(seat.bet(self.world)));
         let bound = bound.and(timer("shooter's time", shooter_ms));
-        // The house rolls until no bet is left, so that the table disturbs no later wait.
+        self.house_rolls("wait for a house roll", seat, &bound)
+    }
+
+    /// The house rolls until no bet is left, so that the table disturbs no later wait.
+    pub(super) fn house_rolls(&mut self, name: &'static str, seat: Seat, bound: &Bound) -> Outcome {
         loop {
             let round = seat.table(self.world).round();
-            self.expect("wait for a house roll", HOST, &bound, |world| {
-                seat.has_settled(host(world), round)
-            })?;
+            self.expect(name, HOST, bound, |world| seat.has_settled(host(world), round))?;
             if seat.table(self.world).bets().next().is_none() {
                 return self.rest();
             }
