@@ -60,7 +60,10 @@ impl Calm<'_> {
     pub(super) fn changes(&mut self, seat: Seat) -> Outcome {
         for _ in 0..3 {
             let epoch = self.request_change()?;
-            let bound = self.key_bound().blocks(4).messages(2);
+            // A node that is still checking the old epoch's signatures drops the new epoch's first
+            // block. It then exchanges statuses, and fetches that block.
+            let catch_up = 4 * u32::from(self.world.run_config.offloading);
+            let bound = self.key_bound().blocks(4).messages(2 + catch_up);
             self.expect("wait for a validator change", HOST, &bound, |it| has_left(it, epoch))?;
             let bound = self.round_bound(HOST).and(BATCH);
             self.round("wait for a roll around a validator change", seat, &bound)?;
