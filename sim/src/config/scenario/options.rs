@@ -573,6 +573,9 @@ pub(super) mod tests {
             assert_eq!(config(&format!("--flaw {limits}")), scaled);
             assert_eq!(serde_json::to_value(limits).unwrap(), limits.to_string());
         }
+        // The scripts of calm runs refuse an unsuitable network.
+        let network = "--players 4 --light 3 --rules 4 --dice-key chain";
+        let config = |line: &str| config(&format!("{network} {line}"));
         for script in Script::value_variants() {
             let scripted = config(&format!("--script {script}"));
             assert_eq!(scripted, RunConfig { scripts: [*script].into(), ..config("") });
