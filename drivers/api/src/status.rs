@@ -95,7 +95,7 @@ pub struct ConditionView {
     /// The machine-readable cause of `abstains`, such as `journal_lost`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub abstain_cause: Option<String>,
-    /// What the dice are waiting for, while no table can roll.
+    /// The wait for the dice key, while no table can roll.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dice_wait: Option<DiceWaitView>,
     /// Why the node has waited too long for a block or for its disk, while that lasts.

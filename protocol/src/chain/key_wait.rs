@@ -49,7 +49,7 @@ pub(super) struct KeyAge {
     pub(super) has_rolled: bool,
 }
 
-/// What keeps rolls out of a block that this node builds.
+/// The condition that keeps rolls out of a block that this node builds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) enum RollGuard {
     #[default]
@@ -115,7 +115,7 @@ impl Chain {
         (self.blocks.info(parent)?.slot.time.max(self.clock) < until).then_some(until)
     }
 
-    /// What keeps rolls out of this node's block on `parent`.
+    /// Returns the roll guard for this node's block on `parent`.
     pub(super) fn roll_guard(&self, parent: &BlockHash, block: &Execution<'_>) -> RollGuard {
         let is_recent = |since| self.is_younger(since, block, self.key_wait_ms());
         let Some(key) = self.key_of(parent, block).filter(|key| is_recent(key.since)) else {

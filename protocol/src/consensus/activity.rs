@@ -7,7 +7,7 @@ use crate::link::{Fault, LinkId};
 /// After this many views without a vote a validator counts as inactive.
 pub(super) const INACTIVE_AFTER: u64 = 10;
 
-/// What is known about one validator in this epoch. The views start as the epoch's base.
+/// One validator's activity in this epoch. The views start as the epoch's base.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Activity {
     /// The newest view in which it has voted.

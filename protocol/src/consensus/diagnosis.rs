@@ -52,7 +52,7 @@ pub enum CatchUpStep {
     EpochEntered(Epoch),
 }
 
-/// What consensus contributes to a node's diagnostics.
+/// A diagnostic from consensus.
 #[derive(Debug)]
 pub(crate) enum Finding {
     ViewFailed {

@@ -37,7 +37,7 @@ pub(crate) struct Diagnosis {
     is_muted: AtomicBool,
 }
 
-/// What a node is waiting for.
+/// A node's current stall, dice wait and clock lead.
 #[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub(crate) stall: Option<StallView>,

@@ -1,4 +1,4 @@
-//! What an honest node logs at the default level, in networks on simulated time.
+//! Tests an honest node's log at the default level, in networks on simulated time.
 
 use std::sync::Arc;
 

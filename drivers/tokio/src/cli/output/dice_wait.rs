@@ -10,7 +10,7 @@ use super::labels::Labels;
 
 /// The time after which a roll that is due counts as late.
 pub(crate) const LATE_AFTER: Duration = Duration::from_secs(5);
-/// What a light node says then. The wait is the validators' policy, of which it gets no proof.
+/// A light node's message. The wait is the validators' policy, of which it gets no proof.
 pub(crate) const LATE: &str =
     "The roll is late. New dice can take a minute or two if a validator is off.";
 
