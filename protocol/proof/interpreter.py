@@ -48,7 +48,8 @@ class World:
         self.sorts: dict[str, list[Any]] = {
             "Node": list(VALIDATORS),
             "Quorum": list(combinations(VALIDATORS, 2 if dropped == "quorum" else 3)),
-            "Responders": list(combinations(VALIDATORS, 1 if dropped == "amnesia-responses" else 2)),
+            "Responders": list(
+                combinations(VALIDATORS, 1 if dropped == "amnesia-responses" else 2)),
             "View": list(range(max(map(int, re.findall(r"\d+", script))) + 2)),
             "Block": blocks,
             "Closing": sorted(set(map(closing_of, blocks))),

@@ -14,7 +14,7 @@ Sort = Any
 
 @dataclass(frozen=True)
 class Rule:
-    """A rule's Rust function, as `FILE FUNCTION` under `protocol/src`, or None for an assumption."""
+    """A rule's Rust function, as `FILE FUNCTION` under `protocol/src`; None for an assumption."""
 
     code: str | None
     is_needed: bool

@@ -77,7 +77,8 @@ def claims() -> Iterator[Claim]:
     yield derive("agreement", "trees finalize finalization", "lock")
     yield derive("dice lock", "quorums parents finalize shares",
                  "one block per view", "views rise", "lock", "agreement")
-    yield derive("ends agree", "quorums parents closings finalize notarization closing", "agreement")
+    yield derive("ends agree", "quorums parents closings finalize notarization closing",
+                 "agreement")
     yield derive("one next epoch", "ended", "ends agree")
     yield derive("one chain across epochs",
                  "quorums parents closings finalize notarization closing last",
