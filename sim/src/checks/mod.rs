@@ -120,7 +120,7 @@ impl Checks {
                 founders,
                 usize::from(threshold),
                 peers(),
-                roles.faulty(),
+                roles,
                 signatures,
             ),
             faulty,

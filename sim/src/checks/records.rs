@@ -29,11 +29,13 @@ impl Checks {
                 self.evidences.justified(block.header.epoch, block.header.justification);
                 self.oracle.candidate(block);
                 self.saw_proposal(block);
+                self.terms.at(node).votes.stored(block);
                 self.clocks.stored(now, &block.header);
                 is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
             }
             Entry::Certificate(certificate) => self.certificate(epoch, certificate),
-            Entry::Barred { .. } => {
+            Entry::Barred { maximum } => {
+                self.terms.recovered(node, *maximum);
                 self.reach("validator recovered from amnesia");
                 Ok(())
             }
@@ -98,7 +100,7 @@ impl Checks {
 
     fn own_vote(&mut self, node: usize, epoch: Epoch, vote: &Vote) -> Verdict {
         let term = self.terms.of_mut(epoch)?;
-        term.votes.durable(*vote)?;
+        let guards = term.votes.durable(*vote);
         term.shares.promised(node, vote);
         let view = vote.view();
         let is_leader_sound = term.leader(view).is_some_and(|it| !self.faulty.contains(&it));
@@ -106,7 +108,7 @@ impl Checks {
             if is_leader_sound || self.overhears { term.follows_leader(vote) } else { Ok(()) };
         let is_sampled = view.0.saturating_sub(term.base.0) % VERIFIED_VIEWS == 1;
         let is_trusted = !is_sampled && term.place(vote.voter) == Some(node);
-        self.check_vote(epoch, vote, is_trusted).and(proposer)
+        self.check_vote(epoch, vote, is_trusted).and(guards).and(proposer)
     }
 
     /// Checks a vote that a sound node accepts.

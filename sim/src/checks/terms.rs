@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::block::{BlockHash, Closing, ValidatorIndex, View};
+use bitcraps_protocol::block::{BlockHash, Closing, Parent, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
 use bitcraps_protocol::identity::{Context, Epoch, PeerId};
 use bitcraps_protocol::simulation::Signatures;
@@ -11,6 +11,7 @@ use super::shares::Shares;
 use super::votes::Votes;
 use super::{Check, Verdict};
 use crate::oracle::{self, Verifier};
+use crate::plan::Roles;
 
 /// One epoch.
 #[derive(Debug)]
@@ -40,6 +41,8 @@ pub(super) struct Terms {
     present: Vec<Epoch>,
     nodes: BTreeMap<PeerId, usize>,
     faulty: BTreeSet<usize>,
+    /// The faulty nodes whose votes are not checked.
+    unsound: BTreeSet<usize>,
     signatures: Signatures,
     verifier: Verifier,
 }
@@ -48,6 +51,10 @@ impl Term {
     /// The node that is this validator.
     pub(super) fn place(&self, validator: ValidatorIndex) -> Option<usize> {
         self.nodes.get(usize::from(validator.0)).copied()
+    }
+
+    fn index_of(&self, node: usize) -> Option<ValidatorIndex> {
+        self.nodes.iter().position(|it| *it == node).map(|index| ValidatorIndex(index as u16))
     }
 
     /// The node that leads a view.
@@ -104,26 +111,35 @@ impl Terms {
         founders: Vec<PeerId>,
         threshold: usize,
         nodes: impl Iterator<Item = PeerId>,
-        faulty: BTreeSet<usize>,
+        roles: &Roles,
         signatures: Signatures,
     ) -> Self {
         let indexes: BTreeMap<PeerId, usize> = nodes.zip(0..).collect();
         let present = vec![Epoch(0); indexes.len()];
-        let mut terms =
-            Self { terms: Vec::new(), present, nodes: indexes, faulty, signatures, verifier };
+        let mut terms = Self {
+            terms: Vec::new(),
+            present,
+            nodes: indexes,
+            faulty: roles.faulty(),
+            unsound: &roles.byzantine | &roles.liars,
+            signatures,
+            verifier,
+        };
         terms.begin(
             Context { network: verifier.network, epoch: Epoch(0) },
             founders,
             threshold,
-            View(0),
+            Parent { view: View(0), hash: verifier.network },
         );
         terms
     }
 
-    fn begin(&mut self, context: Context, peers: Vec<PeerId>, threshold: usize, base: View) {
+    fn begin(&mut self, context: Context, peers: Vec<PeerId>, threshold: usize, root: Parent) {
         let nodes: Vec<usize> = peers.iter().map(|peer| self.nodes[peer]).collect();
         let faulty = nodes.iter().filter(|node| self.faulty.contains(node)).count();
         let shares = Shares::new(nodes.len(), faulty, threshold);
+        let unsound = nodes.iter().filter(|node| self.unsound.contains(node)).count();
+        let votes = Votes::new(root, oracle::quorum(nodes.len()).saturating_sub(unsound));
         let validators =
             ValidatorSet::new(peers.clone(), &context).checked_by(self.signatures.clone());
         self.terms.push(Term {
@@ -134,9 +150,9 @@ impl Terms {
             peers,
             proposed: BTreeSet::new(),
             nodes,
-            base,
+            base: root.view,
             closing: None,
-            votes: Votes::default(),
+            votes,
             shares,
         });
     }
@@ -164,7 +180,7 @@ impl Terms {
         let context = Context { network: term.context.network, epoch: closing.epoch };
         let peers = closing.validators.to_vec();
         let quorum = oracle::quorum(peers.len());
-        self.begin(context, peers, quorum, closing.last.view);
+        self.begin(context, peers, quorum, closing.last);
         Ok(())
     }
 
@@ -204,9 +220,17 @@ impl Terms {
     /// Records that a node has lost its votes of all epochs.
     pub(super) fn lost_journal(&mut self, node: usize) {
         for term in &mut self.terms {
-            if let Some(index) = term.nodes.iter().position(|it| *it == node) {
-                term.votes.lose(ValidatorIndex(index as u16));
+            if let Some(index) = term.index_of(node) {
+                term.votes.lose(index);
             }
+        }
+    }
+
+    /// Records the result of a node's amnesia recovery.
+    pub(super) fn recovered(&mut self, node: usize, maximum: View) {
+        let term = self.at(node);
+        if let Some(index) = term.index_of(node) {
+            term.votes.recover(index, maximum);
         }
     }
 

@@ -41,8 +41,11 @@ impl World {
                             self.count("snapshot interrupted by an epoch");
                         }
                     }
-                    // Records that determine the node's epoch are also read each time.
-                    if !matches!(entry, Entry::Ended(_) | Entry::BaseInEpoch { .. }) {
+                    // Records that determine the node's epoch or its bar are also read each time.
+                    if !matches!(
+                        entry,
+                        Entry::Ended(_) | Entry::BaseInEpoch { .. } | Entry::Barred { .. }
+                    ) {
                         self.written.insert(record.bytes.clone());
                     }
                 }
