@@ -10,11 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::execute::{Execution, Terms};
 use super::reconfiguration::{Reconfiguration, Revival};
 use super::state::{StateEntry, StateKey};
-use super::{Offence, Rejection};
+use super::{Chain, Offence, Rejection};
 use crate::beacon::generation::{Record, RunId, SignedRecord, Statement as Said};
 use crate::beacon::threshold;
-use crate::consensus::branches::naming_epoch;
-use crate::consensus::{self, Decided, Statement, Vote};
+use crate::block::{Closing, Height, View};
+use crate::consensus::branches::{is_jump, naming_epoch};
+use crate::consensus::{self, Statement, Vote};
 use crate::identity::{Context, Domain, Epoch, PeerId};
 use crate::wire::encode;
 
@@ -42,6 +43,55 @@ pub enum Accusation {
     },
 }
 
+/// The signs that a chain may have gone back in time.
+pub(super) struct Past<'a> {
+    /// The position of its latest block.
+    pub(super) view: View,
+    pub(super) height: Height,
+    /// Looks up the end of an epoch.
+    pub(super) end_of: &'a dyn Fn(Epoch) -> Option<Closing>,
+}
+
+impl Past<'_> {
+    fn tolerates_no_fault(&self, epoch: Epoch) -> bool {
+        let count = (self.end_of)(naming_epoch(epoch)).map(|it| it.validators.len());
+        count.is_some_and(|count| usize::from(threshold(count)) == count)
+    }
+
+    /// Whether as many views as in a jump have had no block since `epoch` began.
+    fn has_jumped_since(&self, epoch: Epoch) -> bool {
+        let skipped = |view: View, height: Height| View(view.0.saturating_sub(height.0));
+        let start = epoch.0.checked_sub(1).and_then(|before| (self.end_of)(Epoch(before)));
+        let before = start.map(|it| skipped(it.last.view, it.height)).unwrap_or_default();
+        is_jump(before, skipped(self.view, self.height))
+    }
+
+    /// Whether a lost branch may have had other deals for the keys of `epoch`.
+    pub(super) fn may_have_lost_deals(&self, epoch: Epoch) -> bool {
+        // The first key of an epoch is generated in the previous one.
+        let previous = Epoch(epoch.0.saturating_sub(1));
+        self.tolerates_no_fault(epoch)
+            || self.tolerates_no_fault(previous)
+            || self.has_jumped_since(previous)
+    }
+}
+
+impl Chain {
+    /// Evaluates `check` on the final chain.
+    pub(super) fn check_past(&self, check: impl FnOnce(&Past<'_>) -> bool) -> bool {
+        let header = self.finalized().1;
+        let end_of =
+            |epoch| self.state().ends().find(|end| end.block.header.epoch == epoch)?.as_end();
+        check(&Past { view: header.view, height: header.height, end_of: &end_of })
+    }
+
+    /// Whether a lost branch may have generated the keys of `epoch` among other members (P2). The
+    /// first two epochs have the validators of the genesis.
+    pub(crate) fn may_have_had_other_members(&self, epoch: Epoch) -> bool {
+        epoch > Epoch(1) && self.check_past(|past| past.may_have_lost_deals(epoch))
+    }
+}
+
 impl Accusation {
     /// The epoch of the offence; `None` if a deal cannot be decoded.
     pub fn epoch(&self) -> Option<Epoch> {
@@ -54,24 +104,15 @@ impl Accusation {
     }
 
     /// Whether honest validators can have signed it, before and after their network went back in
-    /// time (`docs/epochs.md`, V5). That can happen wherever no fault is tolerated. `end_of` looks
-    /// up the end of an epoch.
-    pub(super) fn may_stem_from_restore<'a>(
-        &self,
-        end_of: impl Fn(Epoch) -> Option<&'a Decided>,
-    ) -> bool {
-        let tolerates_none = |epoch: Epoch| {
-            let closing = end_of(naming_epoch(epoch)).and_then(Decided::as_end);
-            closing.is_some_and(|it| {
-                usize::from(threshold(it.validators.len())) == it.validators.len()
-            })
-        };
+    /// time (`docs/epochs.md`, V5).
+    pub(super) fn may_stem_from_restore(&self, past: &Past<'_>) -> bool {
+        let is_jump_vote = |vote: &Vote| matches!(vote.statement, Statement::Nullify { view, highest } if is_jump(highest, view));
         self.epoch().is_some_and(|epoch| match self {
-            Self::Votes { .. } => tolerates_none(epoch),
-            // The first key of an epoch is generated in the previous one.
-            Self::TwoDeals { .. } => {
-                tolerates_none(epoch) || tolerates_none(Epoch(epoch.0.saturating_sub(1)))
+            Self::Votes { votes, .. } => {
+                let has_jump_vote = is_jump_vote(&votes.first) || is_jump_vote(&votes.second);
+                past.tolerates_no_fault(epoch) || has_jump_vote && past.has_jumped_since(epoch)
             }
+            Self::TwoDeals { .. } => past.may_have_lost_deals(epoch),
             Self::BadDeal { .. } => false,
         })
     }
@@ -189,10 +230,11 @@ impl Execution<'_> {
             accusation,
         )?;
         let end_of = |epoch| match self.writes.entry(&StateKey::End(epoch)) {
-            Some(StateEntry::End(end)) => Some(&**end),
+            Some(StateEntry::End(end)) => end.as_end(),
             _ => None,
         };
-        if accusation.may_stem_from_restore(end_of) {
+        let past = Past { view: self.slot.view, height: self.slot.height, end_of: &end_of };
+        if accusation.may_stem_from_restore(&past) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NothingToProve);
             }

@@ -21,7 +21,7 @@ use super::abstention::Abstention;
 use super::jump::Doubt;
 use super::{Consensus, Entry, Message, Output, Vote};
 use crate::block::{ValidatorIndex, View};
-use crate::identity::{Domain, Signature};
+use crate::identity::{Context, Domain, Keypair, Signature};
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::{Hash, encode};
@@ -99,6 +99,28 @@ impl ViewRequest {
 }
 
 impl ViewResponse {
+    /// Signs an offer to jump to `target`, by a validator whose final block has the view
+    /// `finalized`. It is encoded as a response to the validator itself.
+    pub fn offer(
+        voter: ValidatorIndex,
+        key: &Keypair,
+        context: &Context,
+        finalized: View,
+        target: View,
+    ) -> Self {
+        let mut nonce = Hash([0; 32]);
+        nonce.0[..8].copy_from_slice(&finalized.0.to_le_bytes());
+        let bytes = encode(&Signed::ViewResponse(voter, nonce, target));
+        let signature = key.sign(Domain::Recovery, context, &bytes);
+        Self { requester: voter, nonce, voter, view: target, signature }
+    }
+
+    /// Returns the final view and the target, if this is an [`offer`](Self::offer).
+    pub fn as_offer(&self) -> Option<(View, View)> {
+        let finalized = View(u64::from_le_bytes(*self.nonce.0.first_chunk()?));
+        (self.requester == self.voter).then_some((finalized, self.view))
+    }
+
     pub(super) const fn author(&self) -> ValidatorIndex {
         self.voter
     }
@@ -114,7 +136,11 @@ impl Consensus {
         if journal_state == JournalState::Lost && !is_covered && !self.overridden {
             self.is_unsure = true;
         }
-        if self.signer.is_none() || self.overridden {
+        if matches!(journal_state, JournalState::Overridden | JournalState::Accepted) {
+            self.jump.consent(self.now);
+        }
+        // The blocks that an observer lacks may make it a validator.
+        if self.overridden || self.signer.is_none() && journal_state != JournalState::Overridden {
             return;
         }
         match journal_state {
@@ -171,7 +197,7 @@ impl Consensus {
     /// Whether this validator may notarize, propose or finalize in `view`.
     pub(super) fn may_vote_in(&self, view: View) -> bool {
         match self.memory {
-            Memory::Intact => self.jump_at().is_none(),
+            Memory::Intact => !self.awaits_jump() && !self.may_have_used(view),
             Memory::Asking { .. } => false,
             // The responses only show the view before the last forgotten vote, hence the extra one.
             Memory::Barred { maximum } => view > maximum.next(),
@@ -181,7 +207,7 @@ impl Consensus {
     /// Whether this validator has recovered, so that it may nullify and answer others.
     pub(super) fn has_recovered(&self) -> bool {
         match self.memory {
-            Memory::Intact => self.jump_at().is_none(),
+            Memory::Intact => !self.awaits_jump(),
             Memory::Asking { .. } => false,
             // A nullify vote covers every view above the highest notarization (S2), and that range
             // must not include a forgotten finalize vote.
@@ -228,19 +254,22 @@ impl Consensus {
             return;
         }
         let reply_timeout = self.pacemaker.reply_timeout();
-        let (Memory::Asking { nonce, ask_at, attempt, .. }, Some(signer)) =
-            (&mut self.memory, &self.signer)
-        else {
-            return;
-        };
-        let (requester, nonce) = (signer.index, *nonce);
-        let bytes = encode(&Signed::ViewRequest(requester, nonce));
-        let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
+        let Memory::Asking { nonce, ask_at, attempt, .. } = &mut self.memory else { return };
+        let nonce = *nonce;
         let sent = *attempt;
         *attempt = attempt.wrapping_add(1);
         *ask_at = self.now + pause(reply_timeout * 2, sent.into());
-        let message = Message::Inquiry(ViewRequest { requester, nonce, signature });
-        self.outputs.push_back(Output::Broadcast { message, attempt: sent });
+        if let Some(message) = self.view_request(nonce) {
+            self.outputs.push_back(Output::Broadcast { message, attempt: sent });
+        }
+    }
+
+    /// Signs a request for the other validators' views.
+    pub(super) fn view_request(&self, nonce: Hash) -> Option<Message> {
+        let signer = self.signer.as_ref()?;
+        let bytes = encode(&Signed::ViewRequest(signer.index, nonce));
+        let signature = signer.key.sign(Domain::Recovery, &self.context, &bytes);
+        Some(Message::Inquiry(ViewRequest { requester: signer.index, nonce, signature }))
     }
 
     /// Handles another validator's view request.
@@ -271,9 +300,14 @@ impl Consensus {
         Some(ViewResponse { requester, nonce, voter, view, signature })
     }
 
-    /// Handles a broadcast response.
+    /// Handles a broadcast response, or an offer to jump.
     pub(super) fn on_view_response(&mut self, link: LinkId, view_response: ViewResponse) {
-        if self.is_signed_view_response(link, &view_response) {
+        if !self.is_signed_view_response(link, &view_response) {
+            return;
+        }
+        if let Some((finalized, target)) = view_response.as_offer() {
+            self.on_offer(view_response.voter, finalized, target);
+        } else {
             self.relay_answer(&view_response);
             self.count_answer(view_response);
         }
@@ -301,6 +335,9 @@ impl Consensus {
     fn count_answer(&mut self, view_response: ViewResponse) {
         let ViewResponse { requester, nonce, voter, view, .. } = view_response;
         let mine = self.index() == Some(requester) && voter != requester;
+        if mine {
+            self.note_response(nonce, voter, view);
+        }
         match &mut self.memory {
             Memory::Asking { nonce: asked, answers, .. } if mine && *asked == nonce => {
                 answers.entry(voter).or_insert(view);

@@ -5,6 +5,7 @@ use alloc::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::branches::is_jump;
 use super::{Statement, Vote};
 use crate::block::{BlockHash, View};
 use crate::hooks::{Flaw, Hooks};
@@ -27,10 +28,28 @@ pub(super) struct Cast {
     promises: BTreeMap<View, View>,
 }
 
+impl Cast {
+    /// Whether the validator has notarized a block or jumped in this epoch.
+    pub(super) fn has_taken_part(&self) -> bool {
+        self.notarized.is_some() || self.nullified.is_some_and(|(view, from)| is_jump(from, view))
+    }
+}
+
 impl Ballot {
     /// Creates an empty ballot.
     pub(super) fn new(hooks: Hooks) -> Self {
         Self { hooks, ..Self::default() }
+    }
+
+    /// Whether S1 to S3 allow a vote.
+    pub(super) fn allows(&self, statement: &Statement) -> bool {
+        match *statement {
+            Statement::Notarize { view, .. } => self.may_notarize(view),
+            Statement::Nullify { view, highest } => {
+                self.may_nullify(view, highest) || self.hooks.has(Flaw::HighestTooLow)
+            }
+            Statement::Finalize { view, block } => self.may_finalize(view, block),
+        }
     }
 
     /// Whether S1 allows `notarize(view, ·)`: not twice, and not if this view or a later one was
@@ -68,6 +87,22 @@ impl Ballot {
     /// The block for which this validator last voted to notarize.
     pub(super) fn last_notarized(&self) -> Option<BlockHash> {
         self.cast.notarized.map(|(_, block)| block)
+    }
+
+    /// The view that this validator last voted to nullify.
+    pub(super) fn last_nullified(&self) -> Option<View> {
+        self.cast.nullified.map(|(view, _)| view)
+    }
+
+    /// Whether a vote has finalized or stated a notarization above `view`.
+    pub(super) fn relies_on_views_above(&self, view: View) -> bool {
+        self.cast.finalized.is_some_and(|(last, _)| last > view)
+            || self.cast.nullified.is_some_and(|(_, highest)| highest > view)
+    }
+
+    /// Forgets a finalize vote for a lost branch, which a sole validator's jump abandons.
+    pub(super) fn forget_finalized_above(&mut self, view: View) {
+        self.cast.finalized.take_if(|(last, _)| *last > view);
     }
 
     /// Records a vote of this validator.

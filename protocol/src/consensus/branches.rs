@@ -5,12 +5,14 @@
 //! the higher views is the current one. A node halts on a block of a newer branch, and ignores
 //! older branches.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use core::time::Duration;
 
 use super::halt::{Halt, HaltCause};
-use super::{Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
-use crate::block::{Header, Height, View};
+use super::round::stated_highest;
+use super::{Certificate, Consensus, Decided, Message, Request, Status, ValidatorSet, Vote};
+use crate::block::{Header, Height, ValidatorIndex, View};
 use crate::identity::{Context, Epoch};
 use crate::link::{Fault, LinkId};
 
@@ -108,21 +110,89 @@ impl Consensus {
     /// A sole validator's lost votes would be evidence against it, and their certificates would
     /// make it wait for blocks that may never come.
     pub(super) fn ignores(&self, link: LinkId, message: &Message) -> bool {
-        match message {
-            Message::Decided(blocks) if self.is_only_validator() => !self.may_fetch(blocks),
-            Message::Decided(_)
-            | Message::Proposal(_)
-            | Message::Vote(_)
-            | Message::Certificate(_)
-            | Message::Block(_)
-            | Message::Gathered(_) => self.is_only_validator() || self.distrusts(link),
+        let view = match message {
+            Message::Decided(blocks) if self.is_only_validator() => return !self.may_fetch(blocks),
+            Message::Decided(blocks) => {
+                let new = blocks.iter().filter(|it| self.tree.header(&it.block.hash()).is_none());
+                let views = new.map(|it| it.block.header.view);
+                views.filter(|view| is_jump(*view, self.view)).max().unwrap_or(self.view)
+            }
+            Message::Proposal(proposal) => proposal.vote.view(),
+            Message::Vote(vote) => vote.view(),
+            Message::Certificate(certificate) => certificate.view(),
+            Message::Block(block) => block.header.view,
+            Message::Gathered(aggregate) => aggregate.quorum.view(),
             Message::Status(_)
             | Message::Request(_)
             | Message::Holdings(_)
             | Message::Inquiry(_)
             | Message::Testimony(_)
-            | Message::Answer(_) => false,
+            | Message::Answer(_) => return false,
+        };
+        match self.signer {
+            Some(_) => self.is_only_validator() || self.may_be_lost(link, message, view),
+            None if matches!(message, Message::Decided(_)) => self.distrusts(link),
+            // The validators may depend on this node to relay their votes after a jump.
+            None => {
+                self.distrusts(link)
+                    && !(is_jump(self.tree.root().view, view) && self.is_validator_near(view))
+            }
         }
+    }
+
+    /// Whether each of these blocks follows the one before it, or one that this node holds.
+    pub(super) fn is_connected(&self, blocks: &[Decided]) -> bool {
+        let mut previous = None;
+        blocks.iter().all(|Decided { block, .. }| {
+            let parent = block.closing().map_or(block.header.parent, |it| it.last).hash;
+            previous.replace(block.hash()) == Some(parent) || self.tree.header(&parent).is_some()
+        })
+    }
+
+    /// J6: whether a message of this view could lead one of several validators onto a lost branch.
+    fn may_be_lost(&self, link: LinkId, message: &Message, view: View) -> bool {
+        let has_blocks = matches!(message, Message::Decided(_) | Message::Block(_));
+        if is_jump(self.view, view) {
+            // After a fast clock, a lost branch may have the higher views.
+            let is_certificate = matches!(message, Message::Certificate(_) | Message::Gathered(_));
+            let is_first = !is_jump(View(self.tree.root().height.0), self.view);
+            let is_from_tip = matches!(
+                message,
+                Message::Certificate(Certificate::Nullification(it, Some(highest)))
+                    if it.highest() == highest.view && highest.block == self.tip().hash && !is_jump(highest.view, self.view)
+            );
+            let is_harmless = (is_first || is_from_tip) && !self.is_in_doubt();
+            return is_certificate && !is_harmless && !self.is_confirmed_ahead(view);
+        }
+        if !self.is_between_branches() {
+            return self.takes_only_final_blocks() && !has_blocks;
+        }
+        if !is_jump(view, self.view) || self.is_jumping() && self.is_validator_link(link) {
+            return false;
+        }
+        // Of the views before the jump, it needs only those on which the next block builds.
+        let votes = self.rounds.values().flat_map(|round| round.votes().into_iter().flatten());
+        let kept = votes.map(stated_highest).fold(self.highest_view(), View::max);
+        let is_complete = self.tree.path(&self.tip().hash).is_ok();
+        view > kept || matches!(message, Message::Decided(_)) && is_complete
+    }
+
+    /// The number of validators that are known to be in one of these views.
+    fn validators_in(&self, views: impl Fn(View) -> bool) -> usize {
+        let announced =
+            |index| self.sync.announced_view(self.sync.link_to(self.validators.peer(index)?)?);
+        let view_of = |index| announced(index).max(self.responded_view(index));
+        self.validators.indexes().filter_map(view_of).filter(|view| views(*view)).count()
+    }
+
+    /// Whether more than f validators have made the jumps before `view`.
+    fn is_confirmed_ahead(&self, view: View) -> bool {
+        self.validators_in(|it| !is_jump(it, view)) > self.validators.faults()
+    }
+
+    /// Whether a validator is between the same two jumps as `view`.
+    fn is_validator_near(&self, view: View) -> bool {
+        self.validators_in(|it| !is_jump(it, view) && !is_jump(view, it)) > 0
     }
 
     /// Whether blocks and snapshots from this link could lead the node onto an abandoned branch.
@@ -167,12 +237,18 @@ impl Consensus {
         validators: &ValidatorSet,
         view: View,
     ) -> bool {
-        let is_validator = self.sync.peer(link).is_some_and(|it| validators.index(&it).is_some());
+        let peer = self.sync.authenticated_peer(link);
+        let is_validator = peer.is_some_and(|it| validators.index(&it).is_some());
         !is_validator && self.may_have_jumped(validators, view)
     }
 
     pub(super) fn is_validator_link(&self, link: LinkId) -> bool {
-        self.sync.peer(link).is_some_and(|peer| self.validators.index(&peer).is_some())
+        self.validator_on(link).is_some()
+    }
+
+    /// J4: the validator that the handshake of this link has proved.
+    pub(super) fn validator_on(&self, link: LinkId) -> Option<ValidatorIndex> {
+        self.validators.index(&self.sync.authenticated_peer(link)?)
     }
 
     /// Returns a neighbour's status without the progress that it made on an older branch. If it
@@ -183,6 +259,13 @@ impl Consensus {
             self.request_lost_notarization(link);
         }
         if self.has_jumped() || is_jump(status.view, view) {
+            // Several validators ignore a lost branch with higher views, so it has to ask them.
+            if self.validators.len() > 1
+                && status.finalized >= height
+                && self.is_validator_link(link)
+            {
+                self.ask(link, Request::Decided { from: height });
+            }
             let finalized = status.finalized.min(height);
             return Status { view: status.view.min(self.view), finalized };
         }
@@ -198,21 +281,38 @@ impl Consensus {
         let is_other = |decided: &&Decided| {
             let (block, header) = (&decided.block, &decided.block.header);
             let is_old_end = block.is_closing() && is_jump(header.view, root.view);
+            let is_other_end = is_jump(root.view, header.view)
+                && block.closing().is_some_and(|it| {
+                    it.height <= root.height && it.last.hash != self.tree.root_hash()
+                });
             header.epoch == self.epoch()
-                && (is_old_end || root.height > Height(0) && conflicts(&root, header))
+                && (is_old_end
+                    || is_other_end
+                    || root.height > Height(0) && conflicts(&root, header))
                 && claims_finality(decided, &self.validators)
         };
         let Some(other) = blocks.iter().find(is_other) else { return false };
         let header = &other.block.header;
         let is_older = is_older(&self.validators, root.view, header.view);
-        if self.signer.is_some() {
+        let is_across_jump = is_older || is_jump(root.view, header.view);
+        if self.is_only_validator() || self.signer.is_some() && !is_across_jump {
             return is_older;
         }
         // Validators may return to a branch that a later one had replaced.
         let is_from_authority = self.validators.faults() == 0 && self.is_validator_link(link);
+        let near = self.validators_in(|it| it >= header.view && !is_jump(header.view, it));
+        let is_current = match (&self.signer, is_older) {
+            (None, false) => true,
+            (None, true) => is_from_authority || near >= self.validators.quorum(),
+            (Some(_), false) => {
+                near > self.validators.faults()
+                    || self.is_validator_link(link) && self.is_confirmed_ahead(header.view)
+            }
+            (Some(_), true) => near >= self.validators.quorum(),
+        };
         if !is_certified(other, &self.validators, &self.context) {
             self.blame(link, Fault::BadBlock);
-        } else if !is_older || is_from_authority {
+        } else if is_current {
             self.halt(conflict_halt(&self.validators, root.view, header));
         } else if self.sync.announced_view(link).is_some_and(|view| is_jump(root.view, view)) {
             self.disputed = Some(root.height);
@@ -226,14 +326,33 @@ impl Consensus {
         self.disputed == Some(self.tree.root().height)
     }
 
+    /// Whether more than f validators have jumped in an earlier epoch, and may have lost this one.
+    pub(crate) fn is_epoch_disputed(&self) -> bool {
+        let has_jumped = |link| {
+            let end = self.ends.get(&self.sync.announced_epoch(link)?)?;
+            let is_beyond = is_jump(end.block.header.view, self.sync.announced_view(link)?);
+            is_beyond.then(|| self.validator_on(link))?
+        };
+        let jumped: BTreeSet<_> = self.sync.links().filter_map(has_jumped).collect();
+        jumped.len() > self.validators.faults()
+    }
+
     /// Halts if a validator has jumped in an earlier epoch, and so has lost this one.
     pub(super) fn check_earlier_vote(&mut self, link: LinkId, epoch: Epoch, vote: Vote) {
         let Some((start, end)) = self.ends.get(&naming_epoch(epoch)).zip(self.ends.get(&epoch))
         else {
             return;
         };
-        let newest = self.tree.root().view.max(end.block.header.view);
-        if !is_jump(newest, vote.view())
+        // After a fast clock, the lost epoch may have the higher views. Only the voter itself can
+        // then show that its vote is no replay.
+        let sender = self.sync.authenticated_peer(link);
+        let is_from_voter = || {
+            let voters = start.as_end().map(|it| it.validators);
+            sender.is_some()
+                && voters.and_then(|it| it.get(usize::from(vote.voter.0)).copied()) == sender
+        };
+        if !is_jump(end.block.header.view, vote.view())
+            || !(is_jump(self.tree.root().view, vote.view()) || is_from_voter())
             || !self.sync.may_be_sent_votes(link, self.now, self.config.answer_timeout)
         {
             return;

@@ -85,6 +85,7 @@ impl Consensus {
         self.persist_parts(parts);
         self.persist(Entry::Snapshot(certified.clone()));
         if is_ahead {
+            self.repeat_override();
             let by = self.adopt(certified);
             if by.view().next() > self.view {
                 self.enter(by.view().next(), by, Ending::Notarized);

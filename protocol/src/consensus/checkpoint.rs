@@ -52,6 +52,7 @@ impl Consensus {
         let is_wanted = core::mem::take(&mut self.checkpoint_wanted);
         if is_wanted || header.height.0.is_multiple_of(self.checkpoint_every) {
             self.write_checkpoint(*header, true, path);
+            self.repeat_override();
         }
     }
 
@@ -130,7 +131,7 @@ impl Consensus {
         for vote in votes.into_vec() {
             self.restore_vote(vote)?;
         }
-        if overridden && cast == Cast::default() {
+        if overridden && !cast.has_taken_part() {
             self.jump.require(Doubt::Loss);
         }
         self.is_unsure &= !overridden;

@@ -72,6 +72,9 @@ pub(crate) enum Finding {
         from: View,
         to: View,
     },
+    ViewsAhead {
+        lead: Duration,
+    },
     CatchUp(CatchUpStep),
 }
 

@@ -211,8 +211,11 @@ impl Consensus {
         self.jump = before.jump.renewed();
         self.distrusts_until = before.distrusts_until;
         // Views continue from the last ordinary block, which undoes a jump among closing blocks.
-        if is_jump(closing.last.view, ended.end.block.header.view) {
-            self.jump.require(Doubt::Restart);
+        if is_jump(closing.last.view, ended.end.block.header.view.max(before.view)) {
+            let is_at_start = self.signer.is_some() && self.tree.root().view <= closing.last.view;
+            // A restart would cause no jump where faults are tolerated.
+            let must_wait = is_at_start && self.validators.faults() > 0;
+            self.jump.require(if must_wait { Doubt::Loss } else { Doubt::Restart });
         }
         self.is_unsure = !ended.remembers;
         // E10: the lost journal may have held votes of this epoch, so recovery starts over.

@@ -505,7 +505,6 @@ impl Consensus {
     /// Drops votes and promises that the latest finalized block has made obsolete.
     pub(super) fn settle(&mut self, view: View) {
         self.ballot.settle(view);
-        self.jump.on_final_block();
         self.diagnosis.demand_since = None;
         self.settled = self.rounds.remove(&view);
         // Below a jump, no later finalization may come that covers the rest of a fetched batch.

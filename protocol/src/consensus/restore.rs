@@ -83,6 +83,9 @@ impl Consensus {
             Entry::Ended(ended) => self.restore_end(*ended)?,
             Entry::Promises(promises) => self.restore_promises(promises)?,
             Entry::Snapshot(certified) => {
+                if certified.header.height >= self.tree.root().height {
+                    self.jump.final_notarization = Some(certified.notarization.clone());
+                }
                 if certified.header.height > self.tree.root().height {
                     let by = self.adopt(certified);
                     self.restore_view(by.view().next(), Some(by));
@@ -117,6 +120,7 @@ impl Consensus {
         }
         self.apply_past(journal_state);
         self.jump.resume(now);
+        self.drop_lost_tip();
         self.outputs.push_back(Output::Entered(self.view));
         // A sole validator finds its quorum in the journal, and receives no vote that would trigger
         // counting.
@@ -169,7 +173,7 @@ impl Consensus {
             return Err(ReplayError::Vote);
         }
         self.ballot.record(&vote);
-        self.jump.on_vote();
+        self.replay_own_vote(&vote.statement);
         let view = vote.view();
         self.rounds.entry(view).or_default().keep(Verified::from_journal(vote));
         match vote.statement {
@@ -198,6 +202,7 @@ impl Consensus {
         let view = header.view;
         self.absences.on_block(&header, &self.validators);
         self.restore_notarization(&notarization);
+        self.jump.final_notarization = Some(notarization);
         self.ballot.settle(view);
         self.rounds = self.rounds.split_off(&self.oldest_kept_view());
         self.unfinalized = self.unfinalized.split_off(&view.next());

@@ -89,6 +89,11 @@ impl ViewResponses {
         is_due
     }
 
+    /// Lets a validator that has just connected have a response at once.
+    pub(super) fn reset_backoff(&mut self, requester: ValidatorIndex) {
+        self.asked.entry(requester).and_modify(|asked| asked.answered = None);
+    }
+
     /// Records a request received on `link`.
     fn note(&mut self, requester: ValidatorIndex, nonce: Hash, link: LinkId) {
         let (forwarded, relayed) = Default::default();
@@ -163,21 +168,24 @@ impl ViewResponses {
 }
 
 impl Consensus {
-    /// Responds to a request received on `link`, unless this validator is itself recovering.
+    /// Responds to a request received on `link`, unless this validator is unsure of its view.
     pub(super) fn answer_view_request(&mut self, link: LinkId, view_request: &ViewRequest) {
         let ViewRequest { requester, nonce, .. } = *view_request;
         self.view_responses.note(requester, nonce, link);
-        let is_able = self.index().is_some_and(|index| index != requester) && self.has_recovered();
+        let is_able = self.index().is_some_and(|index| index != requester)
+            && self.has_recovered()
+            && !self.is_in_doubt()
+            && !self.is_jumping();
         if !is_able {
             return;
         }
         let (now, reply_timeout) = (self.now, self.pacemaker.reply_timeout());
         let Some(times) = self.view_responses.answer(now, requester, reply_timeout) else { return };
         let Some(view_response) = self.send_view_response(requester, nonce) else { return };
-        let neighbour = self.link_to_validator(requester);
+        let neighbour = self.route_to_validator(requester);
         let (link, message) = (neighbour.unwrap_or(link), Message::Answer(view_response));
         self.outputs.push_back(Output::Send { link, message });
-        if times == 0 || neighbour.is_some() {
+        if times == 0 || neighbour.is_some_and(|link| self.is_validator_link(link)) {
             return;
         }
         let pause = BROADCAST_INTERVAL * self.count_of_validators();
@@ -193,14 +201,14 @@ impl Consensus {
         u32::try_from(self.validators.len()).expect("validator indexes fit in 16 bits")
     }
 
-    fn link_to_validator(&self, index: ValidatorIndex) -> Option<LinkId> {
-        self.sync.link_to(self.validators.peer(index)?)
+    pub(super) fn route_to_validator(&self, index: ValidatorIndex) -> Option<LinkId> {
+        self.sync.route_to(self.validators.peer(index)?)
     }
 
     /// Forwards another validator's response to the requester, directly or back along the path of
     /// the request.
     pub(super) fn forward_answer(&mut self, view_response: ViewResponse) {
-        let there = self.link_to_validator(view_response.requester);
+        let there = self.route_to_validator(view_response.requester);
         let (now, validators) = (self.now, self.count_of_validators());
         let asked =
             self.view_responses.may_relay(now, &view_response, validators, |it| &mut it.forwarded);

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::ValidatorSet;
+use super::{CertificateError, Finalization, Notarization, Nullification, ValidatorSet};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::identity::{Context, Domain, Keypair, Signature};
 use crate::time::BlockTime;
@@ -95,6 +95,25 @@ impl Verified<Vote> {
         Some(votes.into_iter().map(Self))
     }
 }
+
+macro_rules! impl_verified_votes {
+    ($($certificate:ty),*) => {$(
+        impl $certificate {
+            /// Like [`verify`](Self::verify), and returns the votes.
+            pub(super) fn verified_votes(
+                &self,
+                validators: &ValidatorSet,
+                context: &Context,
+                known: impl Fn(&Vote) -> bool,
+            ) -> Result<Vec<Verified<Vote>>, CertificateError> {
+                self.verify(validators, context, known)?;
+                Ok(self.votes().map(Verified).collect())
+            }
+        }
+    )*};
+}
+
+impl_verified_votes!(Notarization, Nullification, Finalization);
 
 impl<T> Verified<T> {
     /// Wraps a value from the local journal, which was verified before it was written.

@@ -59,6 +59,12 @@ pub enum Diagnostic {
         /// Its view afterwards.
         to: View,
     },
+    /// The views are ahead of this validator's clock, so its jump has a random length.
+    #[non_exhaustive]
+    ViewsAhead {
+        /// The time until the clock has caught up.
+        lead: Duration,
+    },
     /// A step of catch-up.
     CatchUp(CatchUpStep),
     /// The generation of a dice key has reached a step in the final state.
@@ -103,7 +109,7 @@ impl Diagnostic {
         match self {
             Self::ViewFailed { .. } => "view_failed",
             Self::BlockRejected { .. } => "block_rejected",
-            Self::Jumped { .. } => "jumped",
+            Self::Jumped { .. } | Self::ViewsAhead { .. } => "jumped",
             Self::CatchUp(_) => "catch_up",
             Self::KeyGeneration { .. } => "key_generation",
             Self::Dropped { .. } => "dropped",
@@ -117,6 +123,7 @@ impl Diagnostic {
             Self::ViewFailed { reason, .. } => reason.name(),
             Self::BlockRejected { error, .. } => error.name(),
             Self::Jumped { .. } => "restart",
+            Self::ViewsAhead { .. } => "views_ahead",
             Self::CatchUp(step) => step.name(),
             Self::KeyGeneration { step, .. } => step.name(),
             Self::Dropped { .. } => "queue_full",
@@ -126,7 +133,7 @@ impl Diagnostic {
     /// Returns whether it shows a problem of the validators, which a healthy network does not have.
     pub const fn is_fault(&self) -> bool {
         match self {
-            Self::ViewFailed { .. } | Self::BlockRejected { .. } => true,
+            Self::ViewFailed { .. } | Self::BlockRejected { .. } | Self::ViewsAhead { .. } => true,
             Self::KeyGeneration { step, .. } => {
                 matches!(step, KeyStep::Unconfirmed | KeyStep::Exhausted)
             }
@@ -143,6 +150,7 @@ impl Diagnostic {
                 Self::BlockRejected { view, leader, block, error: BlockFault::Unjustified }
             }
             Finding::Jumped { from, to } => Self::Jumped { from, to },
+            Finding::ViewsAhead { lead } => Self::ViewsAhead { lead },
             Finding::CatchUp(step) => Self::CatchUp(step),
         }
     }
@@ -164,6 +172,12 @@ impl fmt::Display for Diagnostic {
                 write!(f, "rejected block {block} of validator {leader} in view {view}: {error}")
             }
             Self::Jumped { from, to } => write!(f, "jumped from view {from} to view {to}"),
+            Self::ViewsAhead { lead } => write!(
+                f,
+                "the views are {} s ahead of this clock: it is slow, or a validator's clock was \
+                 fast. Until it has caught up, other nodes may not notice a restore",
+                lead.as_secs()
+            ),
             Self::CatchUp(step) => step.fmt(f),
             Self::KeyGeneration { epoch, version, step, missing } => {
                 write!(f, "dice key {version} of epoch {}: {step}", epoch.0)?;

@@ -390,12 +390,18 @@ impl Follower {
         })
     }
 
-    /// Fails if the validators have jumped in an earlier epoch, and so have lost this one.
-    fn check_earlier(&self, header_chain: &HeaderChain) -> Result<(), FollowError> {
+    /// Fails if the validators have jumped in an earlier epoch, and so have lost this one. Unless
+    /// the headers are known to be current, they must be newer than the tip.
+    pub(crate) fn check_earlier(
+        &self,
+        header_chain: &HeaderChain,
+        is_current: bool,
+    ) -> Result<(), FollowError> {
         let end_of = |epoch: Epoch| self.ends.get(usize::try_from(epoch.0).ok()?);
         let is_lost = || {
             let last = header_chain.headers.last()?;
-            let newest = end_of(last.epoch)?.block.header.view.max(self.tip()?.view);
+            let end = end_of(last.epoch)?.block.header.view;
+            let newest = if is_current { end } else { end.max(self.tip()?.view) };
             let start = end_of(naming_epoch(last.epoch)).filter(|_| is_jump(newest, last.view))?;
             let context = Context { epoch: last.epoch, ..self.context };
             let earlier = indispensable(start, &self.validators, &context)?;
@@ -446,7 +452,7 @@ impl Follower {
                 None
             }
             Some(header_chain) if self.is_earlier(header_chain) => {
-                self.check_earlier(header_chain)?;
+                self.check_earlier(header_chain, false)?;
                 None
             }
             Some(header_chain)

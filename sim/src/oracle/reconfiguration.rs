@@ -20,6 +20,7 @@ use super::{Illegal, keygen, require, rules};
 /// The refusal of V5, which is a voting policy and not a validity rule.
 pub(crate) const MAY_BE_RESTORED: Illegal = "the validators may have gone back in time";
 
+const JUMP_VIEWS: u64 = 1 << 20;
 const MOST_VALIDATORS: usize = 128;
 const PROPOSAL_MS: u64 = 14 * 86_400_000;
 
@@ -352,10 +353,24 @@ impl Model {
                 self.ends.get(epoch.saturating_sub(1) as usize).and_then(|it| closing_of(it));
             closing.is_some_and(|it| it.validators.len() < 4)
         };
+        let has_jumped_since = |epoch: u64| {
+            let start = epoch.checked_sub(1).and_then(|it| closing_of(self.ends.get(it as usize)?));
+            let skipped = start.map_or(0, |it| it.last.view.0.saturating_sub(it.height.0));
+            self.slot.view.0 >= self.slot.height.0 + skipped + JUMP_VIEWS
+        };
+        let spans_jump = |statement| {
+            matches!(statement, Statement::Nullify { view, highest }
+                if view.0.saturating_sub(highest.0) >= JUMP_VIEWS)
+        };
+        let has_jump_vote = matches!(accusation, Accusation::Votes { votes, .. }
+            if spans_jump(votes.first.statement) || spans_jump(votes.second.statement));
+        let previous = epoch.0.saturating_sub(1);
         let may_be_honest = match offence {
-            Offence::TwoVotes => tolerates_none(epoch.0),
+            Offence::TwoVotes => {
+                tolerates_none(epoch.0) || has_jump_vote && has_jumped_since(epoch.0)
+            }
             Offence::TwoDeals => {
-                tolerates_none(epoch.0) || tolerates_none(epoch.0.saturating_sub(1))
+                tolerates_none(epoch.0) || tolerates_none(previous) || has_jumped_since(previous)
             }
             _ => false,
         };

@@ -114,7 +114,27 @@ impl Deal {
         threshold: u16,
         keypair: &Keypair,
     ) -> Self {
-        let mut draw = secrets(run, keypair);
+        Self::drawn(run, dealer, receivers, threshold, secrets(run, keypair))
+    }
+
+    /// Like [`make`](Self::make), with other secrets for other receivers (`docs/epochs.md`, P2).
+    pub(super) fn make_for_receivers(
+        run: &RunId,
+        dealer: ValidatorIndex,
+        receivers: &[SealingKey],
+        threshold: u16,
+        keypair: &Keypair,
+    ) -> Self {
+        Self::drawn(run, dealer, receivers, threshold, secrets(&(run, receivers), keypair))
+    }
+
+    fn drawn(
+        run: &RunId,
+        dealer: ValidatorIndex,
+        receivers: &[SealingKey],
+        threshold: u16,
+        mut draw: impl FnMut(&mut [u8]),
+    ) -> Self {
         let mut entropy = Zeroizing::new([0; 32]);
         draw(entropy.as_mut_slice());
         let one_time = SealingSecret::one_time(&entropy);
@@ -281,7 +301,7 @@ impl Complaint {
 }
 
 /// A deterministic, unbounded stream of secret bytes for `keypair` in one run.
-pub(super) fn secrets(run: &RunId, keypair: &Keypair) -> impl FnMut(&mut [u8]) + use<> {
+pub(super) fn secrets<R: Serialize>(run: &R, keypair: &Keypair) -> impl FnMut(&mut [u8]) + use<R> {
     let seed = keypair.derive("bitcraps 2026 dealing");
     let mut hasher = Hash::hasher("bitcraps 2026 dealing secrets");
     hasher.update(seed.as_slice()).update(&encode(run));

@@ -30,6 +30,8 @@ pub struct Participant {
     opened: BTreeMap<u32, BTreeMap<ValidatorIndex, Opened>>,
     /// The key versions whose share has been returned.
     done: BTreeSet<u32>,
+    /// Whether its deals derive their secrets from the members too.
+    binds_members: bool,
     hooks: Hooks,
 }
 
@@ -58,12 +60,17 @@ impl Participant {
             sealing: SealingSecret::of(keypair),
             opened: BTreeMap::new(),
             done: BTreeSet::new(),
+            binds_members: false,
             hooks: Hooks::default(),
         }
     }
 
     pub(crate) fn with_hooks(self, hooks: &Hooks) -> Self {
         Self { hooks: hooks.clone(), ..self }
+    }
+
+    pub(crate) const fn set_binds_members(&mut self, binds_members: bool) {
+        self.binds_members = binds_members;
     }
 
     /// The member's index.
@@ -117,7 +124,8 @@ impl Participant {
     fn deal(&self, generation: &Generation) -> SignedRecord {
         let run = generation.run(self.network);
         let keys = generation.sealing_keys();
-        let deal = Deal::make(&run, self.index, &keys, generation.threshold(), &self.keypair);
+        let make = if self.binds_members { Deal::make_for_receivers } else { Deal::make };
+        let deal = make(&run, self.index, &keys, generation.threshold(), &self.keypair);
         self.say(generation, Statement::Deal(Box::new(deal)))
     }
 

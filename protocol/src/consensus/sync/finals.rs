@@ -44,7 +44,9 @@ impl Consensus {
         }
         let trusts_all = !self.trusts_only_validators();
         let has_more = |link: &Link| {
-            let is_trusted = trusts_all || self.validators.index(&link.peer).is_some();
+            let is_trusted = trusts_all
+                // A validator can tell which blocks it needs, whoever sends them.
+                || (link.is_authenticated || self.signer.is_some()) && self.validators.index(&link.peer).is_some();
             link.has_reached(from) && !link.has_declined && is_trusted
         };
         let ahead = self.sync.links.iter_mut().filter(|(_, link)| has_more(link));
@@ -116,6 +118,13 @@ impl Consensus {
         }
         let Some(mut height) = asked else { return };
         let Some(first) = blocks.first() else { return self.on_declined(link, height) };
+        // J6: the blocks below a lost certificate may never arrive.
+        let is_awaited = first.block.is_closing() || first.block.header.height == height;
+        let is_wary = self.is_restored() || self.is_between_branches();
+        if is_wary && is_awaited && !self.is_connected(&blocks) {
+            self.end_fetch();
+            return self.restart_gathering(link);
+        }
         if first.block.is_closing() {
             self.end_fetch();
             return self.on_end(link, height, first.clone());

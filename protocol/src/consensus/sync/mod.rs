@@ -16,8 +16,8 @@ use core::mem;
 use core::ops::Bound;
 use core::time::Duration;
 
-use super::jump::OFFER;
-use super::{Certificate, Consensus, Message, Output, Request, Status, ValidatorSet};
+use super::jump::OPEN_OFFER;
+use super::{Certificate, Consensus, Message, Output, Request, Status};
 use crate::block::{BlockHash, Height, View};
 use crate::identity::{Epoch, PeerId};
 use crate::link::LinkId;
@@ -72,6 +72,8 @@ pub(super) struct Sync {
 #[derive(Debug)]
 struct Link {
     peer: PeerId,
+    /// Whether a handshake has proved `peer`. On a circuit, that is only a hint for routing.
+    is_authenticated: bool,
     status: Option<Status>,
     /// The view that it claims to be in; reset to 0 until its next status if it does not send the
     /// certificate.
@@ -82,8 +84,6 @@ struct Link {
     epoch: Epoch,
     /// Its epoch and finalized height, if it has claimed a later epoch than this node's.
     later: Option<(Epoch, Height)>,
-    /// Whether it has offered to jump in this epoch.
-    offers_jump: bool,
     /// The height of a block that it reported as unavailable, after pruning or a snapshot download.
     lacks: Option<Height>,
     /// Whether it reported that since its last status. If so, no blocks are requested from it.
@@ -207,7 +207,8 @@ impl Sync {
             Self { last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) };
         for (id, link) in self.links {
             let Link { peer, announced, epoch, later, rank, backoff, throttle, .. } = link;
-            let link = Link { announced, epoch, rank, backoff, throttle, ..Link::new(peer, now) };
+            let new = Link::new(peer, link.is_authenticated, now);
+            let link = Link { announced, epoch, rank, backoff, throttle, ..new };
             next.links.insert(id, link);
             if let Some((epoch, finalized)) = later
                 && claims_from.is_some_and(|from| from <= epoch)
@@ -260,9 +261,14 @@ impl Sync {
         self.links.get(&link).map(|known| known.peer)
     }
 
-    /// The neighbours, once per link.
+    /// The neighbour on this link, unless it is a circuit.
+    pub(super) fn authenticated_peer(&self, link: LinkId) -> Option<PeerId> {
+        self.links.get(&link).filter(|known| known.is_authenticated).map(|known| known.peer)
+    }
+
+    /// The authenticated neighbours, once per link.
     pub(super) fn peers(&self) -> impl Iterator<Item = PeerId> {
-        self.links.values().map(|known| known.peer)
+        self.links.values().filter(|known| known.is_authenticated).map(|known| known.peer)
     }
 
     /// Records the epoch and view of a neighbour's status. Its first status in an epoch may be
@@ -281,10 +287,9 @@ impl Sync {
         self.links.get(&link)?.announced
     }
 
-    /// The number of `validators` that have offered to jump.
-    pub(super) fn offers_to_jump(&self, validators: &ValidatorSet) -> usize {
-        let offers = |peer| self.links.values().any(|link| link.peer == peer && link.offers_jump);
-        validators.indexes().filter(|index| validators.peer(*index).is_some_and(offers)).count()
+    /// The highest epoch that a neighbour has announced, unless it has been ahead of this node.
+    pub(super) fn announced_epoch(&self, link: LinkId) -> Option<Epoch> {
+        self.links.get(&link).filter(|known| known.later.is_none()).map(|known| known.epoch)
     }
 
     pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
@@ -293,6 +298,11 @@ impl Sync {
 
     /// A direct link to this peer.
     pub(super) fn link_to(&self, peer: PeerId) -> Option<LinkId> {
+        self.route_to(peer).filter(|link| self.authenticated_peer(*link).is_some())
+    }
+
+    /// A direct link to this peer, or else a circuit, whose IDs are higher.
+    pub(super) fn route_to(&self, peer: PeerId) -> Option<LinkId> {
         self.links.iter().find(|(_, link)| link.peer == peer).map(|(link, _)| *link)
     }
 
@@ -319,16 +329,16 @@ impl Sync {
 }
 
 impl Link {
-    const fn new(peer: PeerId, now: Time) -> Self {
+    const fn new(peer: PeerId, is_authenticated: bool, now: Time) -> Self {
         Self {
             peer,
+            is_authenticated,
             backoff: 0,
             status: None,
             view: View(0),
             announced: None,
             epoch: Epoch(0),
             later: None,
-            offers_jump: false,
             lacks: None,
             has_declined: false,
             rank: 0,
@@ -348,11 +358,15 @@ impl Link {
 }
 
 impl Consensus {
-    pub(super) fn on_link_up(&mut self, link: LinkId, peer: PeerId) {
-        self.sync.links.insert(link, Link::new(peer, self.now));
+    pub(super) fn on_link_up(&mut self, link: LinkId, peer: PeerId, is_authenticated: bool) {
+        self.sync.links.insert(link, Link::new(peer, is_authenticated, self.now));
         self.sync.demote(link);
-        self.note_contact(peer);
+        if let Some(index) = self.validator_on(link) {
+            self.note_contact(peer);
+            self.view_responses.reset_backoff(index);
+        }
         self.send_status(link);
+        self.offer_jump(link);
         // Votes may have been lost with the validator's previous link.
         if self.validators.index(&peer).is_some() && self.has_something_to_resend() {
             self.pacemaker.hurry(self.now);
@@ -361,7 +375,7 @@ impl Consensus {
 
     pub(super) fn on_link_down(&mut self, link: LinkId) {
         self.sync.set_status(link, None);
-        if let Some(known) = self.sync.links.remove(&link) {
+        if let Some(known) = self.sync.links.remove(&link).filter(|it| it.is_authenticated) {
             self.note_contact(known.peer);
         }
         self.sync.delayed.remove(&link);
@@ -400,7 +414,6 @@ impl Consensus {
     }
 
     fn send_status(&mut self, link: LinkId) {
-        self.offer_jump(link);
         let message = Message::Status(self.status());
         self.outputs.push_back(Output::Send { link, message });
     }
@@ -556,8 +569,8 @@ impl Consensus {
     }
 
     fn on_request(&mut self, link: LinkId, request: Request) {
-        if let Some(known) = self.sync.links.get_mut(&link) {
-            known.offers_jump |= request == OFFER;
+        if request == OPEN_OFFER {
+            return self.on_open_offer(link);
         }
         if !self.sync.may_respond(link, self.now) {
             return;

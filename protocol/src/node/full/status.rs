@@ -15,6 +15,7 @@ use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
+use crate::consensus::jump::JumpWait;
 use crate::diagnostic::Validators;
 use crate::identity::PeerId;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
@@ -27,6 +28,11 @@ const AWAITS_LOST_BLOCKS: &str = "the game went back to an earlier state, and wa
     nodes that have later blocks: friends should start their nodes now";
 const DISPUTED_BRANCH: &str = "a peer has other blocks than this node, and claims that they are \
     current: the game may have been restored from a backup. Connect to its host to find out";
+const DISPUTED_BY_VALIDATORS: &str = "peers have other blocks than this node, and claim that those \
+    are current. Ask the validators' operators: if the network plays on from a backup without this \
+    node's last blocks, run `bitcraps store reset` here, and start the node again";
+const TOO_MANY_LOST: &str = ". If a third of the validators or more have lost their journals, start \
+    each of those with --accept-lost-journal";
 
 impl Node {
     /// Returns the node's current status.
@@ -134,12 +140,26 @@ impl Node {
             return Some(reason);
         }
         if let Some(reason) = self.consensus.abstains() {
-            return Some(format!("this validator does not vote: {reason}"));
+            let advice = if self.consensus.lacks_responses() { TOO_MANY_LOST } else { "" };
+            return Some(format!("this validator does not vote: {reason}{advice}"));
         }
         if self.consensus.awaits_lost_blocks() {
             return Some(AWAITS_LOST_BLOCKS.to_string());
         }
-        self.consensus.is_branch_disputed().then(|| DISPUTED_BRANCH.to_string())
+        let quorum = self.consensus.validators().quorum();
+        let jump = self.consensus.jump_wait().map(|wait| describe_jump(&wait, quorum));
+        match (self.describe_dispute(), jump) {
+            (Some(dispute), Some(jump)) => Some(format!("{dispute}. Otherwise: {jump}")),
+            (dispute, jump) => jump.or_else(|| dispute.map(String::from)),
+        }
+    }
+
+    fn describe_dispute(&self) -> Option<&'static str> {
+        if self.consensus.is_epoch_disputed() {
+            return Some(DISPUTED_BY_VALIDATORS);
+        }
+        let dispute = self.consensus.index().map_or(DISPUTED_BRANCH, |_| DISPUTED_BY_VALIDATORS);
+        self.consensus.is_branch_disputed().then_some(dispute)
     }
 
     /// Returns whether this is the only validator, and waits for peers to send the blocks that its
@@ -159,6 +179,31 @@ impl Node {
         let state = self.chain.state();
         let tables = state.stranded_rolls().filter_map(|roll| state.table(roll.table));
         tables.flat_map(|it| it.table.seats()).any(|seat| seat.player.0 == self.signer.peer().0)
+    }
+}
+
+/// Describes the wait of a joint jump, and the operator's next step.
+fn describe_jump(wait: &JumpWait, quorum: usize) -> String {
+    const RESTORED: &str = "this validator was restored";
+    match wait {
+        JumpWait::Quorum(silent) if silent.is_empty() => format!(
+            "{RESTORED}, and is agreeing with the others on where to continue. If that lasts, \
+             upgrade those that run an older release"
+        ),
+        JumpWait::Quorum(silent) => format!(
+            "{RESTORED}, and votes once {quorum} validators agree on where to continue: start {}, \
+             with --accept-lost-journal after a restore. Upgrade those that run an older release",
+            Validators(silent)
+        ),
+        JumpWait::Blocks => format!(
+            "{RESTORED}, and is fetching later blocks from its peers. If its height stops growing \
+             for a minute, restart it"
+        ),
+        JumpWait::Votes(silent) => format!(
+            "this validator has jumped to a later view, and cannot vote until a quorum follows: \
+             start or restart {} with --accept-lost-journal",
+            Validators(silent)
+        ),
     }
 }
 

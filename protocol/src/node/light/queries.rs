@@ -228,7 +228,10 @@ impl LightNode {
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
-        let verified = self.follower.accept(&requested, min_height, answer);
+        let current = answer.trail.as_ref().filter(|_| self.is_validator_link(link));
+        let verified = current
+            .map_or(Ok(()), |headers| self.follower.check_earlier(headers, true))
+            .and_then(|()| self.follower.accept(&requested, min_height, answer));
         if self.follower.epoch() != epoch {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);

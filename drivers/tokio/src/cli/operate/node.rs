@@ -417,7 +417,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<Trust
     warn_if_abstaining(running);
     if running.voted_without_journal() {
         aside(
-            "WARNING: this validator is voting despite a lost journal (--accept-lost-journal). \
+            "WARNING: this validator will vote despite a lost journal (--accept-lost-journal). \
              If it contradicts an earlier vote, that is evidence against it",
         );
     }

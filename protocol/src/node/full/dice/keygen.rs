@@ -69,6 +69,8 @@ impl KeyGenerator {
         let mut steps = generations(state).filter_map(|generation| {
             let participant = self.participants.get_mut(&generation.epoch)?;
             let index = participant.index();
+            // Only where V5 excuses two deals, because an older release may have made this one.
+            participant.set_binds_members(chain.may_have_had_other_members(generation.epoch));
             let deals = |version, dealer| state.deal_in(generation.epoch, version, dealer);
             let is_pending = |kind| chain.is_said(generation, index, kind);
             Some(participant.step(generation, &deals, is_pending))

@@ -55,7 +55,7 @@ impl Node {
         if self.epochs.current() > Epoch(0) {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
-        self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
+        self.add_consensus_link(link, peer);
         if self.consensus.validators().index(&peer).is_none() {
             return;
         }
@@ -63,6 +63,13 @@ impl Node {
         self.dice.hurry(self.now);
         if self.offer_deadline().is_some() {
             self.pending.hurry(self.now, self.mesh.peers().count());
+        }
+    }
+
+    fn add_consensus_link(&mut self, link: LinkId, peer: PeerId) {
+        match self.circuits.route(link) {
+            Some(_) => self.consensus.handle_circuit_up(self.now, link, peer),
+            None => self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer }),
         }
     }
 
@@ -74,7 +81,9 @@ impl Node {
     }
 
     fn on_greeting(&mut self, link: LinkId, view: View) {
-        if let Some(peer) = self.peer_at(link) {
+        // A circuit's greeting is only a hint, for a validator that has no link.
+        let is_best = |peer: &PeerId| self.mesh.peer(link).is_some() || !self.mesh.is_linked(*peer);
+        if let Some(peer) = self.peer_at(link).filter(is_best) {
             self.on_supported_rules(peer, u32::from((u64::MAX - view.0) as u8) + 1);
         }
         // A client link does not count against the link limit, so it must not become a peer again.
@@ -84,7 +93,7 @@ impl Node {
         {
             self.mesh.handle(self.now, mesh::Input::Loud { link });
             // Makes consensus resend what was withheld.
-            self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
+            self.add_consensus_link(link, peer);
         }
     }
 

@@ -1,8 +1,6 @@
 //! Several validators go back in time together.
 
 use super::*;
-use crate::block::Header;
-use crate::identity::Context;
 
 /// Starts validators with a table at which validator 1 sits. One more node has no links.
 fn playing(validators: usize) -> Network {
@@ -101,9 +99,9 @@ fn old_overrides_and_false_offers_cause_no_view_jump() {
             net.run_for(MINUTE);
         }
     }
-    let offer = Message::Request(crate::consensus::Request::Certificate { above: View(u64::MAX) });
-    let epoch = net.node(0).status().epoch;
-    send_from(&mut net, 0, &Packet::of_agreement(epoch, Agreement::Consensus(offer)));
+    for message in [OPEN_OFFER, offer(&net, 0, TARGET)] {
+        send_message(&mut net, 0, message);
+    }
     wait(&mut net);
     assert!((1..4).all(|index| status(&net, index).view < View(1_000)));
 }
@@ -111,13 +109,49 @@ fn old_overrides_and_false_offers_cause_no_view_jump() {
 #[test]
 fn one_of_four_validators_cannot_lure_another_into_a_jump() {
     let mut net = playing(4);
-    let Header { network, epoch, .. } = *net.node(0).header();
-    let context = Context { network, epoch };
-    let statement = crate::consensus::Statement::Nullify { view: View(1 << 40), highest: View(0) };
-    let vote =
-        statement.sign(net.node(0).consensus.index().unwrap(), &net.hosts[0].keypair, &context);
-    let vote = Agreement::Consensus(Message::Vote(vote.into_inner()));
-    send_from(&mut net, 0, &Packet::of_agreement(context.epoch, vote));
+    for message in [offer(&net, 0, TARGET), Message::Vote(nullify(&net, 0, TARGET))] {
+        send_message(&mut net, 0, message);
+    }
     wait(&mut net);
     assert!((1..4).all(|index| status(&net, index).view < View(1_000)));
+}
+
+#[test]
+fn offers_count_together_only_while_they_are_fresh() {
+    for (seconds, blocks, jumps) in [(29, 0, true), (31, 0, false), (0, 65, false)] {
+        let mut net = playing(4);
+        let first = offer(&net, 0, TARGET);
+        grow(&mut net, blocks);
+        net.run_for(SECOND);
+        send_message(&mut net, 0, first);
+        net.run_for(seconds * SECOND);
+        let second = offer(&net, 1, TARGET);
+        send_message(&mut net, 1, second);
+        net.run_for(SECOND);
+        assert_eq!(jumped(&net), [jumps; 4], "{seconds} s, {blocks} blocks");
+    }
+}
+
+#[test]
+fn a_change_after_a_lost_one_deals_other_secrets() {
+    let mut net = Network::validators(1).players(2).build();
+    net.start(HOST);
+    net.await_dice_key();
+    wait(&mut net);
+    let copy = net.hosts[HOST].journal.clone();
+    let commitments = [FULL, NEWCOMER].map(|friend| {
+        net.start(friend);
+        net.pay(HOST, friend, 100);
+        wait(&mut net);
+        epochs::pass(&mut net, &[HOST], &[], &[friend]);
+        await_epoch(&mut net, 2);
+        let state = net.node(HOST).state();
+        let version = state.generation().unwrap().version;
+        let deal = state.deal_in(Epoch(2), version, voter(&net, HOST).0).unwrap().clone();
+        [HOST, friend].into_iter().for_each(|index| net.crash(index));
+        start_from(&mut net, HOST, &copy, JournalState::Known);
+        (version, deal.commitments[0])
+    });
+    assert_eq!(commitments[0].0, commitments[1].0);
+    assert_ne!(commitments[0].1, commitments[1].1);
 }

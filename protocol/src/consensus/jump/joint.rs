@@ -1,0 +1,300 @@
+//! The jump of several validators (`docs/consensus.md`, J1 to J3).
+//!
+//! A validator in doubt offers a jump, and asks the others for their views. In any quorum, either
+//! more than f are in doubt, and all jump, or more than f are not, and vouch for the rest.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::mem;
+use core::time::Duration;
+
+use super::Doubt;
+use super::offers::{Budget, LIFETIME, Offers, Received};
+use super::policy::{Offer, Stance, is_agreed};
+use crate::block::{ValidatorIndex, View};
+use crate::consensus::branches::is_jump;
+use crate::consensus::{Consensus, Message, Output};
+use crate::link::LinkId;
+use crate::time::Time;
+use crate::wire::Hash;
+
+/// How long a validator stands by an offer that it no longer repeats, or by its operator's consent.
+pub(super) const COMMITMENT: Duration = LIFETIME.saturating_mul(2);
+/// The first interval between the repetitions of an offer, and how often it is doubled.
+const REPEAT: Duration = Duration::from_millis(250);
+const REPEAT_DOUBLINGS: u32 = 4;
+/// How long a restored validator gives its peers to connect. They may have more blocks.
+const GRACE: Duration = Duration::from_secs(2);
+/// The age at which a jump without a certificate is overdue. Until then, a single validator cannot
+/// raise its target, or a faulty one would do so for ever.
+const OVERDUE: Duration = Duration::from_secs(2);
+/// The age at which the status asks the operator for help.
+const ADVICE_AFTER: Duration = Duration::from_secs(10);
+
+/// The state of a joint jump in this epoch.
+#[derive(Debug, Default)]
+pub(super) struct Joint {
+    pub(super) offers: Offers,
+    /// This validator's target, and until when it stands by that.
+    target: Option<(View, Time)>,
+    /// The offer that it repeats: the view of its final block, and the target.
+    announced: Option<(View, View)>,
+    is_withheld: bool,
+    repeat_at: Time,
+    repetitions: u32,
+    raises: Budget,
+    /// The nonce of its view requests, and each validator's first response.
+    nonce: Option<Hash>,
+    pub(super) responses: BTreeMap<ValidatorIndex, View>,
+    /// The last view in which it may have cast a lost vote, according to the responses.
+    pub(super) last_used: View,
+    jumped_at: Time,
+}
+
+/// The validators that a joint jump waits for.
+#[derive(Debug)]
+pub(crate) enum JumpWait {
+    /// This validator was restored, and these have neither offered a jump nor vouched for it.
+    Quorum(Vec<ValidatorIndex>),
+    /// It was restored, and fetches later blocks.
+    Blocks,
+    /// It has jumped, and these have not.
+    Votes(Vec<ValidatorIndex>),
+}
+
+impl Joint {
+    /// Brings the next repetition forward, for a new neighbour or validator.
+    pub(super) fn hurry(&mut self, now: Time) {
+        self.repeat_at = self.repeat_at.min(now + REPEAT);
+        self.repetitions = 0;
+    }
+}
+
+impl Consensus {
+    /// J1: whether this is one of several validators, and its next views may have been used. Where
+    /// faults are tolerated, a restart is no reason to think so.
+    pub(in crate::consensus) fn is_in_doubt(&self) -> bool {
+        self.jump.doubt.is_some_and(|it| it == Doubt::Loss || self.validators.faults() == 0)
+            && self.signer.is_some()
+            && self.validators.len() > 1
+            && self.is_intact()
+    }
+
+    /// Whether it is in doubt after a known loss, and so casts no vote but the jump.
+    pub(in crate::consensus) fn is_restored(&self) -> bool {
+        self.jump.doubt == Some(Doubt::Loss) && self.is_in_doubt()
+    }
+
+    /// Whether it is restored, and no validator has claimed to remember. The blocks of a
+    /// certificate may then be lost for good.
+    pub(in crate::consensus) fn takes_only_final_blocks(&self) -> bool {
+        self.is_restored() && self.jump.joint.responses.is_empty()
+    }
+
+    /// Offers a jump, makes it, or finds that none is needed.
+    pub(super) fn drive_joint_jump(&mut self) {
+        let now = self.now;
+        self.jump.joint.offers.expire(now);
+        self.try_to_end_doubt();
+        // Drivers report the wall clock before the first link.
+        let is_ready = self.sync.links().next().is_some() && now >= self.clock_ready_at();
+        if self.signer.is_none() || !is_ready || !(self.is_intact() || self.has_recovered()) {
+            self.jump.joint.announced = None;
+            return;
+        }
+        let offers: Vec<Offer> = self.jump.joint.offers.all().map(|it| it.offer).collect();
+        let target = self.stance().offer(&offers, self.validators.faults());
+        self.announce(target.or_else(|| self.is_jumping().then_some(self.view)));
+        let Some(target) = target else { return };
+        self.jump.joint.target = Some((target, now + COMMITMENT));
+        if self.may_jump_to(target) {
+            self.answer_open_offers();
+            self.jump.joint.jumped_at = now;
+            self.jump_to(target);
+            let votes = self.jump.joint.offers.all().filter_map(|it| it.vote);
+            for vote in votes.filter(|it| it.get().view() == target).collect::<Vec<_>>() {
+                self.count(vote);
+                if let Some(link) = self.route_to_validator(vote.get().voter) {
+                    self.request_its_notarization(link, vote.get());
+                }
+            }
+        }
+    }
+
+    /// Draws a target if it is in doubt and has none.
+    fn stance(&mut self) -> Stance {
+        let standing = self.jump.joint.target.filter(|(_, until)| self.now < *until);
+        let mut target = standing.map(|(target, _)| target);
+        if self.is_in_doubt() && target.is_none_or(|target| !is_jump(self.view, target)) {
+            target = Some(self.draw_target());
+        }
+        let is_trusting = self.validators.faults() == 0;
+        let is_overdue = is_trusting || self.now >= self.jumped_at() + OVERDUE;
+        Stance {
+            view: self.view,
+            target,
+            is_seeking: self.is_in_doubt() || self.is_jumping() && is_overdue,
+            follows_one: is_trusting || self.now < self.jump.follows_until,
+        }
+    }
+
+    fn jumped_at(&self) -> Time {
+        self.jump.joint.jumped_at.max(self.jump.resumed_at)
+    }
+
+    /// J3.
+    fn may_jump_to(&self, target: View) -> bool {
+        let level = self.jump.joint.offers.all().filter(|it| !self.has_other_blocks(it));
+        let offers: Vec<Offer> = level.map(|it| it.offer).collect();
+        let tip = self.tip().hash;
+        // Votes that are on their way could give the epoch a second end, unless a voter is gone.
+        let may_end = self.tree.block(&tip).is_some_and(|tip| tip.is_closing())
+            && self.validators.faults() == 0
+            && !self.is_restored()
+            && offers.iter().all(|offer| !offer.has_jumped);
+        is_agreed(target, &offers, self.validators.quorum())
+            // The next block builds on the highest tip of all voters, so each must hold its own.
+            && self.tree.path(&tip).is_ok()
+            && !may_end
+            && !self.withholds_offer()
+    }
+
+    /// Whether it may still get more blocks, which the others would jump without.
+    pub(super) fn withholds_offer(&self) -> bool {
+        self.is_restored() && self.now < self.jump.resumed_at + GRACE || self.fetches_lost_blocks()
+    }
+
+    /// Whether this restored validator and the author of an offer first exchange their blocks.
+    fn has_other_blocks(&self, received: &Received) -> bool {
+        self.is_restored()
+            && !received.offer.has_jumped
+            && received.finalized.is_some_and(|view| view != self.tree.root().view)
+    }
+
+    fn fetches_lost_blocks(&self) -> bool {
+        self.is_restored()
+            && self.finalized_elsewhere() > self.tree.root().height
+            && self.now < self.jump.wait_until()
+    }
+
+    /// Broadcasts this validator's offer and view request if they are new or due.
+    fn announce(&mut self, target: Option<View>) {
+        let is_withheld = self.withholds_offer();
+        let joint = &mut self.jump.joint;
+        let was_withheld = mem::replace(&mut joint.is_withheld, is_withheld);
+        let before = joint.announced;
+        joint.announced = target.map(|target| (self.tree.root().view, target));
+        let Some(target) = target else { return };
+        // A faulty validator can raise the target at any rate, so only the first few go at once.
+        let is_raised = before.is_some_and(|(_, before)| before != target);
+        let is_urgent = (is_raised || was_withheld) && !is_withheld && joint.raises.take(self.now);
+        if before != joint.announced || is_urgent {
+            joint.hurry(self.now);
+        }
+        let is_due = before.is_none() || self.now >= joint.repeat_at;
+        if is_due {
+            joint.repeat_at = self.now + REPEAT * (1 << joint.repetitions);
+            joint.repetitions = (joint.repetitions + 1).min(REPEAT_DOUBLINGS);
+        } else if !is_urgent {
+            return;
+        }
+        let request = is_due.then(|| self.view_request_in_doubt()).flatten();
+        self.attempt = self.attempt.wrapping_add(1).max(1);
+        for message in self.signed_offer(target).into_iter().chain(request) {
+            self.outputs.push_back(Output::Broadcast { message, attempt: self.attempt });
+        }
+        self.answer_open_offers();
+    }
+
+    /// Tells a new neighbour of this validator's offer: a validator at once, and others soon.
+    pub(in crate::consensus) fn offer_jump(&mut self, link: LinkId) {
+        let Some((_, target)) = self.jump.joint.announced else { return };
+        self.jump.joint.hurry(self.now);
+        if self.sync.peer(link).is_some_and(|peer| self.validators.index(&peer).is_some()) {
+            let messages =
+                self.signed_offer(target).into_iter().chain(self.view_request_in_doubt());
+            self.outputs.extend(messages.map(|message| Output::Send { link, message }));
+        }
+    }
+
+    fn view_request_in_doubt(&mut self) -> Option<Message> {
+        if !self.is_in_doubt() {
+            return None;
+        }
+        let nonce = *self.jump.joint.nonce.get_or_insert_with(|| Hash(self.rng.bytes32()));
+        self.view_request(nonce)
+    }
+
+    /// Stores a verified response, if it is to this validator's request in doubt.
+    pub(in crate::consensus) fn note_response(
+        &mut self,
+        nonce: Hash,
+        voter: ValidatorIndex,
+        view: View,
+    ) {
+        let joint = &mut self.jump.joint;
+        if joint.nonce == Some(nonce) && !joint.offers.is_open(voter) {
+            joint.responses.entry(voter).or_insert(view);
+        }
+    }
+
+    /// The view with which a validator has responded to this one's doubt.
+    pub(in crate::consensus) fn responded_view(&self, voter: ValidatorIndex) -> Option<View> {
+        self.jump.joint.responses.get(&voter).copied()
+    }
+
+    /// J1: more than f validators include a member of every quorum, so none has gone back.
+    fn try_to_end_doubt(&mut self) {
+        let faults = self.validators.faults();
+        let reached = self.jump.joint.responses.values().filter(|view| **view <= self.view);
+        if !self.is_in_doubt() || reached.clone().count() <= faults {
+            return;
+        }
+        if faults > 0 {
+            self.jump.joint.last_used = reached.max().copied().unwrap_or_default().next();
+        }
+        self.jump.doubt = None;
+    }
+
+    /// When a joint jump next takes a step by itself. That time may have passed.
+    pub(in crate::consensus) fn joint_jump_deadline(&self) -> Option<Time> {
+        let is_offering = self.jump.joint.announced.is_some();
+        if !is_offering {
+            return (self.is_in_doubt() || self.is_jumping()).then(|| self.clock_ready_at());
+        }
+        let times = [
+            self.jump.joint.repeat_at,
+            self.jump.resumed_at + GRACE,
+            self.jump.wait_until(),
+            self.jumped_at() + OVERDUE,
+        ];
+        times.into_iter().filter(|time| *time > self.now).min()
+    }
+
+    /// Whether this validator has lost its journal, and the others are slow to respond.
+    pub(crate) fn lacks_responses(&self) -> bool {
+        self.next_view_request_at().is_some() && self.now >= self.jump.resumed_at + ADVICE_AFTER
+    }
+
+    /// Returns why a joint jump keeps this validator from voting.
+    pub(crate) fn jump_wait(&self) -> Option<JumpWait> {
+        if self.is_jumping() && !self.is_only_validator() {
+            let silent = self.silent_validators();
+            let is_stuck = self.now >= self.jumped_at() + ADVICE_AFTER && !silent.is_empty();
+            return is_stuck.then_some(JumpWait::Votes(silent));
+        }
+        if !self.is_restored() {
+            return None;
+        }
+        let joint = &self.jump.joint;
+        let others = || self.validators.indexes().filter(|it| Some(*it) != self.index());
+        if self.fetches_lost_blocks() || self.tree.path(&self.tip().hash).is_err() {
+            return Some(JumpWait::Blocks);
+        }
+        let is_silent = |it: &_| {
+            joint.offers.get(*it).is_none_or(|offer| self.has_other_blocks(offer))
+                && !joint.responses.contains_key(it)
+        };
+        Some(JumpWait::Quorum(others().filter(is_silent).collect()))
+    }
+}

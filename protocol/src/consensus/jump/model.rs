@@ -1,0 +1,261 @@
+//! An exhaustive model of the joint jump, on the real [`policy`](super::policy).
+//!
+//! A message may arrive at any time, often or never, and each start draws either of two clocks.
+//! That covers all start orders, relays and replays. View 0 stands for all views before the jump,
+//! even views are targets, and an odd one follows its target's certificate. Blocks are left out.
+
+use alloc::collections::BTreeSet;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::policy::{Offer, Stance, is_agreed};
+use crate::block::View;
+
+const CLOCKS: [u8; 2] = [2, 4];
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Validator {
+    is_in_doubt: bool,
+    view: u8,
+    target: Option<u8>,
+    /// The views of all offers and jump votes that it has sent, as bit sets.
+    offered: u32,
+    voted: u32,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Model {
+    restored: usize,
+    intact: usize,
+    /// Validators that never start.
+    absent: usize,
+    /// Validators that send any offer and any jump vote.
+    faulty: usize,
+    /// Whether validators restart, or let their offers expire.
+    forgets: bool,
+    /// The flaw of 0.5.0: a restart ends the doubt.
+    forgets_doubt: bool,
+}
+
+/// The worst outcome over all reachable states, once messages arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Plays,
+    /// A validator has jumped alone, and the step in its status helps.
+    NeedsOperator,
+    Halts,
+}
+
+const fn offer(target: u8, has_jumped: bool) -> Offer {
+    Offer { target: View(target as u64), has_jumped, is_open: false }
+}
+
+impl Validator {
+    const fn is_jumping(self) -> bool {
+        self.view > 0 && self.view.is_multiple_of(2)
+    }
+
+    const fn votes(self) -> bool {
+        !self.is_in_doubt && !self.is_jumping()
+    }
+
+    fn needs_target(self) -> bool {
+        self.is_in_doubt && self.target <= Some(self.view)
+    }
+
+    /// Each offer that another validator may hold of it, including none.
+    fn known_as(self) -> Vec<Offer> {
+        let sent = |set: u32| CLOCKS.into_iter().filter(move |view| set >> view & 1 == 1);
+        let offers = sent(self.offered).map(|view| offer(view, false));
+        let votes = sent(self.voted).map(|view| offer(view, true));
+        offers.chain(votes).chain([Offer::default()]).collect()
+    }
+}
+
+impl Model {
+    const fn faults(self) -> usize {
+        (self.restored + self.intact + self.absent + self.faulty - 1) / 3
+    }
+
+    const fn quorum(self) -> usize {
+        self.restored + self.intact + self.absent + self.faulty - self.faults()
+    }
+
+    /// J2 and J3. Returns the validator's next state, and the offer that it repeats.
+    fn react(
+        self,
+        mut it: Validator,
+        offers: &[Offer],
+        is_overdue: bool,
+        is_advised: bool,
+    ) -> (Validator, Offer) {
+        let stance = Stance {
+            view: View(it.view.into()),
+            target: it.target.map(|view| View(view.into())),
+            is_seeking: it.is_in_doubt || it.is_jumping() && is_overdue,
+            follows_one: self.faults() == 0 || is_advised,
+        };
+        let Some(target) = stance.offer(offers, self.faults()) else {
+            return (it, if it.is_jumping() { offer(it.view, true) } else { Offer::default() });
+        };
+        let view = target.0 as u8;
+        it.target = Some(view);
+        it.offered |= 1 << view;
+        if is_agreed(target, offers, self.quorum()) {
+            let voted = it.voted | 1 << view;
+            it = Validator { is_in_doubt: false, view, target: None, voted, ..it };
+        }
+        (it, offer(view, it.is_jumping()))
+    }
+
+    /// J1: whether enough validators vouch for this one. A faulty one does.
+    fn is_vouched_for(self, it: Validator, all: &[Validator]) -> bool {
+        let vouching = all.iter().filter(|other| other.votes() && other.view <= it.view);
+        vouching.count() + self.faulty > self.faults()
+    }
+
+    /// The views that can be entered with a certificate from these validators.
+    fn certified(self, all: &[Validator]) -> impl Iterator<Item = u8> {
+        let voters = |view: u8| all.iter().filter(|it| it.voted >> view & 1 == 1).count();
+        let jumps = (2..32).filter(move |view| voters(*view) + self.faulty >= self.quorum());
+        jumps.map(|view| view + 1).chain(all.iter().map(|it| it.view).filter(|it| it % 2 == 1))
+    }
+
+    /// All states that one validator can take next.
+    fn steps(self, all: &[Validator], index: usize) -> Vec<Validator> {
+        let it = all[index];
+        let later = self.certified(all).filter(|view| *view > it.view);
+        let mut next: Vec<_> = later.map(|view| Validator { view, ..it }).collect();
+        if self.is_vouched_for(it, all) {
+            next.push(Validator { is_in_doubt: false, ..it });
+        }
+        if self.forgets {
+            let is_in_doubt = it.is_in_doubt && !self.forgets_doubt;
+            next.push(Validator { is_in_doubt, target: None, ..it });
+        }
+        if it.needs_target() {
+            next.extend(CLOCKS.map(|view| Validator { target: Some(view), ..it }));
+            return next;
+        }
+        let faulty = Validator { offered: u32::MAX, voted: u32::MAX, ..Validator::default() };
+        let mut heard = vec![Vec::new()];
+        for other in [&all[..index], &all[index + 1..], &vec![faulty; self.faulty]].concat() {
+            let with = |offer| heard.iter().map(move |it: &Vec<Offer>| [it, &[offer][..]].concat());
+            heard = other.known_as().into_iter().flat_map(with).collect();
+        }
+        for offers in heard {
+            next.extend([false, true].map(|overdue| self.react(it, &offers, overdue, false).0));
+        }
+        next.sort_unstable();
+        next.dedup();
+        next
+    }
+
+    /// All reachable states, up to the order of the validators.
+    fn reachable(self) -> BTreeSet<Vec<Validator>> {
+        let restored = Validator { is_in_doubt: true, ..Validator::default() };
+        let start = [vec![Validator::default(); self.intact], vec![restored; self.restored]];
+        let mut pending = vec![start.concat()];
+        let mut seen = BTreeSet::from([start.concat()]);
+        while let Some(all) = pending.pop() {
+            for index in 0..all.len() {
+                for it in self.steps(&all, index) {
+                    let mut next = all.clone();
+                    next[index] = it;
+                    next.sort_unstable();
+                    if seen.insert(next.clone()) {
+                        pending.push(next);
+                    }
+                }
+            }
+        }
+        seen
+    }
+
+    /// Delivers only what these validators repeat. Returns whether all then vote in one view.
+    fn settles(self, all: &mut [Validator], is_advised: bool) -> bool {
+        let mut repeated = vec![Offer::default(); all.len()];
+        for index in (0..all.len()).cycle().take(8 * all.len()) {
+            let mut it = all[index];
+            it.view = self.certified(all).fold(it.view, u8::max);
+            it.is_in_doubt &= !self.is_vouched_for(it, all);
+            if it.needs_target() {
+                it.target = Some((it.view + 1).next_multiple_of(2));
+            }
+            let offers = [&repeated[..index], &repeated[index + 1..]].concat();
+            (all[index], repeated[index]) = self.react(it, &offers, true, is_advised);
+        }
+        all.iter().all(|it| it.votes() && it.view == all[0].view)
+    }
+
+    fn outcome(self, mut all: Vec<Validator>) -> Outcome {
+        if self.settles(&mut all, false) {
+            Outcome::Plays
+        } else if all.iter().any(|it| it.is_jumping()) && self.settles(&mut all, true) {
+            Outcome::NeedsOperator
+        } else {
+            Outcome::Halts
+        }
+    }
+
+    fn worst_outcome(self) -> Option<Outcome> {
+        self.reachable().into_iter().map(|all| self.outcome(all)).max()
+    }
+
+    /// Whether a restored validator can vote in a view from before the jump.
+    fn reuses_views(self) -> bool {
+        let old_voters =
+            |all: &Vec<Validator>| all.iter().filter(|it| it.votes() && it.view == 0).count();
+        self.reachable().iter().any(|all| old_voters(all) > self.intact)
+    }
+}
+
+fn model(restored: usize, intact: usize, absent: usize) -> Model {
+    Model { restored, intact, absent, forgets: true, ..Model::default() }
+}
+
+#[test]
+fn small_networks_and_single_restores_play_after_any_restarts() {
+    for model in [model(2, 0, 0), model(3, 0, 0), model(2, 1, 0), model(1, 3, 0), model(1, 2, 1)] {
+        assert_eq!(model.worst_outcome(), Some(Outcome::Plays), "{model:?}");
+    }
+}
+
+#[test]
+fn nobody_jumps_alone_unless_offers_are_forgotten() {
+    for model in [model(2, 1, 1), model(2, 2, 0), model(3, 0, 1), model(3, 1, 0), model(4, 0, 0)] {
+        let model = Model { forgets: false, ..model };
+        assert_eq!(model.worst_outcome(), Some(Outcome::Plays), "{model:?}");
+    }
+}
+
+#[test]
+fn the_operators_step_always_helps_even_if_one_validator_stops() {
+    for restored in 2..=4 {
+        let model = model(restored, 4 - restored, 0);
+        let outcomes = model.reachable().into_iter().flat_map(|all| {
+            let without = |index| [&all[..index], &all[index + 1..]].concat();
+            let quorums: Vec<_> = (0..4).map(without).collect();
+            quorums.into_iter().chain([all]).map(move |it| model.outcome(it))
+        });
+        assert_eq!(outcomes.max(), Some(Outcome::NeedsOperator), "{model:?}");
+    }
+}
+
+#[test]
+fn a_restored_quorum_reuses_no_view_unless_a_restart_ends_the_doubt() {
+    for model in [model(2, 0, 0), model(3, 1, 0), model(4, 0, 0)] {
+        assert!(!model.reuses_views(), "{model:?}");
+    }
+    assert!(!Model { faulty: 1, ..model(3, 0, 0) }.reuses_views());
+    assert!(Model { forgets_doubt: true, ..model(3, 0, 1) }.reuses_views());
+}
+
+#[test]
+fn up_to_f_validators_cause_no_jump() {
+    let jumps = |model: Model| model.reachable().iter().flatten().any(|it| it.view > 0);
+    assert!(!jumps(Model { faulty: 1, ..model(0, 3, 0) }));
+    assert!(!jumps(Model { faulty: 1, ..model(1, 5, 0) }));
+    assert!(!jumps(model(2, 1, 0)));
+    assert!(jumps(Model { faulty: 1, ..model(1, 2, 0) }));
+}

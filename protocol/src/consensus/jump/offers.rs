@@ -1,0 +1,218 @@
+//! The exchange of offers to jump (`docs/consensus.md`, J2 and J4).
+//!
+//! An offer is a validator's [`ViewResponse`] to itself. Older releases verify it, but neither act
+//! on it nor relay it. They do not relay jump votes either, so validators agree on a jump only
+//! where their votes will meet.
+
+use alloc::collections::BTreeMap;
+use core::cmp::Ordering;
+use core::time::Duration;
+
+use super::policy::Offer;
+use super::{MAX_TARGET, SPREAD};
+use crate::block::{ValidatorIndex, View};
+use crate::consensus::branches::{MIN_JUMP, is_jump};
+use crate::consensus::{
+    Consensus, Message, Output, Request, Statement, Verified, ViewResponse, Vote,
+};
+use crate::link::LinkId;
+use crate::time::Time;
+use crate::wire::limits::VIEW_WINDOW;
+
+/// The offer of release 0.5.0. It is unsigned, and names no target.
+pub(in crate::consensus) const OPEN_OFFER: Request = Request::Certificate { above: View(u64::MAX) };
+
+/// How long an offer counts unless it is repeated.
+pub(super) const LIFETIME: Duration = Duration::from_secs(30);
+/// The average interval between one validator's relayed offers and jump votes, and their burst.
+const RELAY_INTERVAL: Duration = Duration::from_millis(200);
+const RELAY_BURST: u32 = 8;
+
+/// Limits the rate of one validator's offers and jump votes.
+#[derive(Debug, Default)]
+pub(super) struct Budget {
+    /// When the last one would have been sent at an even rate.
+    spent_until: Time,
+}
+
+impl Budget {
+    fn is_spent(&self, now: Time) -> bool {
+        self.spent_until >= now + RELAY_INTERVAL * RELAY_BURST
+    }
+
+    /// Counts a message, if there is room for it.
+    pub(super) fn take(&mut self, now: Time) -> bool {
+        let has_room = !self.is_spent(now);
+        if has_room {
+            self.spent_until = self.spent_until.max(now) + RELAY_INTERVAL;
+        }
+        has_room
+    }
+}
+
+/// Another validator's latest offer.
+#[derive(Debug, Default)]
+pub(super) struct Received {
+    pub(super) offer: Offer,
+    /// The view of its final block, according to its signed offer.
+    pub(super) finalized: Option<View>,
+    /// Its highest jump vote, which can be counted only in that view.
+    pub(super) vote: Option<Verified<Vote>>,
+    expires: Time,
+    /// Anybody can repeat a message, which must not crowd out the others.
+    news: Budget,
+    repeated_offers: Budget,
+    repeated_votes: Budget,
+}
+
+impl Received {
+    /// Raises the target. A lower one may be a replay, and does not renew the offer.
+    fn raise(&mut self, now: Time, target: View) {
+        if target >= self.offer.target {
+            self.offer.target = target;
+            self.expires = now + LIFETIME;
+        }
+    }
+}
+
+/// The other validators' offers.
+#[derive(Debug, Default)]
+pub(super) struct Offers(BTreeMap<ValidatorIndex, Received>);
+
+impl Offers {
+    pub(super) fn expire(&mut self, now: Time) {
+        if !self.0.is_empty() {
+            self.0.retain(|_, it| now < it.expires);
+        }
+    }
+
+    pub(super) fn get(&self, author: ValidatorIndex) -> Option<&Received> {
+        self.0.get(&author)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Received> {
+        self.0.values()
+    }
+
+    /// Whether this validator has sent an [`OPEN_OFFER`].
+    pub(super) fn is_open(&self, author: ValidatorIndex) -> bool {
+        self.get(author).is_some_and(|it| it.offer.is_open)
+    }
+}
+
+impl Consensus {
+    /// The entry of a validator that has just made an offer. A new one soon gets this node's.
+    fn offer_of(&mut self, author: ValidatorIndex) -> &mut Received {
+        self.jump.joint.offers.expire(self.now);
+        if self.jump.joint.offers.get(author).is_none() {
+            self.jump.joint.hurry(self.now);
+        }
+        self.jump.joint.offers.0.entry(author).or_default()
+    }
+
+    /// Whether another validator can be about to jump to `target`.
+    fn is_possible_target(&self, author: ValidatorIndex, target: View) -> bool {
+        // No clock selects a higher view, and an unbounded one could exhaust the view numbers.
+        let highest = self.view.0.max(MAX_TARGET) + MIN_JUMP + SPREAD;
+        self.validators.len() > 1
+            && self.index() != Some(author)
+            && (self.view.0..=highest).contains(&target.0)
+    }
+
+    /// Handles a verified offer.
+    pub(in crate::consensus) fn on_offer(
+        &mut self,
+        author: ValidatorIndex,
+        finalized: View,
+        target: View,
+    ) {
+        // Anybody can replay an offer from another time or branch.
+        let is_recent = finalized.0.abs_diff(self.tree.root().view.0) <= VIEW_WINDOW;
+        if !self.is_possible_target(author, target) || !(is_recent || self.is_in_doubt()) {
+            return;
+        }
+        let now = self.now;
+        let received = self.offer_of(author);
+        let budget =
+            match (target, Some(finalized)).cmp(&(received.offer.target, received.finalized)) {
+                Ordering::Less => return,
+                Ordering::Equal => &mut received.repeated_offers,
+                Ordering::Greater => &mut received.news,
+            };
+        let is_relayed = budget.take(now);
+        received.raise(now, target);
+        received.finalized = Some(finalized);
+        if is_relayed {
+            self.outputs.push_back(Output::Relay);
+        }
+    }
+
+    /// Handles an [`OPEN_OFFER`], which only the link's handshake authenticates.
+    pub(in crate::consensus) fn on_open_offer(&mut self, link: LinkId) {
+        let Some(author) = self.validator_on(link).filter(|it| Some(*it) != self.index()) else {
+            return;
+        };
+        let expires = self.now + LIFETIME;
+        let received = self.offer_of(author);
+        received.offer.is_open = true;
+        received.expires = expires;
+        // That release responds to view requests even when it is in doubt.
+        self.jump.joint.responses.remove(&author);
+    }
+
+    /// Takes a jump vote as an offer, and relays it. Returns false if it is forged.
+    pub(in crate::consensus) fn on_jump_vote(&mut self, link: LinkId, vote: &Vote) -> bool {
+        let Statement::Nullify { view, highest } = vote.statement else { return true };
+        let is_ahead = view.0 > self.view.0 + VIEW_WINDOW || view > self.view && self.is_jumping();
+        if !is_ahead || !self.is_possible_target(vote.voter, view) {
+            return true;
+        }
+        let now = self.now;
+        let known = self.jump.joint.offers.get(vote.voter).filter(|it| now < it.expires);
+        // Any other vote may be replayed from a lost branch.
+        let is_current = known.is_some_and(|it| it.offer.target == view)
+            || is_jump(highest, view) && self.validator_on(link) == Some(vote.voter);
+        let kept = known.and_then(|it| it.vote);
+        if !is_current {
+            return true;
+        }
+        if kept.is_some_and(|kept| kept.get() == vote) {
+            let received = self.offer_of(vote.voter);
+            received.raise(now, view);
+            if received.repeated_votes.take(now) {
+                self.outputs.push_back(Output::Relay);
+            }
+        } else if kept.is_none_or(|kept| kept.get().view() < view)
+            && known.is_none_or(|it| !it.news.is_spent(now))
+        {
+            let Some(verified) = vote.verify(&self.validators, &self.context) else { return false };
+            let received = self.offer_of(vote.voter);
+            received.news.take(now);
+            received.raise(now, view);
+            received.offer.has_jumped = true;
+            received.vote = Some(verified);
+            self.outputs.push_back(Output::Relay);
+        }
+        true
+    }
+
+    pub(super) fn signed_offer(&self, target: View) -> Option<Message> {
+        let signer = self.signer.as_ref().filter(|_| !self.withholds_offer())?;
+        let finalized = self.tree.root().view;
+        let offer =
+            ViewResponse::offer(signer.index, &signer.key, &self.context, finalized, target);
+        Some(Message::Testimony(offer))
+    }
+
+    /// Sends an [`OPEN_OFFER`] to the validators that know no other. A newer one would take it for
+    /// consent to any target.
+    pub(super) fn answer_open_offers(&mut self) {
+        if self.withholds_offer() {
+            return;
+        }
+        let open = self.validators.indexes().filter(|it| self.jump.joint.offers.is_open(*it));
+        let links = open.filter_map(|it| self.sync.link_to(self.validators.peer(it)?));
+        let send = |link| Output::Send { link, message: Message::Request(OPEN_OFFER) };
+        self.outputs.extend(links.map(send));
+    }
+}

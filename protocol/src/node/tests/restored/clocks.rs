@@ -1,0 +1,76 @@
+//! Restores after a joint jump that followed a fast clock.
+
+use super::*;
+
+const DAY_MS: u64 = 24 * 3_600_000;
+
+/// Restarts two validators, the second with a clock that is a day fast.
+fn jump_a_day_ahead(net: &mut Network) {
+    (0..2).for_each(|index| net.crash(index));
+    net.linked = |_, _| false;
+    net.start_all(0..2);
+    let unix_ms = net.unix_ms() + DAY_MS;
+    net.deliver(FULL, Event::WallClock { unix_ms });
+    net.connect(FULL, HOST);
+    wait(net);
+    assert!(status(net, HOST).view > View(unix_ms * 1_000));
+}
+
+#[test]
+fn a_former_validators_fast_clock_repeats_no_dice() {
+    let mut net = seated(2);
+    jump_a_day_ahead(&mut net);
+    epochs::pass(&mut net, &[HOST, FULL], &[FULL], &[]);
+    await_epoch(&mut net, 2);
+    net.crash(FULL);
+    wait(&mut net);
+    let copy = net.hosts[HOST].journal.clone();
+    let nights = [(); 2].map(|()| {
+        net.crash(HOST);
+        wait(&mut net);
+        start_from(&mut net, HOST, &copy, JournalState::Known);
+        net.node_mut(HOST).enable_diagnostics();
+        four_rolls(&mut net, HOST)
+    });
+    assert_ne!(nights[0], nights[1]);
+    let warning = net.node_mut(HOST).poll_diagnostic().unwrap();
+    assert_eq!((warning.reason(), warning.is_fault()), ("views_ahead", true));
+}
+
+#[test]
+fn a_lost_epoch_with_higher_views_is_told_by_the_host() {
+    let mut net = game_with_light();
+    grow(&mut net, 1);
+    wait(&mut net);
+    let backup = back_up(&net);
+    epochs::pass(&mut net, &[HOST], &[], &[FULL]);
+    await_epoch(&mut net, 2);
+    jump_a_day_ahead(&mut net);
+    net.connect(LIGHT, HOST);
+    wait(&mut net);
+    restore(&mut net, &backup);
+    grow(&mut net, 30);
+    reconnect(&mut net);
+    assert_eq!(halts(&net), both_halted());
+}
+
+#[test]
+fn a_lost_branch_with_higher_views_does_not_stop_several_validators() {
+    let mut net = Network::validators(2).players(1).start();
+    net.any_may_close = true;
+    wait(&mut net);
+    let backup = back_up(&net);
+    jump_a_day_ahead(&mut net);
+    net.connect(NEWCOMER, HOST);
+    grow(&mut net, 8);
+    wait(&mut net);
+    (0..2).for_each(|index| net.crash(index));
+    (0..2).for_each(|index| start_from(&mut net, index, &backup, JournalState::Overridden));
+    net.connect(FULL, HOST);
+    grow(&mut net, 1);
+    net.connect(NEWCOMER, HOST);
+    wait(&mut net);
+    grow(&mut net, 16);
+    wait(&mut net);
+    assert_eq!(status(&net, NEWCOMER).halted.as_deref(), Some(RESTORED_GAME));
+}
