@@ -94,6 +94,11 @@ impl Ballot {
         self.cast.nullified.map(|(view, _)| view)
     }
 
+    /// The view of this validator's last notarize or nullify vote.
+    pub(super) fn last_view(&self) -> View {
+        self.cast.notarized.map(|(view, _)| view).max(self.last_nullified()).unwrap_or_default()
+    }
+
     /// Whether a vote has finalized or stated a notarization above `view`.
     pub(super) fn relies_on_views_above(&self, view: View) -> bool {
         self.cast.finalized.is_some_and(|(last, _)| last > view)

@@ -194,7 +194,12 @@ impl Consensus {
         if is_lost && (own.is_some() || root == self.base.view) {
             self.highest = own.filter(|_| root > self.base.view);
             self.entered_by = None;
-            self.rounds.values_mut().for_each(|round| round.notarization = None);
+            // In a later view, it would count responses without holding their certificates.
+            self.view = root.next().max(self.ballot.last_view());
+            for round in self.rounds.values_mut() {
+                round.notarization = None;
+                round.nullification = None;
+            }
         }
     }
 

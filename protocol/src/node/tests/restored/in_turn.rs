@@ -174,6 +174,9 @@ fn a_certificate_whose_blocks_are_lost_does_not_stop_the_jump() {
     let mut loss = lose_all(4);
     let lost = crate::consensus::Certificate::Notarization(loss.last.notarization.clone());
     loss.backups[1].push(Entry::Certificate(lost).to_record());
+    (1..4).for_each(|index| loss.net.crash(index));
+    start_from(&mut loss.net, 1, &loss.backups[1], JournalState::Overridden);
+    assert_eq!(status(&loss.net, 1).view, loss.net.node(1).header().view.next());
     loss.restore(&[0, 1, 2], SECOND);
 }
 
