@@ -242,7 +242,8 @@ impl Consensus {
         if !self.is_justified(&block) || self.execute_up_to(&hash) != Some(Verdict::Valid) {
             return;
         }
-        if self.unwanted == Some(hash) {
+        if self.unwanted == Some(hash) || block.header.commitments.has_rolls && self.refuses_rolls()
+        {
             return;
         }
         self.candidate = None;

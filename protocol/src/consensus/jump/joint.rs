@@ -28,6 +28,9 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The age at which a jump without a certificate is overdue. Until then, a single validator cannot
 /// raise its target, or a faulty one would do so for ever.
 const OVERDUE: Duration = Duration::from_secs(2);
+/// How long after a new link a validator in doubt refuses rolls. The doubt never ends where only an
+/// older release connects the validators.
+const ROLL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The age at which the status asks the operator for help.
 const ADVICE_AFTER: Duration = Duration::from_secs(10);
 
@@ -49,6 +52,7 @@ pub(super) struct Joint {
     /// The last view in which it may have cast a lost vote, according to the responses.
     pub(super) last_used: View,
     jumped_at: Time,
+    linked_at: Time,
 }
 
 /// The validators that a joint jump waits for.
@@ -89,6 +93,12 @@ impl Consensus {
     /// certificate may then be lost for good.
     pub(in crate::consensus) fn takes_only_final_blocks(&self) -> bool {
         self.is_restored() && self.jump.joint.responses.is_empty()
+    }
+
+    /// J1: whether it notarizes no block with rolls, because players may know this view's coin.
+    pub(crate) fn refuses_rolls(&self) -> bool {
+        self.is_in_doubt()
+            && self.now < self.jump.joint.linked_at.max(self.jump.resumed_at) + ROLL_TIMEOUT
     }
 
     /// Offers a jump, makes it, or finds that none is needed.
@@ -208,6 +218,7 @@ impl Consensus {
 
     /// Tells a new neighbour of this validator's offer: a validator at once, and others soon.
     pub(in crate::consensus) fn offer_jump(&mut self, link: LinkId) {
+        self.jump.joint.linked_at = self.now;
         let Some((_, target)) = self.jump.joint.announced else { return };
         self.jump.joint.hurry(self.now);
         if self.sync.peer(link).is_some_and(|peer| self.validators.index(&peer).is_some()) {

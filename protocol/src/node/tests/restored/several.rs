@@ -155,3 +155,19 @@ fn a_change_after_a_lost_one_deals_other_secrets() {
     assert_eq!(commitments[0].0, commitments[1].0);
     assert_ne!(commitments[0].1, commitments[1].1);
 }
+
+#[test]
+fn a_restarted_validator_refuses_rolls_until_another_responds() {
+    let mut net = playing(2);
+    net.crash(HOST);
+    net.start(HOST);
+    assert!(net.node(HOST).consensus.refuses_rolls());
+    net.wait_until(SECOND / 10, |net| !net.node(HOST).consensus.refuses_rolls());
+    (0..2).for_each(|index| net.crash(index));
+    net.start(HOST);
+    for (seconds, refuses) in [(9, true), (1, false)] {
+        net.run_for(seconds * SECOND);
+        net.deliver(HOST, Event::Tick);
+        assert_eq!(net.node(HOST).consensus.refuses_rolls(), refuses);
+    }
+}
