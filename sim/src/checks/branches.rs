@@ -1,34 +1,89 @@
 //! Checks a network whose validators go back in time, so that its final blocks form a tree.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::iter::successors;
 
 use bitcraps_protocol::block::{BlockHash, Header, View};
-use bitcraps_protocol::chain::{Accusation, State};
-use bitcraps_protocol::consensus::{Decided, Evidence, Vote};
-use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::chain::State;
+use bitcraps_protocol::consensus::{Decided, Evidence, Statement, ValidatorSet, Vote};
+use bitcraps_protocol::identity::{Context, Epoch};
+use bitcraps_protocol::time::Time;
 
 use super::{Check, Verdict};
 use crate::oracle::{Oracle, contradict};
 
-/// The final blocks of all branches.
+/// Whether a jump lies between two views.
+pub(crate) const fn is_jump(from: View, to: View) -> bool {
+    to.0.saturating_sub(from.0) >= 1 << 20
+}
+
+/// The final blocks and the votes of all branches.
 #[derive(Debug, Default)]
 pub(crate) struct Branches {
     blocks: BTreeMap<BlockHash, Decided>,
-    /// The views whose coins have decided rolls.
-    coins: BTreeSet<(Epoch, View)>,
+    /// When each block first became final.
+    times: BTreeMap<BlockHash, Time>,
+    newest: Option<BlockHash>,
+    /// The views whose coins have decided rolls, and the blocks of those.
+    coins: BTreeMap<(Epoch, View), BlockHash>,
+    /// The votes in each node's journals.
+    votes: BTreeMap<usize, BTreeMap<Statement, Vote>>,
 }
 
 impl Branches {
     /// Adds a final block, and checks that no other branch has used its coin.
-    pub(crate) fn add(&mut self, decided: Decided) -> Verdict {
+    pub(crate) fn add(&mut self, now: Time, decided: Decided) -> Verdict {
         let Header { epoch, view, commitments, .. } = decided.block.header;
-        let is_new = self.blocks.insert(decided.block.hash(), decided).is_none();
-        if is_new && commitments.has_rolls && !self.coins.insert((epoch, view)) {
-            let message = format!("the dice repeat: two branches have rolls in view {view}");
+        let hash = decided.block.hash();
+        if self.blocks.insert(hash, decided).is_some() {
+            return Ok(());
+        }
+        self.times.insert(hash, now);
+        self.newest = Some(hash);
+        if commitments.has_rolls
+            && let Some(other) = self.coins.insert((epoch, view), hash)
+        {
+            let [old, new] = [other, hash].map(|block| self.describe(block));
+            let message = format!("the dice repeat: two branches have rolls in {old} and {new}");
             return Err((Check::Dice, message));
         }
         Ok(())
+    }
+
+    /// Adds a vote that a node has cast. Returns whether it is new.
+    pub(crate) fn add_vote(&mut self, node: usize, vote: Vote) -> bool {
+        self.votes.entry(node).or_default().insert(vote.statement, vote).is_none()
+    }
+
+    /// Keeps the votes that a node has cast from this view on out of the [`evidence`](Self::evidence).
+    pub(crate) fn excuse_votes(&mut self, node: usize, from: View) {
+        self.votes.entry(node).or_default().retain(|statement, _| statement.view() < from);
+    }
+
+    pub(crate) fn has(&self, block: BlockHash) -> bool {
+        self.blocks.contains_key(&block)
+    }
+
+    /// Returns the block that was finalized last.
+    pub(crate) const fn newest(&self) -> Option<BlockHash> {
+        self.newest
+    }
+
+    /// Names a block, and says when it was made.
+    pub(crate) fn describe(&self, block: BlockHash) -> String {
+        let name = format!("block {}", block.short());
+        let Some((decided, time)) = self.blocks.get(&block).zip(self.times.get(&block)) else {
+            return name;
+        };
+        let Header { height, view, .. } = decided.block.header;
+        let seconds = time.as_micros() as f64 / 1e6;
+        format!("{name} (height {height}, view {view}, final at {seconds:.3} s)")
+    }
+
+    /// Returns the first view with a block after the last jump on the branch of `tip`.
+    pub(crate) fn last_jump(&self, tip: BlockHash) -> View {
+        let mut headers = self.branch(tip).map(|it| &it.block.header);
+        headers.find(|it| is_jump(it.parent.view, it.view)).map_or(View(0), |it| it.view)
     }
 
     /// Whether `block` is `tip` or one of its ancestors, including the genesis.
@@ -55,19 +110,23 @@ impl Branches {
         }
     }
 
-    /// Returns a proof that a validator's jump in the epoch of `tip` contradicts a lost vote.
-    pub(crate) fn accusation(&self, tip: &Header) -> Option<(Vote, Accusation)> {
-        let is_current = |decided: &&Decided| decided.block.header.epoch == tip.epoch;
-        let finalized = || self.blocks.values().filter(is_current).flat_map(|it| &it.finalization);
-        let skipped = self.branch(tip.hash()).take_while(is_current);
-        let mut jumps =
-            skipped.filter_map(|it| it.block.justification.skipped.as_ref()?.votes().next());
-        jumps.find_map(|second| {
-            let mut votes = finalized().filter_map(|it| it.votes().next());
-            let first = votes.find(|first| contradict(&first.statement, &second.statement))?;
-            let votes = Box::new(Evidence { first, second });
-            Some((second, Accusation::Votes { epoch: tip.epoch, votes }))
-        })
+    /// Returns two contradicting votes of each of these validators that has some. Where faults are
+    /// tolerated, it prefers a pair without a jump, which no rule excuses.
+    pub(crate) fn evidence(&self, validators: &ValidatorSet, context: &Context) -> Vec<Evidence> {
+        let jumps = |vote: &Vote| matches!(vote.statement, Statement::Nullify { view, highest } if is_jump(highest, view));
+        let is_valid = |vote: &Vote| vote.verify(validators, context).is_some();
+        let of_node = |votes: &BTreeMap<Statement, Vote>| {
+            let mut pairs = Vec::new();
+            for (nth, second) in votes.values().enumerate() {
+                let mut earlier = votes.values().take(nth);
+                let first = earlier.rfind(|it| contradict(&it.statement, &second.statement));
+                pairs.extend(first.map(|first| [*first, *second]));
+            }
+            pairs.sort_by_key(|pair| pair.iter().any(jumps) == (validators.faults() == 0));
+            let [first, second] = pairs.into_iter().rfind(|pair| pair.iter().all(is_valid))?;
+            Some(Evidence { first, second })
+        };
+        self.votes.values().filter_map(of_node).collect()
     }
 
     /// Returns the blocks from `tip` down to height 1.

@@ -19,6 +19,7 @@ mod shares;
 mod tally;
 mod terms;
 mod timeouts;
+mod unattended;
 mod violation;
 mod votes;
 
@@ -38,7 +39,7 @@ use crate::plan::Roles;
 use crate::world::SimNode;
 
 use agreement::Agreement;
-pub(crate) use branches::Branches;
+pub(crate) use branches::{Branches, is_jump};
 use clocks::Clocks;
 use closing::ClosingTables;
 use dice::DiceTable;
@@ -52,6 +53,7 @@ use pace::Pace;
 pub use tally::{Caught, Tally, add_faces, is_fair};
 use terms::Terms;
 use timeouts::Timeouts;
+pub(crate) use unattended::Unattended;
 pub use violation::{Check, Violation};
 
 /// All checks of one run.
@@ -72,6 +74,7 @@ pub struct Checks {
     closing: ClosingTables,
     forgeries: Forgeries,
     timeouts: Timeouts,
+    pub(crate) unattended: Unattended,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
     loaded: BTreeSet<usize>,
     /// Whether the votes that nodes receive are reported, which they are not in large networks.
@@ -137,6 +140,7 @@ impl Checks {
             closing: ClosingTables::default(),
             forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
             timeouts: Timeouts::default(),
+            unattended: Unattended::default(),
             loaded: BTreeSet::new(),
             overhears: false,
             caught: Caught::default(),
@@ -188,6 +192,7 @@ impl Checks {
 
     /// Records that a sound node has accepted a command.
     pub fn submitted(&mut self, now: Time, node: usize, id: CommandId, command: &Command) {
+        self.unattended.commanded(id, command);
         let verdict = self.oracle.submitted(node, id, command);
         self.judge(now, node, verdict);
     }
@@ -428,10 +433,7 @@ impl Checks {
         match self.dice.shown(table, round, dice) {
             Ok(None) => {}
             Ok(Some(view)) => {
-                let (first, second) = dice.faces();
-                let face = usize::from(first - 1) * 6 + usize::from(second - 1);
-                self.tally.rolls[usize::from(dice.total()) - 2] += 1;
-                self.tally.faces[face] += 1;
+                let face = self.tally.count_roll(dice);
                 let leader = self.terms.of_view(view).leader(view);
                 if leader.is_some_and(|leader| self.byzantine.contains(&leader)) {
                     self.tally.faces_of_hostile[face] += 1;

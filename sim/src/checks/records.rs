@@ -268,6 +268,7 @@ impl Checks {
         let signers = adversary::end_in(block).map_or(header.epoch, |end| end.block.header.epoch);
         self.forgeries.block(&self.oracle, self.terms.of_mut(signers)?, block, &body)?;
         for executed in &effects.executed {
+            self.check_unattended(&executed.id, &executed.transaction)?;
             if let Operation::Bet { bet, .. } = executed.transaction.operation {
                 *self.tally.bets.entry(bet.to_string()).or_default() += 1;
             }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcraps_protocol::craps::Dice;
 use serde::{Deserialize, Serialize};
 
 /// Hostile nodes that sound ones have found out, by index. Silence and delay cannot be proved.
@@ -40,10 +41,20 @@ pub struct Tally {
 }
 
 impl Tally {
+    /// Counts a roll. Returns its index in `faces`.
+    pub(crate) fn count_roll(&mut self, dice: Dice) -> usize {
+        let (first, second) = dice.faces();
+        let face = usize::from(first - 1) * 6 + usize::from(second - 1);
+        self.rolls[usize::from(dice.total()) - 2] += 1;
+        self.faces[face] += 1;
+        face
+    }
+
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Self) {
         self.height += other.height;
-        self.view += other.view;
+        // A view after a jump is the time in microseconds.
+        self.view = self.view.saturating_add(other.view);
         self.nullified += other.nullified;
         self.transactions += other.transactions;
         self.votes += other.votes;

@@ -107,8 +107,21 @@ pub(super) fn report(printed: &Printed<'_>) -> String {
             liveness.permille()
         );
     }
+    text += &script(report, has_details);
     text += &if has_details { details(report) } else { HINT.to_owned() };
     let _ = writeln!(text, "digest {}", report.digest);
+    text
+}
+
+/// Lists the events of the script. Those of a run that passed are only counted, unless details are on.
+fn script(report: &RunReport, has_details: bool) -> String {
+    let events = &report.diagnosis.script;
+    let Some(first) = events.first() else { return String::new() };
+    let start = seconds(first.at_us);
+    let mut text = format!("going back in time: {} events from {start} on\n", events.len());
+    for event in events.iter().filter(|_| has_details || report.violation.is_some()) {
+        let _ = writeln!(text, "  {event}");
+    }
     text
 }
 
@@ -217,12 +230,12 @@ pub(super) fn summary(summary: &Summary, tested: &Tested, kept: impl Fn(u64) -> 
     text
 }
 
-/// Lists what failed, the flaws, scaled limits and scripts, and the first 50 decisions of the run.
+/// Lists what failed, the flaws, scaled limits and scripts, and all decisions of the run.
 pub(super) fn decisions(failure: &FailedRun) -> String {
     let mut text = format!("{}: {}\n", failure.check, failure.message);
     text += &flaws_limits_and_scripts(&failure.config);
-    for decision in failure.decisions.iter().take(50) {
-        let _ = writeln!(text, "  {decision:?}");
+    for decision in &failure.decisions {
+        let _ = writeln!(text, "  {decision}");
     }
     text
 }

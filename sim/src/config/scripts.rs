@@ -35,6 +35,12 @@ pub enum Script {
     Outage,
     /// Likewise, measures the rolls around a validator change while one validator is down
     AbsentValidator,
+    /// Like rollback, after the fast clock of a validator that then leaves
+    FastClock,
+    /// After the recovery, four to eight validators are restored one after another, twice
+    RestoredQuorum,
+    /// Hostile validators propose changes that resemble those which honest ones approve by themselves
+    NearMisses,
 }
 
 /// Its name on the command line and in files.
@@ -45,6 +51,11 @@ impl fmt::Display for Script {
 }
 
 impl RunConfig {
+    pub(crate) fn goes_back_in_time(&self) -> bool {
+        let scripts = [Script::Rollback, Script::FastClock, Script::RestoredQuorum];
+        scripts.into_iter().any(|script| self.has_script(script))
+    }
+
     pub(crate) fn has_script(&self, script: Script) -> bool {
         self.scripts.contains(&script)
     }

@@ -85,8 +85,9 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
     canary(
         Flaw::HighestNotShown,
         "highest-not-shown",
-        500,
-        Setting { strategies: &["silent-leader"], nodes: 13, datagram: true, cuts: 16, ..CALM },
+        100,
+        // After a failed view, its votes name a notarization that does not exist.
+        Setting { strategies: &["nullify-only"], ..ROUGH },
     ),
     canary(Flaw::NotarizationNotDurable, "notarization-not-durable", 100, CRASHES),
     canary(Flaw::BodyNotDurable, "body-not-durable", 100, CRASHES),

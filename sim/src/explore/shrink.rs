@@ -52,6 +52,12 @@ impl Shrinker<'_> {
         self.attempts -= 1;
         let mut candidate = self.best.clone();
         change(&mut candidate);
+        // Without any step, the script would be drawn from the seed again.
+        let has_steps =
+            |run: &FailedRun| run.decisions.iter().any(|it| it.as_script_step().is_some());
+        if has_steps(&self.best) && !has_steps(&candidate) {
+            return false;
+        }
         let outcome = run::replay(
             &candidate.config,
             &candidate.decisions,
@@ -66,6 +72,7 @@ impl Shrinker<'_> {
                 self.custom_check = custom_check;
                 candidate.message = violation.message;
                 candidate.digest = outcome.report.digest;
+                candidate.decisions = outcome.decisions;
                 self.best = candidate;
                 true
             }
@@ -91,6 +98,11 @@ fn cut_time(shrinker: &mut Shrinker<'_>) {
 /// Removes decisions that the failure does not need, in smaller and smaller pieces (delta
 /// debugging, Zeller and Hildebrandt, 2002).
 fn fewer_decisions(shrinker: &mut Shrinker<'_>) {
+    let is_step = |decision: &Decision| decision.as_script_step().is_some();
+    let decisions = &shrinker.best.decisions;
+    if decisions.iter().any(is_step) && !decisions.iter().all(is_step) {
+        shrinker.attempt(|it| it.decisions.retain(is_step));
+    }
     let mut piece = shrinker.best.decisions.len();
     while piece > 0 {
         let mut start = 0;

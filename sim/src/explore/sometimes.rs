@@ -100,6 +100,10 @@ const MORE_STATES: &[&str] = &[
     "dealer's removal approved automatically",
     "dealer's removal left to the owners",
     "offered the receipt of a pending roll",
+    // Automatic proposals and approvals.
+    "automatic vote checked",
+    "near miss of a removal",
+    "near miss of an upgrade",
     // Going back in time.
     "validator started from an old copy",
     "validator restored from a backup",
@@ -107,6 +111,8 @@ const MORE_STATES: &[&str] = &[
     "lost blocks fetched",
     "newcomer met a lost branch",
     "restored validator accused",
+    "quorum restored",
+    "validator went back after a fast clock",
     // Deferred and aggregated votes.
     "late vote contradicted",
     "deferred vote forged",

@@ -28,6 +28,7 @@ mod tables;
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+mod unattended;
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
@@ -50,6 +51,7 @@ pub(crate) use headers::{highest, leaders, stated_times};
 pub(crate) use model::{Effects, Model, describe};
 pub(crate) use reconfiguration::{MAY_BE_RESTORED, contradict};
 pub(crate) use state::Comparison;
+pub(crate) use unattended::{Governance, Local, PRECEDENCE_MS, PROPOSAL_MS};
 
 /// Maximum lead of a node over the oracle, which needs every block to continue.
 const MOST_LAG: u64 = 64;

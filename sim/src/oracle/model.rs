@@ -161,8 +161,14 @@ impl Model {
             opened.map_err(|why| (Check::Validators, format!("it opens an epoch, but {why}")))?;
             self.convert_tables();
             body
+        } else if bytes.starts_with(&[127, 0]) {
+            let message = "the node has a closing block, but the oracle expects the epoch to go on \
+                           with an ordinary one";
+            return Err((Check::Validators, message.into()));
         } else if self.must_close_after(header.parent.view) {
-            return Err((Check::Validators, "its epoch is over".into()));
+            let message = "the node has an ordinary block, but the oracle expects a closing one: \
+                           its epoch is over";
+            return Err((Check::Validators, message.into()));
         } else {
             decode(bytes, BODY_BYTES).map_err(malformed)?
         };

@@ -22,6 +22,28 @@ pub struct Diagnosis {
     pub longest_pause: Option<Pause>,
     /// The number of diagnostics of all sound nodes, by `kind/reason`.
     pub counts: BTreeMap<String, u64>,
+    /// The events of a script in which validators go back in time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub script: Vec<ScriptEvent>,
+}
+
+/// A step of a script or one of its effects, such as a backup, a restore, a jump or a reset.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ScriptEvent {
+    /// Its time, in microseconds.
+    pub at_us: u64,
+    /// The node, if the description does not name it.
+    pub node: Option<u16>,
+    /// The event in words.
+    pub description: String,
+}
+
+impl fmt::Display for ScriptEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let node = self.node.map(|node| format!(", node {node}")).unwrap_or_default();
+        write!(f, "at {:.3} s{node}: {}", self.at_us as f64 / 1e6, self.description)
+    }
 }
 
 /// A time in which a block was due but none became final, or in which no table could roll.
@@ -50,11 +72,12 @@ impl fmt::Display for Pause {
 pub(crate) struct Collector {
     counts: BTreeMap<(&'static str, &'static str), u64>,
     longest: Option<Pause>,
-    /// The view of the newest final block, which also grows across a restore, and its time.
+    /// The view of the newest final block, and its time.
     newest: (View, Time),
     next_sample: Time,
     stall: Option<OpenPause>,
     dice_wait: Option<OpenPause>,
+    script: Vec<ScriptEvent>,
 }
 
 #[derive(Clone, Debug)]
@@ -102,6 +125,16 @@ impl Collector {
         }
     }
 
+    pub(crate) fn script_event(&mut self, now: Time, node: Option<usize>, description: String) {
+        let node = node.map(|node| node as u16);
+        self.script.push(ScriptEvent { at_us: now.as_micros(), node, description });
+    }
+
+    /// Makes a new block of this view count as progress, even if a lost branch had higher views.
+    pub(crate) fn newest_view(&mut self, view: View) {
+        self.newest.0 = self.newest.0.min(View(view.0.saturating_sub(1)));
+    }
+
     /// Notes that the last validator has stopped, which no node may be left to report.
     pub(crate) fn lost_validators(&mut self, now: Time) {
         extend(&mut self.stall, now, "absent_validators", &"no validator is running");
@@ -112,7 +145,7 @@ impl Collector {
         [self.stall.take(), self.dice_wait.take()].into_iter().for_each(|it| self.close(now, it));
         let name = |((kind, reason), count)| (format!("{kind}/{reason}"), count);
         let counts = self.counts.into_iter().map(name).collect();
-        Diagnosis { longest_pause: self.longest, counts }
+        Diagnosis { longest_pause: self.longest, counts, script: self.script }
     }
 
     fn start(&self, now: Time, waited: Duration) -> Time {

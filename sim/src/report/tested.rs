@@ -24,6 +24,16 @@ const FIRST_KEY_COUNTER: &str = "block with a dice key of epoch 0";
 /// The counter of final blocks with the dice key of a later epoch, which is always generated.
 const LATER_KEY_COUNTER: &str = "block with a dice key of a later epoch";
 
+/// The checks that a run may have to skip. Each has a counter with the suffix " skipped".
+const SKIPPABLE: [&str; 6] = [
+    "check of an automatic vote",
+    "check of the wait for attestations",
+    "check of a table slot",
+    "deadline of a dealer's removal",
+    "gossip probe",
+    "finality probe",
+];
+
 /// The rules and the dice keys of the final blocks of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
@@ -39,6 +49,8 @@ pub struct Tested {
     pub rules_without_blocks: BTreeSet<u32>,
     /// The reasons for older rules that were neither requested by number nor drawn.
     pub reasons: BTreeSet<String>,
+    /// Number of times that each check was skipped, if it was.
+    pub skipped_checks: BTreeMap<String, u64>,
 }
 
 impl Tested {
@@ -66,6 +78,11 @@ impl Tested {
         if first_rules.is_none() {
             self.rules_without_blocks.insert(report.config.final_rules());
         }
+        for check in SKIPPABLE {
+            if let Some(times) = report.counters.get(&format!("{check} skipped")) {
+                *self.skipped_checks.entry(check.to_owned()).or_default() += times;
+            }
+        }
         self.reasons.extend(reason(&report.config, first_rules));
     }
 
@@ -83,11 +100,15 @@ impl Tested {
     }
 }
 
-/// One line for the rules and the dice keys, and one for each reason.
+/// One line for the rules and the dice keys, and one for each reason and skipped check.
 impl fmt::Display for Tested {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(formatter, "tested: {}", self.phrases().join("; "))?;
-        self.reasons.iter().try_for_each(|it| writeln!(formatter, "  older rules, because {it}"))
+        self.reasons
+            .iter()
+            .try_for_each(|it| writeln!(formatter, "  older rules, because {it}"))?;
+        let mut skipped = self.skipped_checks.iter();
+        skipped.try_for_each(|(check, times)| writeln!(formatter, "  skipped: {check} ({times})"))
     }
 }
 

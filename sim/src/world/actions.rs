@@ -77,7 +77,7 @@ impl World {
 
     /// Passes a sound node's explanations to the report and the page.
     fn diagnose(&mut self, index: usize) {
-        let is_sound = self.is_sound(index);
+        let is_sound = self.is_sound(index) || self.has_branches();
         let it = &mut self.places[index];
         let Some(Process::Honest(node)) = it.process.as_mut().filter(|_| is_sound) else { return };
         while let Some(diagnostic) = node.poll_diagnostic() {
@@ -193,6 +193,7 @@ impl World {
 
     pub(super) fn on_notice(&mut self, node: usize, notice: Notice) {
         self.recorder.notified(self.now, node, &notice);
+        self.note_in_history(node, &notice);
         let sound = self.is_sound(node);
         let is_light = self.run_config.node_kind(node) == NodeKind::Light;
         if self.has_branches() {

@@ -10,7 +10,10 @@ use std::collections::BTreeMap;
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
 
-/// One fault, or one choice of a hostile node.
+/// The `place` of the choices that are steps of a script. No node has this index.
+const SCRIPT: u16 = u16::MAX;
+
+/// One fault, one choice of a hostile node, or one step of a script.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
@@ -32,7 +35,7 @@ pub enum Decision {
         /// The fault.
         fault: TimedFault,
     },
-    /// A choice of a hostile node.
+    /// A choice of a hostile node or, if `place` is 65535, a step of a script.
     Choice {
         /// The node.
         #[doc(alias = "node")]
@@ -132,12 +135,20 @@ pub enum TimedFault {
 }
 
 impl Decision {
+    /// Returns the number and the encoding of a script's step.
+    pub(crate) const fn as_script_step(&self) -> Option<(u64, u32)> {
+        match *self {
+            Self::Choice { place: SCRIPT, nth, choice } => Some((nth, choice)),
+            Self::Choice { .. } | Self::Frame { .. } | Self::Timed { .. } => None,
+        }
+    }
+
     /// Whether the decision still applies in a network with only this many `nodes`. Removes other
     /// nodes from partitions.
     pub fn is_among(&mut self, nodes: u16) -> bool {
         match self {
             Self::Frame { from, to, .. } => *from < nodes && *to < nodes,
-            Self::Choice { place: node, .. } => *node < nodes,
+            Self::Choice { place: node, .. } => *node < nodes || *node == SCRIPT,
             Self::Timed { fault, .. } => match fault {
                 TimedFault::Crash { place: node, .. }
                 | TimedFault::Wipe { place: node }
@@ -237,6 +248,18 @@ impl Decisions {
             }
             Source::Listed { choices, .. } => choices.get(&key).copied().unwrap_or(0),
         }
+    }
+
+    /// Returns the numbers and encodings of the script's steps that were made or listed.
+    pub(crate) fn script_steps(&self) -> Vec<(u64, u32)> {
+        self.made.iter().filter_map(Decision::as_script_step).collect()
+    }
+
+    /// Records a drawn step of a script. Returns its number.
+    pub(crate) fn add_script_step(&mut self, choice: u32) -> u64 {
+        let nth = self.script_steps().len() as u64;
+        self.made.push(Decision::Choice { place: SCRIPT, nth, choice });
+        nth
     }
 
     /// Returns all decisions that were made or listed.

@@ -66,6 +66,7 @@ impl World {
         }
         if let Label::Base { height, follows: false } = record.label {
             self.checks.fetched(index, height);
+            self.key_age.note_snapshot(index, height);
             self.trials.note(index, Milestone::FetchedSnapshot);
         }
         if matches!(record.label, Label::Whole(_)) {

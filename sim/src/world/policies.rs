@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::block::{Header, ValidatorIndex};
-use bitcraps_protocol::chain::{PendingRoll, State};
+use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
+use bitcraps_protocol::chain::{PendingRoll, State, TableId};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
@@ -14,6 +14,7 @@ use super::World;
 use super::clock::START_UNIX_MS;
 use super::deadline::Deadline;
 use super::decision::TimedFault;
+use super::process::Process;
 use super::steps::WALL_CLOCK_MICROS;
 use crate::checks::{Check, Violation};
 use crate::config::Scaled;
@@ -24,13 +25,19 @@ const UNRESERVED_TABLES: usize = 1;
 /// The largest error of a wall clock that has not jumped.
 const CLOCK_ERROR_MS: u64 = 100;
 
-/// What is known about the age of the newest dice key.
+/// The age of the newest dice key, and the validators' knowledge of it.
 #[derive(Debug, Default)]
 pub(super) struct KeyAge {
     /// The newest header that was checked.
     header: Option<Header>,
     /// The time of a block before the one that put the key in force.
     since: BlockTime,
+    /// The height of that block.
+    since_height: Height,
+    /// The most by which a block's time was ahead of true time.
+    lead_ms: u64,
+    /// An upper bound for the height of each node's newest snapshot that replaced blocks.
+    snapshots: BTreeMap<usize, Height>,
     /// Whether the first roll under the key was checked.
     has_rolled: bool,
     /// The time of each validator's last checked block: by now, and before the key.
@@ -40,16 +47,37 @@ pub(super) struct KeyAge {
     links: BTreeMap<(usize, u32, PeerId), BlockTime>,
 }
 
+impl KeyAge {
+    /// Notes that a node continues from a snapshot of this height or a lower one.
+    pub(super) fn note_snapshot(&mut self, node: usize, height: Height) {
+        let newest = self.snapshots.entry(node).or_default();
+        *newest = height.max(*newest);
+    }
+}
+
+/// The last state whose table slots were checked.
+#[derive(Debug, Default)]
+pub(super) struct TableSlots {
+    next_table: Option<TableId>,
+    /// The hosts that could use the reserve.
+    hosts: BTreeSet<PeerId>,
+}
+
 impl World {
     /// Checks the final state of a sound node, if no other has reached it yet.
     pub(super) fn check_policies(&mut self, index: usize) {
-        let Some(header) = self.node(index).map(|node| *node.header()) else { return };
+        let Some(node) = self.places[index].process.as_ref().and_then(Process::node) else {
+            return;
+        };
+        let header = *node.header();
+        self.checks.unattended.observe(&header, node.state());
         let before = self.key_age.header;
         if before.is_some_and(|it| header.height <= it.height) {
             return;
         }
         if before.is_none_or(|it| it.commitments.dice_key != header.commitments.dice_key) {
             self.key_age.since = before.map(|it| it.time).unwrap_or_default();
+            self.key_age.since_height = before.map(|it| it.height).unwrap_or_default();
             self.key_age.has_rolled = false;
             self.key_age.led_before = self.key_age.led.clone();
         }
@@ -58,15 +86,34 @@ impl World {
         let leader = validators.and_then(|(set, _)| set.peer(set.leader(header.view)));
         self.key_age.led.extend(leader.map(|peer| (peer, header.time)));
         self.key_age.header = Some(header);
+        let lead_ms = header.time.0.saturating_sub(self.true_ms());
+        self.key_age.lead_ms = self.key_age.lead_ms.max(lead_ms);
         self.check_key_wait(index);
-        self.check_table_slots(index);
+        let is_next = header.height == before.map(|it| it.height).unwrap_or_default().next();
+        let leader = leader.and_then(|peer| self.node_of_peer(&peer));
+        self.check_table_slots(index, leader.filter(|_| is_next));
+    }
+
+    const fn true_ms(&self) -> u64 {
+        START_UNIX_MS + self.now.as_micros() / 1_000
+    }
+
+    /// Whether a validator must refuse early rolls under the newest key. F6 exempts one whose clock is
+    /// fast, or that has started from a later snapshot than the key.
+    fn enforces_key_wait(&self, node: usize) -> bool {
+        let mut past = self.timed.iter().filter(|(at, _)| *at <= self.now.as_micros());
+        let is_fast = past.any(|(_, it)| {
+matches!(it, TimedFault::Jump { place, by_ms: 1.. } if usize::from(*place) == node)
+});
+        let knows_key = self.key_age.snapshots.get(&node) <= Some(&self.key_age.since_height);
+        self.is_sound(node) && knows_key && !is_fast
     }
 
     /// Notes that a node has gained or lost a peer.
     pub(super) fn note_peer(&mut self, node: usize, peer: PeerId, is_up: bool) {
         let link = (node, self.places[node].life, peer);
         if is_up {
-            let latest = START_UNIX_MS + self.now.as_micros() / 1_000 + CLOCK_ERROR_MS;
+            let latest = self.true_ms() + CLOCK_ERROR_MS;
             self.key_age.links.insert(link, BlockTime(latest));
         } else {
             self.key_age.links.remove(&link);
@@ -76,14 +123,17 @@ impl World {
     /// The earliest time from which a quorum may count its wait for the key in `state` (F6): the last
     /// block of a validator without an attestation, or the key if that validator is still linked.
     fn key_wait_start(&self, state: &State) -> Option<BlockTime> {
-        let KeyAge { since, led_before, links, .. } = &self.key_age;
+        let KeyAge { since, led_before, links, lead_ms, .. } = &self.key_age;
         let key = state.generation()?;
         let voters = key.members.iter().filter_map(|member| self.node_of_peer(&member.peer));
-        let voters: Vec<usize> =
-            voters.filter(|node| self.is_sound(*node) && self.node(*node).is_some()).collect();
+        let voters: Vec<usize> = voters
+            .filter(|node| self.enforces_key_wait(*node) && self.node(*node).is_some())
+            .collect();
         let last_seen = |peer: PeerId| {
             let is_linked = |node: &&usize| {
-                links.get(&(**node, self.places[**node].life, peer)).is_some_and(|at| at < since)
+                links
+                    .get(&(**node, self.places[**node].life, peer))
+                    .is_some_and(|at| at.plus_millis(*lead_ms) < *since)
             };
             let others = key.members.len() - voters.iter().filter(is_linked).count();
             // In a private network, a link counts only after a proof that is not visible here.
@@ -102,13 +152,15 @@ impl World {
         if !has_rolls || std::mem::replace(&mut self.key_age.has_rolled, true) {
             return;
         }
-        // A validator whose clock has jumped, or which began with a snapshot, may vote earlier.
-        let has_jumps = self.timed.iter().any(|(_, it)| matches!(it, TimedFault::Jump { .. }));
-        if has_jumps || self.run_config.snapshot_blocks > 0 {
-            return;
+        let Some(key) = self.node(node).and_then(|it| it.state().generation()) else { return };
+        let voters = key.members.iter().filter_map(|member| self.node_of_peer(&member.peer));
+        let exempt = voters.filter(|voter| !self.enforces_key_wait(*voter)).count();
+        if exempt >= crate::oracle::quorum(key.members.len()) {
+            return self.count("check of the wait for attestations skipped");
         }
         self.count("roll under an unconfirmed key");
-        let now = self.places.iter().map(|it| it.clock.unix_ms(self.now)).max().unwrap_or(0);
+        // A clock that is behind the blocks continues from their time.
+        let now = self.true_ms() + self.key_age.lead_ms.max(CLOCK_ERROR_MS);
         // Between two readings of the wall clock, nodes follow their drifting monotonic clocks.
         let drift_us = self.now.as_micros().min(WALL_CLOCK_MICROS)
             * u64::from(self.run_config.faults.drift_ppm)
@@ -123,24 +175,39 @@ impl World {
         }
     }
 
-    fn check_table_slots(&mut self, node: usize) {
-        // Hostile leaders ignore the reserve, and former validators keep their tables.
-        let applies = self.run_config.is_scaled(Scaled::TableSlots)
-            && self.run_config.byzantine + self.run_config.changes == 0;
-        let Some(state) = self.node(node).map(Node::state).filter(|_| applies) else { return };
-        let validators = &self.genesis.validators;
-        let is_unprivileged = |owner| {
-            validators.iter().all(|it| it.address.peer != owner) && state.game(&owner).is_none()
+    /// Checks the new tables in a node's state. `leader`, if known, has proposed them all.
+    fn check_table_slots(&mut self, node: usize, leader: Option<usize>) {
+        let process = self.places[node].process.as_ref().and_then(Process::node);
+        let Some(state) =
+            process.map(Node::state).filter(|_| self.run_config.is_scaled(Scaled::TableSlots))
+        else {
+            return;
         };
-        let count = state.tables().filter(|(_, entry)| is_unprivileged(entry.owner)).count();
-        if count > UNRESERVED_TABLES {
-            self.violate(
-                Check::Bounds,
-                node,
-                format!("players own {count} tables, in reserved slots"),
-            );
-        } else if state.tables().count() > UNRESERVED_TABLES {
-            self.count("reserved table slot used");
+        let cards =
+            state.reconfiguration().map_or(&self.genesis.validators[..], |it| &it.cards[..]);
+        let validators: Vec<PeerId> = cards.iter().map(|it| it.address.peer).collect();
+        let games = state.games().filter(|(_, game)| {
+            validators.iter().filter_map(|it| game.members.get(it)).any(|it| it.net.overall != 0)
+        });
+        let hosts = games.map(|(host, _)| host).collect();
+        let slots = TableSlots { next_table: Some(state.meta().next_table), hosts };
+        let before = std::mem::replace(&mut self.table_slots, slots);
+        let owners: BTreeMap<_, _> = state.tables().map(|(id, entry)| (id, entry.owner)).collect();
+        // Older tables that are still open were open when a new one took its slot.
+        let reserved = owners.into_iter().skip(UNRESERVED_TABLES);
+        for (table, owner) in reserved.filter(|(id, _)| Some(*id) >= before.next_table) {
+            let is_host = before.hosts.contains(&owner) || self.table_slots.hosts.contains(&owner);
+            if is_host || validators.contains(&owner) {
+                self.count("reserved table slot used");
+            } else if let Some(leader) = leader.filter(|it| !self.roles.byzantine.contains(it)) {
+                self.violate(
+                    Check::Bounds,
+                    leader,
+                    format!("it gives a reserved slot to a player's table {}", table.0),
+                );
+            } else {
+                self.count("check of a table slot skipped");
+            }
         }
     }
 }

@@ -107,6 +107,7 @@ impl World {
         let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
         if begins > Position(0) {
             self.count("restarted from a base");
+            self.key_age.note_snapshot(index, height);
         }
         let newest = self.owners.epoch();
         if life > 1 && self.is_sound(index) && epoch.0 + 2 <= newest.0 {

@@ -16,7 +16,7 @@ use super::layout::{self, LIGHT_LINKS};
 use super::stranded::{has_stranded_rolls, is_freezing, require_containment, require_removal};
 use super::{MANY_NODES, World, exclusion, policies, probes, rollback};
 use crate::checks::{Check, Violation};
-use crate::config::RunConfig;
+use crate::config::{RunConfig, Script};
 use crate::plan::Roles;
 use crate::run::Liveness;
 use crate::topology::Links;
@@ -105,7 +105,7 @@ fn choose_core(config: &RunConfig, roles: &Roles, links: &Links) -> BTreeSet<usi
     if !is_connected(&core) {
         core.extend((0..config.node_count()).filter(|it| !roles.byzantine.contains(it)));
     }
-    if config.changes > 0 {
+    if config.changes > 0 || config.has_script(Script::RestoredQuorum) {
         // Any node may be needed in some epoch.
         return core;
     }

@@ -105,7 +105,9 @@ fn forgotten(running: &Node, restarted: &Node) -> Option<String> {
         return votes.then(|| "let a validator vote that has lost its journal".to_owned());
     }
     let (before, after) = (running.progress(), restarted.progress());
-    if after.view < before.view {
+    // J6: a restored validator drops a certificate whose blocks it lacks, and leaves its view.
+    let may_drop_view = || restarted.waiting_for().starts_with("this validator was restored");
+    if after.view < before.view && !may_drop_view() {
         return Some(format!("go back from view {} to {}", before.view, after.view));
     }
     let kinds = [(&before.notarize, &after.notarize), (&before.nullify, &after.nullify)];

@@ -142,7 +142,7 @@ impl World {
     }
 
     /// Applies a timed fault.
-    fn inflict(&mut self, fault: TimedFault) {
+    pub(super) fn inflict(&mut self, fault: TimedFault) {
         self.digest.bytes(format!("{fault:?}").as_bytes());
         self.recorder.inflict(self.now, &fault);
         match fault {

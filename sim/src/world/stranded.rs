@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::chain::{Operation, State, rules};
+use bitcraps_protocol::chain::{Operation, Preparation, State, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::light::Query;
 
 use super::World;
 use super::deadline::Deadline;
-use crate::checks::{Check, Violation};
+use crate::adversary::propose_near_miss;
+use crate::checks::{Check, Unattended, Violation};
 use crate::config::Script;
 use crate::oracle::FREEZE_VIEWS;
 use crate::owners::{chief, empty_change};
@@ -17,8 +18,9 @@ use crate::owners::{chief, empty_change};
 /// The time for which validators must leave a frozen roll to their owners, if they are told to.
 const MANUAL_REMOVAL_US: u64 = 1_000_000;
 
-/// Waits until every stranded roll is settled or frozen. If the owners want no change, the hostile
-/// validators meanwhile propose their own removal, which must not make the next epoch ready.
+/// Waits until every stranded roll is settled or frozen. Meanwhile, only a change that the owners want
+/// may make the next epoch ready. The hostile validators propose their own removal, unless that could
+/// replace such a change, and then a near miss of it.
 pub(super) fn require_containment(
     world: &mut World,
     core: &BTreeSet<usize>,
@@ -26,8 +28,13 @@ pub(super) fn require_containment(
     let Some(state) = newest(world).filter(|_| has_stranded_rolls(world)) else { return Ok(()) };
     let epoch = state.meta().epoch;
     let is_calm = !world.owners.waits(world) && state.next_generation().is_none();
+    // Before rules 4, a complaint does not end a preparation.
+    let earlier = preparation(state).filter(|_| state.rules() < rules::REDRAW).map(|it| it.since);
     for node in world.roles.byzantine.clone().into_iter().filter(|_| is_calm) {
         world.submit(node, Command::Operate(Operation::Propose { change: empty_change().into() }));
+    }
+    for node in world.roles.byzantine.clone() {
+        propose_near_miss(world, node, None);
     }
     world.query_stranded_receipts();
     while is_freezing(world) {
@@ -42,7 +49,16 @@ pub(super) fn require_containment(
             is_ready && state.meta().epoch == epoch
         });
         let is_removal_due = is_removal_automatic(world) && !is_freezing(world);
-        if is_calm && stops_dice && has_stranded_rolls(world) && !is_removal_due {
+        let is_wanted = newest(world).is_some_and(|state| {
+            preparation(state).is_some_and(|next| {
+                let Unattended { wanted, upgrades, .. } = &world.checks.unattended;
+                let is_requested =
+                    next.rules > state.rules() && upgrades.iter().any(|it| it.1 == next.rules);
+                is_requested || wanted.contains(&next.change) || Some(next.since) == earlier
+            })
+        });
+        let is_excused = is_wanted && !is_calm;
+        if !is_excused && stops_dice && has_stranded_rolls(world) && !is_removal_due {
             let message = "a faulty dealer has stopped the dice at every table".to_owned();
             return Err(world.failure(Check::Liveness, None, message));
         }
@@ -80,8 +96,15 @@ pub(super) fn require_removal(world: &mut World, core: &BTreeSet<usize>) -> Resu
         if has_begun(world) {
             world.count("dealer's removal approved automatically");
         }
+    } else if is_stuck(world) {
+        // The owners' own change takes precedence (F7), and has its own deadline.
+        world.counters.insert("deadline of a dealer's removal skipped", 1);
     }
     Ok(())
+}
+
+fn preparation(state: &State) -> Option<&Preparation> {
+    state.reconfiguration()?.preparing.as_ref()
 }
 
 fn is_removal_automatic(world: &World) -> bool {

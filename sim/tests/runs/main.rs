@@ -9,6 +9,7 @@ mod extensions;
 mod isolated;
 mod networks;
 mod regressions;
+mod restores;
 mod shell;
 mod verdicts;
 mod waits;

@@ -7,7 +7,8 @@
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
-use super::HOUR_MS;
+use super::{HOUR_MS, restores};
+use crate::adversary;
 use crate::config::{DiceKeySource, Faults, RunConfig, Scaled, Script, Workload, root};
 use crate::decision::TimedFault;
 use crate::latency::Latency;
@@ -66,6 +67,10 @@ const RE_SIGNING: Aim = Aim::new("re-signing", &["hostile player re-signed a tra
 const RELAY_BUDGET: Aim = Aim::new("relay's budget", &["relay's gossip throttled"]);
 const TABLE_SLOTS: Aim =
     Aim::new("table slots", &["reserved table slot withheld", "reserved table slot used"]);
+const DAMAGED_JOURNAL: Aim =
+    Aim::new("damaged journal", &["damaged journal refused", "empty account removed"]);
+const LATE_VOTES: Aim = Aim::new("late votes", &["late vote contradicted"]);
+const STRATEGIES: Aim = Aim::new("strategies in turn", &[]);
 const CROWD: Aim = Aim::new("large bucket", &["state fetched"]);
 
 /// Returns the aimed configuration of a seed, if it has one. It keeps those features of `drawn`
@@ -87,7 +92,15 @@ pub(super) fn draw(drawn: &RunConfig) -> Option<(RunConfig, Aim)> {
         20 | 52 => (congestion(seed, rng), CONGESTION),
         28 => (re_signing(seed, rng), RE_SIGNING),
         44 | 56 => (relay_budget(seed, rng), RELAY_BUDGET),
+        2 => (damaged_journal(drawn), DAMAGED_JOURNAL),
+        26 => (late_votes(seed), LATE_VOTES),
+        14 => (strategies_in_turn(seed, 0), STRATEGIES),
+        50 => (strategies_in_turn(seed, 1), STRATEGIES),
         60 => (few_table_slots(seed), TABLE_SLOTS),
+        7 | 37 => restores::quorum(seed, 4, 0, rng),
+        19 => restores::quorum(seed, 4, 1, rng),
+        53 => restores::quorum(seed, 7, u16::from(rng.below(3) == 0), rng),
+        27 => restores::fast_clock(seed, rng),
         _ if rng.below(96) == 0 => (crowded(seed), CROWD),
         _ => return None,
     })
@@ -161,7 +174,8 @@ fn automatic_removal(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
 /// The owners free the roll: they have turned the automatic removal off, or race it with a change.
 fn removal_by_owners(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
     let mut config = stranded_roll(drawn, rules::NEWEST, rng);
-    if config.changes == 0 {
+    if config.changes == 0 || (drawn.seed / SLOTS).is_multiple_of(2) {
+        config.changes = 0;
         config.scripts.insert(Script::ManualRemoval);
     }
     config
@@ -271,8 +285,54 @@ fn few_table_slots(seed: u64) -> RunConfig {
     config.dice_key = DiceKeySource::Chain;
     config.link.clear = true;
     config.workload.tables = 16;
+    config.snapshot_blocks = 64;
     config.scaled.insert(Scaled::TableSlots);
     config
+}
+
+/// A validator finds its journal damaged, and fetches a chain that removes empty accounts.
+fn damaged_journal(drawn: &RunConfig) -> RunConfig {
+    let mut config = small(drawn, 5_000);
+    config.rules = Some(rules::HOSTED);
+    config.faults.rotten = 1;
+    // It must restart before the recovery, which leaves it out.
+    config.stabilises_ms = 3_500;
+    config.players = 1;
+    config.hostile_players = 1;
+    config.low_account_limits = true;
+    config.workload.every_ms = 20;
+    config
+}
+
+/// In a full mesh, a validator contradicts votes that arrive after their certificate.
+fn late_votes(seed: u64) -> RunConfig {
+    let strategies = ["equivocate-widely", "double-notarize"].map(str::to_owned).to_vec();
+    RunConfig { byzantine: 1, strategies, ..upgrading(seed, rules::FIRST) }
+}
+
+/// Two validators follow the next two strategies. Other attacks replace most of those that are drawn
+/// independently, so a thousand seeds would miss some. `slot` is 0 or 1.
+fn strategies_in_turn(seed: u64, slot: u64) -> RunConfig {
+    let is_aimed_at =
+        |name| ["unpayable-flood", "payment-flood", "misplaced-body", "early-deal"].contains(&name);
+    let all: Vec<_> =
+        adversary::playable().filter(|it| !it.is_generic() && !is_aimed_at(it.name)).collect();
+    let first = 4 * (seed / SLOTS) + 2 * slot;
+    let chosen = [first, first + 1].map(|at| all[(at % all.len() as u64) as usize]);
+    let first_rules = if slot == 0 { rules::NEWEST } else { rules::RECONFIGURATION };
+    let mut config = RunConfig { nodes: 7, byzantine: 2, ..upgrading(seed, first_rules) };
+    config.strategies = chosen.map(|it| it.name.to_owned()).to_vec();
+    config.gathers_from = chosen.iter().any(|it| it.gathers()).then_some(1);
+    config.dice_key = DiceKeySource::Chain;
+    config.workload.regulars = true;
+    config.faults.crashes = 1;
+    config
+}
+
+/// Like [`loaded`], with snapshots and an early upgrade to the newest rules.
+fn upgrading(seed: u64, first_rules: u32) -> RunConfig {
+    let upgrade_ms = (first_rules < rules::NEWEST).then_some(1_000);
+    RunConfig { upgrade_ms, snapshot_blocks: 64, ..loaded(seed, first_rules) }
 }
 
 /// One bucket of the state outgrows a message, and an absent node has to fetch it. So many

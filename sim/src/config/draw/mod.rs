@@ -1,6 +1,7 @@
 //! Draws the configuration of a run from its seed, as a swarm does.
 
 mod aimed;
+mod restores;
 mod small;
 
 use bitcraps_protocol::chain::rules;
@@ -35,6 +36,9 @@ impl RunConfig {
         };
         config.offloading = root(seed).fork("drawn offloading").below(2) == 0;
         config.scripts.insert(Script::FirstRoll);
+        if config.byzantine > 0 {
+            config.scripts.insert(Script::NearMisses);
+        }
         // Other runs are over before the real wait, and would have no rolls.
         if !config.has_script(Script::StrandedRoll) {
             config.scaled.insert(Scaled::KeyWait);

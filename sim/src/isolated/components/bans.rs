@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::event::{
     CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response,
 };
-use bitcraps_protocol::mesh::{Access, Config, Input, Lane, Output, Rate};
+use bitcraps_protocol::mesh::{Access, Config, Input, Lane, Mesh, Output, Rate};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
@@ -38,6 +38,9 @@ const FAULTS: [(Fault, u64); 11] = [
     (Fault::Unsolicited, 25),
     (Fault::Unsealed, 25),
 ];
+/// Faults that cost only the address, with their points.
+const ADDRESS_FAULTS: [(Fault, u64); 4] =
+    [(Fault::Handshake, 10), (Fault::Replay, 10), (Fault::Decryption, 2), (Fault::WrongNetwork, 2)];
 const HOSTS: [&str; 2] = ["10.0.0.1", "allowed.example"];
 
 /// The record of an identity or an address, in ticks.
@@ -118,6 +121,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
         }
     }
     validators(&peers, rng).context("a validator")?;
+    changing_validators(&peers, rng).context("changing validators")?;
+    reach(&peers, rng).context("the reach of a ban")?;
     handshakes(rng).context("failed handshakes")?;
     floods(&peers, rng).context("floods")?;
     access_lists(&peers, rng)
@@ -139,6 +144,64 @@ fn validators(peers: &[Identity], rng: &mut Rng) -> Result<()> {
         same(&format!("the response to {fault:?}"), response(&rig.reports), Some(expected))?;
     }
     Ok(())
+}
+
+/// Only current validators may flood without points, whoever shares their address.
+fn changing_validators(peers: &[Identity], rng: &mut Rng) -> Result<()> {
+    let mut rig = Rig::of_mesh(Config::default(), rng);
+    for validator in [Some(0), Some(1), None, Some(0)] {
+        let validators = validator.map(|at: usize| peers[at].peer()).into_iter().collect();
+        let links =
+            [rig.connect_from(&peers[0], HOSTS[0])?, rig.connect_from(&peers[1], HOSTS[0])?];
+        rig.input(Input::Validators { peers: validators })?;
+        for (at, link) in links.into_iter().enumerate() {
+            rig.input(Input::Penalise { link, fault: Fault::Flooding })?;
+            let link = rig.connect_from(&peers[at], HOSTS[0])?;
+            rig.input(Input::Penalise { link, fault: Fault::Flooding })?;
+            let link = rig.connect_from(&peers[at], HOSTS[0])?;
+            let expected = (validator != Some(at)).then_some(CloseReason::Banned);
+            same(&format!("peer {at} with validator {validator:?}"), rig.closed(link), expected)?;
+            rig.disconnect(link)?;
+        }
+        rig.now = rig.now + 10 * MINUTE;
+    }
+    Ok(())
+}
+
+/// A ban applies to its identity or address, and to nobody else. Only a peer without points
+/// that is connected from an address protects it.
+fn reach(peers: &[Identity], rng: &mut Rng) -> Result<()> {
+    let dials = Rate { burst: 100, per_second: 1 };
+    let mut rig = Rig::of_mesh(Config { dials, ..Config::default() }, rng);
+    let commit = |rig: &mut Rig<Mesh>, who: usize, host, fault| {
+        let link = rig.connect_from(&peers[who], host)?;
+        rig.input(Input::Penalise { link, fault })
+    };
+    let banned = Some(CloseReason::Banned);
+    let bystander = rig.connect_from(&peers[1], "10.0.0.11")?;
+    for expected in [None, banned] {
+        commit(&mut rig, 0, "10.0.0.11", Fault::Malformed)?;
+        let elsewhere = rig.connect(&peers[0])?;
+        let closed = [elsewhere, bystander].map(|link| rig.closed(link));
+        same("a culprit's next link, and a bystander's", closed, [expected, None])?;
+    }
+
+    commit(&mut rig, 2, "10.0.0.12", Fault::Unsolicited)?;
+    let suspect = rig.connect_from(&peers[2], HOSTS[0])?;
+    let (unfinished, _) = rig.open(&peers[1], HOSTS[0])?;
+    let mut total = 0;
+    while total < BANNED_AT {
+        let (fault, points) = pick(rng, &ADDRESS_FAULTS);
+        commit(&mut rig, 3, HOSTS[0], fault)?;
+        total += points;
+        let expected = banned.filter(|_| total >= BANNED_AT);
+        let closed = [suspect, unfinished, bystander].map(|link| rig.closed(link));
+        let what = format!("two links of an address with {total} points, and another's");
+        same(&what, closed, [expected, expected, None])?;
+    }
+    let link = rig.connect(&peers[3])?;
+    let points = rig.machine.peers().find(|it| it.link == link).map(|it| it.points);
+    same("an identity's points for the faults of its address", points, Some(0))
 }
 
 /// Ten failed handshakes ban an address, unless this node has dialled it.
@@ -174,7 +237,7 @@ fn floods(peers: &[Identity], rng: &mut Rng) -> Result<()> {
         let meshes = vec![mesh(&peers[0], Config::default()), mesh(&peers[1], strict.clone())];
         let mut wires = Wires::new(meshes, rng.fork("wires"));
         for expected in [Response::Disconnected, second] {
-            let link = wires.link([0, 1], datagram_bytes)?;
+            let link = wires.link(pick(rng, &[[0, 1], [1, 0]]), datagram_bytes)?;
             wires.wait_ms(1_000)?;
             for _ in 0..60 {
                 let input =

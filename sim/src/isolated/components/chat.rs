@@ -2,26 +2,28 @@
 //! messages along a line of three nodes.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use bitcraps_protocol::chain::{Body, Item, Operation, TableId};
+use bitcraps_protocol::chain::{Body, Item, Operation, StateKey, TableAction, TableId};
 use bitcraps_protocol::chat::{Room, SignedLine, Words};
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::identity::{Context, Domain, Epoch};
 use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::light::SubmitStatus;
-use bitcraps_protocol::node::Node;
+use bitcraps_protocol::light::{Query, SubmitStatus};
+use bitcraps_protocol::node::{LightNode, LightSetup, Node};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::simulation::{Packet, Simulation};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{List, Text, encode};
 
 use super::admission::{LIGHT_GREETING, statuses};
-use super::fixture::{Identity, RICH, genesis, recode};
+use super::fixture::{Identity, RICH, STAND_IN, genesis, recode};
 use super::neighbours::{Rig, node};
-use super::same;
+use super::script::GREETING;
 use super::wires::Wires;
+use super::{one_in, pick, same};
 
 const TABLE: TableId = TableId(1);
+const OTHER_TABLE: TableId = TableId(2);
 const BURST: u64 = 8;
 const INTERVAL_MS: u64 = 2_000;
 
@@ -47,6 +49,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let lights = test.take_seats()?;
     test.lines(lights).context("table chat")?;
     test.rate_limits().context("rate limits")?;
+    test.moderation(lights[0], rng).context("moderation")?;
     direct(rng).context("direct messages")?;
     forged_direct(rng).context("forged direct messages")
 }
@@ -138,11 +141,87 @@ impl Test {
             }
         }
         let newest = self.rig.machine.lines(Room::Table(TABLE)).last().map(|it| it.from);
-        same("the newest line in the history", newest, Some(self.players[0].peer()))
+        same("the newest line in the history", newest, Some(self.players[0].peer()))?;
+        let other = self.line(SEATED_LIGHT, SEATED_LIGHT, 2)?;
+        same("lines shown of another author on the same link", self.receive(&other)?, 1)
+    }
+
+    /// A seat, a mute and a removal each apply to one player at one table, until they are undone. A
+    /// muted player still reads the chat.
+    fn moderation(&mut self, light: LinkId, rng: &mut Rng) -> Result<()> {
+        [self.source, self.witness]
+            .into_iter()
+            .try_for_each(|it| self.rig.unicast(it, &GREETING))?;
+        self.rig.call(|node, now| node.submit(now, Command::Upgrade))??;
+        self.rig.wait_ms(30_000)?;
+        let rules = Rules::default();
+        self.operate(0, Operation::OpenTable { name: Text::default(), rules, bank: Chips(1_000) })?;
+        let places = [(SEATED, TABLE), (SEATED_LIGHT, TABLE), (SEATED, OTHER_TABLE)];
+        let mut seated = [true, true, false];
+        let mut muted = [false; 3];
+        let mut removed = [false; 3];
+        let mut number = 100;
+        let mut phone = Phone::new(&mut self.rig, rng)?;
+        for _ in 0..12 {
+            let at = pick(rng, &[0, 1, 2]);
+            let (who, table) = places[at];
+            let player = self.players[who].peer();
+            let manage = |action| (0, Operation::Manage { table, action });
+            let (sender, operation) = if one_in(rng, 2) {
+                muted[at] = !muted[at];
+                manage(TableAction::Mute { player, muted: muted[at] })
+            } else if std::mem::take(&mut removed[at]) {
+                manage(TableAction::Readmit { player })
+            } else if !std::mem::take(&mut seated[at]) {
+                seated[at] = true;
+                (who, Operation::Sit { table })
+            } else if one_in(rng, 2) {
+                removed[at] = true;
+                manage(TableAction::Remove { player })
+            } else {
+                (who, Operation::Stand { table })
+            };
+            self.operate(sender, operation.clone())?;
+            phone.query(&mut self.rig, table)?;
+            for (at, (who, room)) in places.into_iter().enumerate() {
+                number += 1;
+                let line = self.line_at(room, who, who, number)?;
+                let is_shown = self.receive(&line)? == 1;
+                let sent = [self.witness, light].map(|it| self.rig.packets(it).contains(&line));
+                let may_post = seated[at] && !muted[at];
+                same(
+                    &format!("player {who} at {room:?} is shown and passed on after {operation:?}"),
+                    (is_shown, sent),
+                    (may_post, [may_post, may_post && at == 0 && seated[1]]),
+                )?;
+                let what =
+                    format!("a light node shows player {who} at {room:?} after {operation:?}");
+                // Its proof of the other table may have expired.
+                let is_silenced = muted[at] || removed[at];
+                if room == table || !is_silenced {
+                    same(&what, phone.shows(&line, room)?, !is_silenced)?;
+                }
+            }
+            same("the owner's line", self.say()?, Ok(()))?;
+        }
+        Ok(())
+    }
+
+    /// Executes an operation, and waits until every author may post two more lines.
+    fn operate(&mut self, sender: usize, operation: Operation) -> Result<()> {
+        let sender = &self.players[sender];
+        let nonce = self.rig.machine.state().account(&sender.peer()).unwrap_or_default().nonce;
+        let signed = sender.sign(self.rig.machine.genesis().network(), nonce.0 + 1, operation);
+        self.rig.call(|node, now| node.submit(now, Command::Submit(signed.signed().clone())))??;
+        self.rig.wait_ms(2 * INTERVAL_MS)
     }
 
     fn line(&self, author: usize, signer: usize, number: u64) -> Result<Packet> {
-        let statement = (TABLE, self.players[author].address, number, Words::new("hello")?);
+        self.line_at(TABLE, author, signer, number)
+    }
+
+    fn line_at(&self, table: TableId, author: usize, signer: usize, number: u64) -> Result<Packet> {
+        let statement = (table, self.players[author].address, number, Words::new("hello")?);
         let context = Context { network: self.rig.machine.genesis().network(), epoch: Epoch(0) };
         let signature =
             self.players[signer].keypair.sign(Domain::Chat, &context, &encode(&statement));
@@ -162,6 +241,48 @@ impl Test {
     fn say(&mut self) -> Result<Result<(), CommandError>> {
         let say = Command::Say { room: Room::Table(TABLE), words: Words::new("hello")? };
         self.rig.call(|node, now| node.submit(now, say).map(drop))
+    }
+}
+
+/// A light node whose neighbour passes on every line.
+struct Phone {
+    rig: Rig<LightNode>,
+    link: LinkId,
+    /// The link on which the validator answers its queries.
+    at_host: LinkId,
+}
+
+impl Phone {
+    fn new(host: &mut Rig<Node>, rng: &mut Rng) -> Result<Self> {
+        let own = Identity::new(rng);
+        let at_host = host.connect(&own)?;
+        let genesis = host.machine.genesis();
+        let setup = LightSetup::new(genesis.clone(), own.keypair, own.address.proof, rng.bytes32());
+        let simulation =
+            Simulation { signatures: STAND_IN, clear_links: true, ..Default::default() };
+        let node = LightNode::simulated(setup, &simulation, Time::ZERO);
+        let mut rig = Rig::new(node, genesis.network());
+        let link = rig.join(rng)?;
+        Ok(Self { rig, link, at_host })
+    }
+
+    /// Lets it prove the current state of a table.
+    fn query(&mut self, host: &mut Rig<Node>, table: TableId) -> Result<()> {
+        self.rig.call(|node, now| node.ask(now, Query::Entry(StateKey::Table(table))))??;
+        for _ in 0..8 {
+            for request in self.rig.packets(self.link) {
+                let responses = host.request(self.at_host, &request)?;
+                responses.iter().try_for_each(|it| self.rig.unicast(self.link, it))?;
+            }
+            self.rig.wait_ms(INTERVAL_MS / 4)?;
+        }
+        Ok(())
+    }
+
+    fn shows(&mut self, line: &Packet, table: TableId) -> Result<bool> {
+        let before = self.rig.machine.lines(Room::Table(table)).count();
+        self.rig.unicast(self.link, line)?;
+        Ok(self.rig.machine.lines(Room::Table(table)).count() > before)
     }
 }
 

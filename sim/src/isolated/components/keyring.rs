@@ -148,6 +148,8 @@ impl Test {
         let restarted = self.keys(&self.member, StoredKeys::decode(&keys.stored().encode())?);
         let (old, new, late) = (seal(&outcast)?, seal(&keys)?, NOW + GRACE);
         let in_time = Time::from_micros(late.as_micros() - 1);
+        // A replay does not extend the grace period.
+        keys.receive(in_time, &self.endorsed(rotation));
         let cases = [
             ("the old key within the grace period", &keys, in_time, b"here", &old, true),
             ("the old key after the grace period", &keys, late, b"here", &old, false),
@@ -174,6 +176,12 @@ impl Test {
             }
             same("the key version after a replay", version(keys), 2)?;
             ensure!(keys.open(late, b"here", &old).is_none(), "a rotation revives an expired key");
+            let accepted = [in_time, late].map(|it| keys.open(it + GRACE, b"here", &new).is_some());
+            same(
+                "a key is accepted around the end of a second grace period",
+                accepted,
+                [true, false],
+            )?;
         }
         ensure!(seal(&members[0])? == seal(&members[1])?, "rival rotations split the members");
         Ok(())
@@ -198,6 +206,18 @@ impl Test {
             keys.receive(now, &rotation.with(&endorsements));
             same(&format!("the key version after {what}"), version(&keys), expected)?;
         }
+        for (now, expected) in [(LAST_MOMENT, 1), (NOW + GRACE, 0)] {
+            let mut keys = self.keys(&self.member, self.first.clone());
+            keys.enter_epoch(Time::ZERO, context(1), &peers(&self.successors));
+            keys.enter_epoch(NOW, context(2), &peers(&self.validators));
+            keys.receive(now, &rotation.with(&new(faults + 1)));
+            same("the key version around the end of a second handover", version(&keys), expected)?;
+        }
+        let mut keys = self.keys(&self.member, self.first.clone());
+        keys.receive(NOW, &rotation.with(&former(1)));
+        keys.enter_epoch(NOW, context(1), &peers(&self.successors));
+        keys.receive(NOW, &rotation.with(&new(faults + 1)[1..]));
+        same("the key version after one former and f new validators", version(&keys), 0)?;
         Ok(())
     }
 
@@ -295,7 +315,9 @@ impl Test {
             let pending: Vec<Hash> = keys.pending().iter().map(|it| it.id).collect();
             same(&format!("pending after proposal {number}"), &pending, &expected)?;
         }
-        Ok(())
+        let other = rotation.with(&rotation.signed(&self.validators[..2], 0)[1..]);
+        keys.receive(NOW + Duration::from_secs(10), &other);
+        same("pending after another validator's proposal", keys.pending().len(), 2)
     }
 
     fn keys(&self, own: &Identity, stored: StoredKeys) -> MemberKeys {

@@ -1,5 +1,5 @@
-//! Checks what a whole node proposes as a leader: house rolls after an outage, and the rules of a
-//! new network.
+//! Checks what a whole node proposes as a leader: house rolls after an outage, the size of bodies,
+//! and the rules of a new network.
 
 use std::time::Duration;
 
@@ -8,7 +8,9 @@ use bitcraps_protocol::block::{Closing, View};
 use bitcraps_protocol::chain::{Operation, TableId, rules};
 use bitcraps_protocol::consensus::{Message, Request};
 use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
-use bitcraps_protocol::event::{Command, Notice};
+use bitcraps_protocol::event::{
+    Command, Direction, Endpoint, Event, Label, LinkId, LinkKind, Notice,
+};
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
@@ -17,7 +19,7 @@ use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 
 use super::fixture::{Identity, RICH, genesis};
-use super::neighbours::{Rig, node};
+use super::neighbours::{MTU, Rig, node};
 use super::script::{Script, start};
 use super::{pick, same};
 
@@ -84,6 +86,49 @@ fn operate(rig: &mut Rig<Node>, operation: Operation) -> Result<()> {
     let id = rig.call(|node, now| node.submit(now, Command::Operate(operation)))??;
     rig.wait_ms(200)?;
     ensure!(!rig.machine.is_waiting(&id), "a command does not become final");
+    Ok(())
+}
+
+/// Under a backlog, bodies grow only after eight successful views, and without a radio link
+/// (`protocol/docs/mempool.md`).
+pub(super) fn growth(rng: &mut Rng) -> Result<()> {
+    const PAYMENTS: u64 = 16;
+    /// A body of 64 KiB with its header and certificates.
+    const RECORD_BYTES: usize = 66 * 1024;
+    let players = Identity::cheap(62, rng);
+    let genesis = genesis(&players, 1, |_| RICH)?;
+    let network = genesis.network();
+    let mut rig =
+        Rig::new(node(&genesis, &players[0], StoredKeys::nothing(), Time::ZERO)?, network);
+    let cases = [
+        ("after a start", 0, 0, false, false),
+        ("with a radio link", 8, 0, true, false),
+        ("after successful views", 0, 0, false, true),
+        ("after a late view", 0, 5_000, false, false),
+        ("after more successful views", 8, 0, false, true),
+    ];
+    for (round, (what, views, stall_ms, has_radio, expected)) in (0..).zip(cases) {
+        rig.wait_ms(views * IDLE_MS)?;
+        rig.journal.clear();
+        let link = LinkId(round);
+        let kind = if has_radio { LinkKind::Datagram } else { LinkKind::Stream };
+        let endpoint = Endpoint { transport: 0, bytes: "guest:1".into() };
+        rig.give(Event::LinkUp { link, kind, mtu: MTU, direction: Direction::Inbound, endpoint })?;
+        // The first block waits for the journal while the backlog builds up.
+        for player in &players {
+            for nonce in 1..=PAYMENTS {
+                let payment = player.sign(network, round * PAYMENTS + nonce, players[0].payment(1));
+                rig.machine.submit(rig.now, Command::Submit(payment.signed().clone()))?;
+            }
+        }
+        rig.now = rig.now + Duration::from_millis(stall_ms);
+        rig.wait_ms(1_000)?;
+        same("the remaining backlog", rig.machine.status().waiting_transactions, 0)?;
+        let mut blocks = rig.journal.iter().filter(|it| matches!(it.label, Label::Block(_)));
+        let has_grown = blocks.any(|it| it.bytes.len() > RECORD_BYTES);
+        same(&format!("bodies grow {what}"), has_grown, expected)?;
+        rig.give(Event::LinkDown { link })?;
+    }
     Ok(())
 }
 

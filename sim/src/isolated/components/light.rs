@@ -1,8 +1,9 @@
 //! Checks what a light node tells its player when its neighbours are silent, refuse or lie.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use bitcraps_protocol::block::Header;
+use bitcraps_protocol::block::{Header, View};
 use bitcraps_protocol::chain::{Body, Nonce, Rejection, SignedTransaction, StateKey};
+use bitcraps_protocol::consensus::Message;
 use bitcraps_protocol::event::{Action, CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::light::{
     Found, Query, Reason, Recent, RejectReason, Request, Response, SubmitStatus, Unavailable,
@@ -11,8 +12,10 @@ use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, SubmitError};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Packet, Simulation};
 use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::List;
+use bytes::Bytes;
 
-use super::fixture::{Identity, Leader, RICH, START, finalization, genesis};
+use super::fixture::{Identity, Leader, RICH, START, decided, finalization, genesis};
 use super::neighbours::Rig;
 use super::same;
 
@@ -55,10 +58,33 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     test.rival().context("a rival transaction")?;
     test.expiry().context("expiry")?;
     test.silence(rng).context("a silent neighbour")?;
-    test.false_proof().context("a false proof")
+    test.false_proof().context("a false proof")?;
+    test.other_branches(rng).context("other branches")
 }
 
 impl Test {
+    /// An older branch halts it only if the host sends it, and a newer one only if the host signed it.
+    fn other_branches(&mut self, rng: &mut Rng) -> Result<()> {
+        let tip = *self.rig.machine.follower().tip().context("it has no header")?;
+        let host = self.identities[0].clone();
+        let guest = Identity::new(rng);
+        let older = View(tip.view.0 - 1);
+        let newer = View(tip.view.0 + (1 << 20));
+        let (sender, view) = if rng.below(2) == 0 { (&host, older) } else { (&guest, newer) };
+        for (what, sender, signer, view, halts) in [
+            ("a guest's lost block", &Identity::new(rng), &host, older, false),
+            ("a forged block", &Identity::new(rng), &guest, newer, false),
+            ("the host's current branch", sender, &host, view, true),
+        ] {
+            let block = decided(Header { view, ..tip }, Bytes::new(), std::slice::from_ref(signer));
+            let link = self.rig.connect(sender)?;
+            self.rig
+                .unicast(link, &Packet::Consensus(Message::Decided(List::new(vec![block])?)))?;
+            same(&format!("it halts on {what}"), self.rig.machine.halted().is_some(), halts)?;
+        }
+        Ok(())
+    }
+
     /// One neighbour that accepts is enough. A refusal by all is reported, and its nonce is reused.
     fn refusals(&mut self, rng: &mut Rng) -> Result<()> {
         let (refusal, liar) = (Rejection::NothingToTransfer, rng.below(2) as usize);

@@ -24,6 +24,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     rate_limits(rng).context("rate limits")?;
     batch_costs(rng).context("the cost of batches")?;
     capacity(rng).context("capacity")?;
+    lone_handshakes(rng).context("a full mesh")?;
     duplicate_links(rng).context("duplicate links")
 }
 
@@ -255,6 +256,18 @@ fn capacity(rng: &mut Rng) -> Result<()> {
     rig.connect(&peers[4])?;
     rig.wait_ms(3_000)?;
     same("peers of a mesh with room for three", rig.machine.peers().count(), 3)
+}
+
+/// A new link displaces neither a peer nor the only handshake of an address.
+fn lone_handshakes(rng: &mut Rng) -> Result<()> {
+    let mut rig = Rig::of_mesh(Config { links: 3, extra_links: 2, ..Config::default() }, rng);
+    let peers = Identity::many(3, rng);
+    let mut links = vec![rig.connect_from(&peers[0], "a")?, rig.connect_from(&peers[1], "a")?];
+    for host in ["a", "b", "c", "d", "e"] {
+        links.push(rig.open(&peers[2], host)?.0);
+    }
+    let closed = (0..links.len()).filter(|at| rig.closed(links[*at]).is_some());
+    same("the closed links", closed.collect(), vec![5, 6])
 }
 
 /// Of several links between two peers, one stays: a stream, then the lower key's, then the newest.

@@ -129,7 +129,18 @@ pub(super) fn latecomers(rng: &mut Rng) -> Result<()> {
         &["cheat", "alias", "spy", "ticket", "guest"],
     )?;
     // An operator reviews the next list, so it includes the guests of a ticket's redeemer.
-    club.rotate(&[], &[], &["host", "founder", "other", "rival", "anna", "bob", "carl", "guest"])
+    club.rotate(&[], &[], &["host", "founder", "other", "rival", "anna", "bob", "carl", "guest"])?;
+
+    // Former latecomers have no claim to a later key, nor has an account that is newer than the key.
+    club.rotate(&["anna"], &[], &["host", "founder", "other", "rival", "carl", "guest"])?;
+    club.pay(&[("host", "anna", 1), ("host", "dora", 1)])?;
+    for name in ["anna", "bob", "cheat", "dora", "carl"] {
+        let identity = club.identity(name);
+        let link = club.rig.connect(&identity)?;
+        let responses = club.rig.request(link, &Packet::AskRotation)?;
+        same(&format!("rotations served to {name}"), responses.len(), usize::from(name == "carl"))?;
+    }
+    Ok(())
 }
 
 /// A player who joins through a group link is a latecomer only if the host has approved it.
@@ -342,11 +353,22 @@ pub(super) fn rotations(rng: &mut Rng) -> Result<()> {
 
     for (at, notice) in [(2, Notice::KeyChanged { version: 1 }), (0, Notice::LeftOut)] {
         let mut rig = start_light(LightSetup { keys: stored.clone(), ..script.light_setup(at) });
-        learn(&script, &mut rig, (at, &new), &rotation, rng).context("a light node")?;
+        let link = learn(&script, &mut rig, (at, &new), &rotation, rng).context("a light node")?;
         let is_stored = |it: &LightOutput| matches!(it, LightOutput::Action(Action::KeepKeys(_)));
         ensure!(rig.reports.iter().any(is_stored), "a light node does not store a rotation");
         let is_it = |it: &LightOutput| matches!(it, LightOutput::Action(Action::Notify(of)) if *of == notice);
         ensure!(rig.reports.iter().any(is_it), "a light node does not report {notice:?}");
+        // A member asks for the next key too.
+        let mut next = keys_of(&new.stored(), &script.genesis, validator, 2);
+        next.propose(Time::ZERO, rng, &[validator.peer(), own.peer()].into())?;
+        let hello =
+            seal(&next, &Packet::Hello, Some((validator.peer(), script.members[at].peer())))?;
+        let asks = rig.request(link, &hello)?.contains(&Packet::AskRotation);
+        same(
+            &format!("a light node asks again after {notice:?}"),
+            asks,
+            notice != Notice::LeftOut,
+        )?;
     }
     let mut rig = start(Setup { keys: stored.clone(), ..script.setup(2) }, &[])?;
     let link = learn(&script, &mut rig, (2, &new), &rotation, rng)?;

@@ -16,6 +16,7 @@ mod downloads;
 pub(super) mod fixture;
 mod gossip;
 mod headers;
+mod impostors;
 mod key_sync;
 mod keyring;
 mod leading;
@@ -27,6 +28,7 @@ mod mempool;
 mod neighbours;
 mod outbound;
 mod pacing;
+mod policies;
 mod queries;
 mod redrawn;
 mod relays;
@@ -47,6 +49,11 @@ use bitcraps_protocol::rng::Rng;
 
 type Test = (&'static str, fn(&mut Rng) -> Result<()>);
 
+// These have the most cases, so several groups have them.
+const REMOVAL: Test = ("removal of a dealer", policies::proposals::removal);
+const UPGRADE: Test = ("requested upgrade", policies::proposals::upgrade);
+const KEY_WAIT: Test = ("wait for attestations", policies::key_wait::test);
+
 /// The tests, in groups of similar CPU time. A run takes one group.
 pub(super) const GROUPS: [&[Test]; 6] = [
     &[
@@ -60,6 +67,9 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("deferred supplement", rotations::deferred_supplement),
         ("rival rotations", rotations::rivals),
         ("timers of a mesh", timers::mesh::test),
+        ("first change", policies::changes::first_change),
+        REMOVAL,
+        KEY_WAIT,
     ],
     &[
         ("full mempool", mempool::full),
@@ -67,8 +77,11 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("relay", relays::relay),
         ("key sync requests", key_sync::requester),
         ("outbound pacing", outbound::test),
+        ("growth of bodies", leading::growth),
         ("redrawn receipt", redrawn::test),
         ("timers of a full node", timers::full::test),
+        ("void receipts", policies::void_receipts::test),
+        UPGRADE,
     ],
     &[
         ("heavy mempool", mempool::heavy),
@@ -80,6 +93,9 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("signatures", signatures::test),
         ("outage of a node", leading::outage),
         ("long downloads", downloads::test),
+        ("excused evidence", policies::accusations::excuses),
+        ("evidence after a jump", policies::accusations::excuses_after_jump),
+        REMOVAL,
     ],
     &[
         ("allowances", pacing::allowances),
@@ -93,6 +109,10 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("dates of rotations", rotations::dates),
         ("supplements", rotations::supplements),
         ("rotations of earlier epochs", rotations::earlier_epochs),
+        ("table slots", policies::reserves::table_slots),
+        ("reserved space", policies::reserves::mempool_space),
+        ("unpaid turns", policies::reserves::unpaid_turns),
+        KEY_WAIT,
     ],
     &[
         ("links", links::test),
@@ -103,9 +123,14 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("circuits", relays::circuits),
         ("work budgets", budgets::test),
         ("submissions", submissions::test),
+        ("revived changes", policies::changes::revival),
+        ("outage at a closing table", policies::outages::test),
+        REMOVAL,
+        UPGRADE,
     ],
     &[
         ("datagrams", links::datagrams),
+        ("impostors", impostors::test),
         ("chat", chat::test),
         ("privacy", admission::private),
         ("requests", requests::test),
@@ -113,6 +138,9 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("queries", queries::test),
         ("key sync responses", key_sync::responder),
         ("timers of a light node", timers::light::test),
+        ("timing of accusations", policies::accusations::timing),
+        REMOVAL,
+        KEY_WAIT,
     ],
 ];
 

@@ -106,7 +106,7 @@ struct Game {
 
 /// Follows one round at a table, from the first bet to the roll.
 pub(super) fn sleeping(rng: &mut Rng) -> Result<()> {
-    for ending in [Game::house_roll, Game::early_roll, Game::wake_up] {
+    for ending in [Game::house_roll, Game::early_roll, Game::wake_up, Game::wake_up_twice] {
         let mut game = Game::open(rng)?;
         game.first_bet(pick(rng, &[0, 900, 1_100, 9_000]))?;
         let deadline = game.window()?;
@@ -201,6 +201,12 @@ impl Game {
         let (time, body) = self.next_block()?;
         same("the first block after a betting window", time, self.window_end(deadline))?;
         same("house rolls before the deadline", body.rolls.len(), 0)?;
+        // At a table that is awake, neither a call nor a bet gives the shooter more time.
+        let round = self.table()?.round();
+        let (_, bet, _) = self.table()?.bets().next().context("the bet is gone")?;
+        self.submit(1, Operation::SetWorking { table: TABLE, round, bet, on: true })?;
+        self.submit(0, Operation::Bet { table: TABLE, round, bet: Bet::Pass, amount: Chips(10) })?;
+        same("late transactions", self.leader.commit(time)?.1.transactions.len(), 2)?;
         self.expect_house_roll(deadline)
     }
 
@@ -221,6 +227,17 @@ impl Game {
 
     /// A table whose bets are off sleeps. When one is called on, the shooter gets its time again.
     fn wake_up(&mut self, deadline: BlockTime) -> Result<()> {
+        let deadline = self.call_off_and_on(deadline)?;
+        self.expect_house_roll(deadline)
+    }
+
+    fn wake_up_twice(&mut self, deadline: BlockTime) -> Result<()> {
+        let deadline = self.call_off_and_on(deadline)?;
+        self.wake_up(deadline)
+    }
+
+    /// Lets the table sleep beyond `deadline`, and returns the shooter's new deadline.
+    fn call_off_and_on(&mut self, deadline: BlockTime) -> Result<BlockTime> {
         let round = self.table()?.round();
         let (_, bet, _) = self.table()?.bets().next().context("the bet is gone")?;
         self.submit(1, Operation::SetWorking { table: TABLE, round, bet, on: false })?;
@@ -232,7 +249,7 @@ impl Game {
         let (header, body) = self.leader.commit(later)?;
         same("a call and house rolls", (body.transactions.len(), body.rolls.len()), (1, 0))?;
         same("house rolls right after a call", self.leader.commit(later)?.1.rolls.len(), 0)?;
-        self.expect_house_roll(header.time.plus_millis(self.rules.shooter_ms))
+        Ok(header.time.plus_millis(self.rules.shooter_ms))
     }
 
     /// Makes blocks at most `gap_ms` apart, up to the last moment before `end`.

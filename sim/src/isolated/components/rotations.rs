@@ -77,7 +77,8 @@ pub(super) fn supplements(rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-/// A node keeps its supplement while it waits for the ends that verify the rotation.
+/// A node keeps its supplement while it waits for the ends that verify the rotation, and gives
+/// none to a former validator.
 pub(super) fn deferred_supplement(rng: &mut Rng) -> Result<()> {
     const OWN: usize = 2;
     let script = Script::in_epoch_2(rng)?;
@@ -97,6 +98,19 @@ pub(super) fn deferred_supplement(rng: &mut Rng) -> Result<()> {
     ensure!(rig.machine.network_key() != Some(&key), "it takes the key without the ends");
     rig.unicast(link, &ends(&script.ends)?)?;
     ensure!(rig.machine.network_key() == Some(&key), "it does not take the key");
+
+    // An excluded validator gets no supplement, whether or not the node knows that it has left.
+    let mut keys = keys_of(&keys.stored(), &script.genesis, validator, 2);
+    let listed_at = Height(script.height().0 - 1);
+    keys.propose_at(Time::ZERO, rng, &[validator.peer(), own.peer()].into(), listed_at)?;
+    for journal in [Vec::new(), script.journal(OWN, rng)?] {
+        let mut rig = start(Setup { keys: keys.stored(), ..script.setup(OWN) }, &journal)?;
+        for (peer, expected) in [(&script.members[0], 0), (validator, 1)] {
+            let link = rig.connect(peer)?;
+            let served = rig.request(link, &Packet::AskRotation)?.len();
+            same("rotations served to a former or current validator", served, expected)?;
+        }
+    }
     Ok(())
 }
 

@@ -167,7 +167,16 @@ impl Test {
 /// later must take over, whether it has the same snapshot or another.
 pub(super) fn slow_source(rng: &mut Rng) -> Result<()> {
     let mut script = Script::new(1, rng)?;
-    script.advance(2 * INTERVAL)?;
+    // A download begins only above the threshold.
+    for (blocks, expected) in [(INTERVAL, false), (1, true)] {
+        script.advance(blocks)?;
+        let mut rig = start(setup(&script), &[])?;
+        let link = rig.join(rng)?;
+        script.claim(&mut rig, link)?;
+        let asks = rig.packets(link).contains(&Packet::AskSnapshot);
+        same(&format!("it asks for an offer {} blocks behind", script.height().0), asks, expected)?;
+    }
+    script.advance(INTERVAL - 1)?;
     let mut rig = start(setup(&script), &[])?;
     let slow = rig.join(rng)?;
     script.claim(&mut rig, slow)?;

@@ -52,11 +52,47 @@ pub(super) fn recovery(rng: &mut Rng) -> Outcome {
     }
     let remembers = maximum.is_some_and(|maximum| it.node.tip().view > maximum.next());
     check_answers(&mut it, remembers)?;
+    if remembers && rng.below(2) == 0 {
+        return relapse(&mut it, nonce(&outputs)?, rng);
+    }
     epochs::close(&mut it, rng)?;
     for _ in 0..2 {
         expect("it votes in the next epoch (E10)", it.node.abstains().is_none(), remembers)?;
         it.grow(1)?;
         it.reboot(journal_state)?;
+    }
+    Ok(())
+}
+
+/// A second loss needs a recovery of its own, also after a restart.
+fn relapse(it: &mut Harness, first_nonce: Hash, rng: &mut Rng) -> Outcome {
+    harmless_votes(it)?;
+    let unknown = Statement::Nullify { view: it.node.view().next(), highest: it.node.tip().view };
+    let vote = it.peers.sign(it.peers.own, unknown);
+    let mut outputs = it.receive(Message::Vote(vote))?;
+    if rng.below(2) == 0 {
+        outputs = it.reboot(JournalState::Known)?;
+    }
+    require(nonce(&outputs)? != first_nonce, "it asks with the nonce of its first recovery")?;
+    it.skip()?;
+    it.skip()?;
+    silent_view(it, rng)?;
+    let maximum = respond(it, nonce(&outputs)?, rng)?;
+    (0..3).try_for_each(|_| barred_view(it, maximum, rng))
+}
+
+/// Neither an echo of its own vote nor a forgery in its name starts a recovery.
+fn harmless_votes(it: &mut Harness) -> Outcome {
+    let block = it.next_block()?;
+    let cast = it.notarize(&block)?.cast();
+    let mut votes: Vec<_> = cast.into_iter().map(|own| it.peers.sign(it.peers.own, own)).collect();
+    let unknown = Statement::Nullify { view: it.node.view().next(), highest: it.node.tip().view };
+    let mut forged = it.peers.sign(it.peers.voters[0], unknown);
+    forged.voter = it.peers.own;
+    votes.push(forged);
+    for vote in votes {
+        it.receive(Message::Vote(vote))?;
+        expect("its reason to abstain after an echo or a forgery", it.node.abstains(), None)?;
     }
     Ok(())
 }
@@ -69,7 +105,11 @@ pub(super) fn operator(rng: &mut Rng) -> Outcome {
     require(it.wait(LONGEST_VIEW)?.cast().is_empty(), "it votes without its journal")?;
     it.reboot(JournalState::Overridden)?;
     it.reboot(JournalState::Lost)?;
-    require(!it.wait(LONGEST_VIEW)?.cast().is_empty(), "it forgets the operator's decision")
+    let nonce = nonce(&it.wait(LONGEST_VIEW)?)?;
+    let response = view_response(&it, it.peers.own, nonce, it.peers.voters[0], it.node.view());
+    let mut outputs = it.receive(Message::Answer(response))?;
+    outputs.add(it.wait(LONGEST_VIEW)?);
+    require(!outputs.cast().is_empty(), "it forgets the operator's decision")
 }
 
 /// Lets the validator lose its journal, or see a vote with its key that it did not cast.
@@ -214,7 +254,7 @@ fn check_answers(it: &mut Harness, has_recovered: bool) -> Outcome {
 }
 
 /// Returns the nonce of the newest view request.
-fn nonce(outputs: &Outputs) -> Outcome<Hash> {
+pub(super) fn nonce(outputs: &Outputs) -> Outcome<Hash> {
     let view_request = outputs.0.iter().rev().find_map(|output| match output {
         Output::Broadcast { message: Message::Inquiry(view_request), .. } => Some(view_request),
         _ => None,
@@ -232,7 +272,7 @@ fn barred(outputs: &Outputs) -> Option<View> {
     })
 }
 
-fn view_response(
+pub(super) fn view_response(
     it: &Harness,
     requester: ValidatorIndex,
     nonce: Hash,

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use bitcraps_protocol::block::{Commitments, Height, ValidatorIndex};
+use bitcraps_protocol::block::{Commitments, Height, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{
     Block, Config, Consensus, Decided, Entry, Input, JournalState, Message, Output, Request,
-    Statement, ValidatorSet, Vote,
+    Statement, Status, ValidatorSet, Vote,
 };
 use bitcraps_protocol::event::{LinkId, Position};
-use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Signatures;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-use super::peers::Peers;
+use super::peers::{Peers, list};
 use super::{Outcome, expect, pick};
 
 /// A body that fails to execute, and one that is valid but against the voting policy.
@@ -27,6 +27,9 @@ pub(super) const LONGEST_VIEW: Duration = Duration::from_secs(41);
 
 /// Limits the responses to one input, so that an endless exchange fails instead of hanging.
 pub(super) const MOST_STEPS: usize = 10_000;
+
+/// The link of a node that is no validator.
+pub(super) const GUEST: LinkId = LinkId(1_000);
 
 /// A validator under test.
 #[derive(Debug)]
@@ -88,6 +91,14 @@ impl Harness {
         Ok(harness)
     }
 
+    /// Replaces the new validator with a node that has no key. The test then plays all validators.
+    pub(super) fn into_observer(mut self) -> Outcome<Self> {
+        self.peers.voters.push(self.peers.own);
+        self.links.push(link_to(self.peers.own));
+        self.founders.own = ValidatorIndex(u16::MAX);
+        self.restart(0, JournalState::Known).map(|_| self)
+    }
+
     /// Restarts from the first `kept` records, usually at their newest checkpoint.
     pub(super) fn restart(&mut self, kept: usize, journal_state: JournalState) -> Outcome<Outputs> {
         self.journal.truncate(kept);
@@ -123,6 +134,27 @@ impl Harness {
 
     pub(super) fn link_up(&self, link: LinkId) -> Input {
         Input::LinkUp { link, peer: self.founders.keys[link.0 as usize].peer() }
+    }
+
+    /// Brings up the link [`GUEST`].
+    pub(super) fn admit_guest(&mut self) -> Outcome<Outputs> {
+        self.step(Input::LinkUp { link: GUEST, peer: PeerId([7; 32]) })
+    }
+
+    /// Returns the link to a validator of the current epoch.
+    pub(super) fn link_of(&self, validator: ValidatorIndex) -> LinkId {
+        let peer = self.peers.key(validator).peer();
+        let founder = self.founders.keys.iter().position(|key| key.peer() == peer);
+        LinkId(founder.expect("epochs only reorder the validators") as u64)
+    }
+
+    /// Lets it fetch the first final blocks on the first link.
+    pub(super) fn serve(&mut self, blocks: Vec<Decided>) -> Outcome<Outputs> {
+        let finalized = Height(blocks.len() as u64);
+        let mut outputs = self.receive(Message::Status(Status { view: View(0), finalized }))?;
+        outputs.add(self.receive(Message::Decided(list(blocks)))?);
+        expect("its height after catch-up", self.node.finalized().height, finalized)?;
+        Ok(outputs)
     }
 
     /// Handles one input. New records do not become durable.
@@ -394,6 +426,6 @@ fn machine(
 ) -> Consensus {
     let members = peers.keys.iter().map(Keypair::peer).collect();
     let validators = ValidatorSet::new(members, &peers.context).checked_by(signatures.clone());
-    let (key, rng) = (Some(peers.key(peers.own)), Rng::new(rng.bytes32()));
+    let (key, rng) = (peers.keys.get(usize::from(peers.own.0)), Rng::new(rng.bytes32()));
     Consensus::new(peers.context, validators, key, peers.genesis, config, now, rng)
 }

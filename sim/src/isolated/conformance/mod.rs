@@ -7,9 +7,11 @@
 
 mod amnesia;
 mod beacon;
+mod branches;
 mod catch_up;
 mod epochs;
 mod harness;
+mod jumps;
 mod key_generation;
 mod limits;
 mod model;
@@ -29,11 +31,18 @@ type Outcome<T = ()> = Result<T, String>;
 type Test = fn(&mut Rng) -> Outcome;
 
 /// Each test with its name, and the number of runs of which one includes it.
-const TESTS: [(&str, u64, Test); 22] = [
+const TESTS: [(&str, u64, Test); 29] = [
     ("voting", 1, voting::in_first_epoch),
     ("voting in a later epoch", 2, voting::in_later_epoch),
     ("amnesia recovery", 1, amnesia::recovery),
     ("amnesia without fault tolerance", 8, amnesia::operator),
+    ("jumps of an intact validator", 2, jumps::intact),
+    ("jumps with the operator's consent", 2, jumps::consent),
+    ("jumps of a restored validator", 1, jumps::restored),
+    ("jumps of two or three validators", 2, jumps::few),
+    ("jumps of a sole validator", 2, jumps::sole),
+    ("other branches at a validator", 2, branches::validator),
+    ("other branches at an observer", 1, branches::observer),
     ("ends of epochs", 1, epochs::ends),
     ("snapshots", 1, epochs::snapshot),
     ("catch-up", 1, catch_up::fetching),

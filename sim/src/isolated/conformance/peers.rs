@@ -99,6 +99,10 @@ impl Peers {
         oracle::quorum(self.keys.len())
     }
 
+    pub(super) const fn faults(&self) -> usize {
+        self.keys.len() - self.quorum()
+    }
+
     pub(super) fn key(&self, index: ValidatorIndex) -> &Keypair {
         &self.keys[usize::from(index.0)]
     }

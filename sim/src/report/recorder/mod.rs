@@ -334,6 +334,21 @@ impl Recorder {
         }
     }
 
+    /// Records that a node starts from a backup of this height, or from nothing.
+    pub(crate) fn went_back(&mut self, now: Time, node: usize, height: u64) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.overview.reached(now.as_micros(), node, height);
+        }
+    }
+
+    /// Records the height of a new final block, which may be below that of a lost branch.
+    pub(crate) fn newest_height(&mut self, now: Time, height: u64) {
+        if let Some(timeline) = &mut self.timeline {
+            let column = timeline.overview.advance(now.as_micros());
+            column.best = column.best.min(height);
+        }
+    }
+
     pub(crate) fn flies(&mut self, sent: Time, arrives: Time, from: usize, to: usize) {
         if let Some(timeline) = &mut self.timeline {
             let (sent, arrives) = (sent.as_micros(), arrives.as_micros());

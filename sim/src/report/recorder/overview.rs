@@ -26,7 +26,7 @@ const MAX_PROPOSALS: usize = 256;
 pub(crate) struct Column {
     /// The final height of each node. Nodes beyond the end are at height 0.
     pub(crate) heights: Vec<u64>,
-    /// The highest final height that any node has had.
+    /// The highest final height of the current branch.
     pub(crate) best: u64,
     /// Frames sent so far.
     pub(crate) sent: u64,

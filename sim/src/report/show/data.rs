@@ -99,10 +99,6 @@ impl<'a> Data<'a> {
         let nodes = nodes(&report.config);
         let overview = &timeline.overview;
         let (from, to) = timeline.span;
-        let fault = |(at, fault): &(u64, TimedFault)| {
-            let (node, text) = describe::fault(fault);
-            (*at, node, text)
-        };
         Self {
             header,
             end,
@@ -114,7 +110,7 @@ impl<'a> Data<'a> {
             latencies: [&overview.blocks, &overview.to_final, &overview.to_dice].map(latencies),
             outages: outages(timeline, end),
             partitions: partitions(timeline, end),
-            faults: timeline.faults.iter().map(fault).collect(),
+            faults: faults(report, timeline),
             steps: steps(timeline),
             votes: votes(timeline),
             notes: &timeline.said,
@@ -146,7 +142,7 @@ impl Overview {
         let lags = |node: usize| {
             let mut runs: Vec<(u64, u32)> = Vec::new();
             for Column { heights, best, .. } in &overview.columns {
-                let lag = best - heights.get(node).copied().unwrap_or(0);
+                let lag = best.saturating_sub(heights.get(node).copied().unwrap_or(0));
                 match runs.last_mut() {
                     Some((last, count)) if *last == lag => *count += 1,
                     _ => runs.push((lag, 1)),
@@ -165,6 +161,17 @@ impl Overview {
 fn latencies(series: &Series) -> Latencies {
     let samples = series.samples.iter().map(|it| (it.at, it.latency_us)).collect();
     Latencies { group: series.group, samples }
+}
+
+/// Returns the timed faults, and then the events of the script, which describes its own partitions.
+fn faults(report: &RunReport, timeline: &Timeline) -> Vec<(u64, Option<u16>, String)> {
+    let script = &report.diagnosis.script;
+    let start = script.first().map_or(u64::MAX, |event| event.at_us);
+    let timed = timeline.faults.iter().filter(|(at, _)| *at < start).map(|(at, fault)| {
+        let (node, text) = describe::fault(fault);
+        (*at, node, text)
+    });
+    timed.chain(script.iter().map(|it| (it.at_us, it.node, it.description.clone()))).collect()
 }
 
 fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
@@ -192,7 +199,8 @@ fn partitions(timeline: &Timeline, end: u64) -> Vec<Partition<'_>> {
         if let TimedFault::Cut { id, left, right, .. } = fault {
             active.insert(*id, partitions.len());
             let nodes = if left.len() <= right.len() { left } else { right };
-            partitions.push(Partition { from: *at, to: timeline.healed.unwrap_or(end), nodes });
+            let to = timeline.healed.filter(|healed| healed >= at).unwrap_or(end);
+            partitions.push(Partition { from: *at, to, nodes });
         }
     }
     partitions.split_off(partitions.len().saturating_sub(MAX_PARTITIONS))

@@ -1,4 +1,4 @@
-//! Describes the messages of nodes and the timed faults in words.
+//! Describes the messages of nodes and the decisions in words.
 
 use std::fmt::{self, Debug, Write as _};
 
@@ -9,7 +9,8 @@ use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::simulation::{Agreement, Packet};
 use serde::Serialize;
 
-use crate::decision::TimedFault;
+use crate::decision::{Decision, FrameFault, TimedFault};
+use crate::world::ScriptStep;
 
 /// Maximum number of bytes of a message's fields as text.
 const MAX_FIELD_BYTES: usize = 2_000;
@@ -130,6 +131,7 @@ fn consensus(message: &Message) -> (Topic, String) {
         Message::Decided(it) => format!("Final blocks ({})", it.len()),
         Message::Holdings(_) => "List of votes held".to_owned(),
         Message::Inquiry(_) => "Request for the current view, after a lost journal".to_owned(),
+        Message::Testimony(it) if it.as_offer().is_some() => "Offer to jump".to_owned(),
         Message::Testimony(_) | Message::Answer(_) => "Response with the current view".to_owned(),
     };
     (Topic::Sync, text)
@@ -199,6 +201,36 @@ impl fmt::Write for Limited {
             return Err(fmt::Error);
         }
         self.0.write_str(text)
+    }
+}
+
+/// The decision in plain words.
+impl fmt::Display for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(step) = self.as_script_step().and_then(|it| ScriptStep::from_choice(it.1)) {
+            return write!(f, "script: {step}");
+        }
+        let millis = |micros: &u64| *micros as f64 / 1e3;
+        match self {
+            Self::Frame { from, to, nth, fault } => {
+                write!(f, "frame {nth} from node {from} to node {to} ")?;
+                match fault {
+                    FrameFault::Lost => write!(f, "is lost"),
+                    FrameFault::Duplicated(by) => {
+                        write!(f, "arrives again {} ms later", millis(by))
+                    }
+                    FrameFault::Delayed(by) => write!(f, "is delayed by {} ms", millis(by)),
+                }
+            }
+            Self::Timed { at, fault: timed } => {
+                let (node, text) = fault(timed);
+                let node = node.map(|node| format!(", node {node}")).unwrap_or_default();
+                write!(f, "at {:.3} s{node}: {text}", millis(at) / 1e3)
+            }
+            Self::Choice { place: node, nth, choice } => {
+                write!(f, "hostile node {node} takes action {choice} at its opportunity {nth}")
+            }
+        }
     }
 }
 

@@ -59,6 +59,8 @@ impl Header {
     ) -> Self {
         let RunReport { config, tally, .. } = report;
         let summary = Summary::new(std::slice::from_ref(report), requested);
+        // A timeline counts each round once, but branches repeat them.
+        let one_chain = timeline.filter(|_| report.diagnosis.script.is_empty());
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
@@ -68,7 +70,7 @@ impl Header {
             clear: config.link.clear,
             height: tally.height,
             nullified: tally.nullified,
-            settled: timeline.map_or_else(|| tally.rolls.iter().sum(), |it| it.overview.settled),
+            settled: one_chain.map_or_else(|| report.settled_rolls(), |it| it.overview.settled),
             bets: tally.bets.values().sum(),
             timing: report.timing,
             pause: report.diagnosis.longest_pause.as_ref().map(ToString::to_string),

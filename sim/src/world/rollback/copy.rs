@@ -1,41 +1,61 @@
 //! Backups of the validators' disks, and the two ways in which people put them back.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
-use bitcraps_protocol::block::BlockHash;
+use bitcraps_protocol::block::{BlockHash, View};
 use bitcraps_protocol::event::{Position, Record};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
+use serde::{Deserialize, Serialize};
 
 use crate::disk::Disk;
 use crate::world::World;
 
 /// How a validator goes back in time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Method {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Method {
     /// Its data directory returns from a system backup, and nobody tells the node.
     Copy,
     /// The operator restores its blocks without its votes, and overrides the loss.
     Restore,
 }
 
+/// The words between a node and the number of a backup.
+impl fmt::Display for Method {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Copy => "starts unawares from the old copy in backup",
+            Self::Restore => "is restored from backup",
+        })
+    }
+}
+
 /// The disks of all validators at one instant.
 #[derive(Clone, Debug)]
 pub(super) struct Backup {
+    number: u8,
     /// Each disk, and whether its node had lost an earlier journal.
     disks: BTreeMap<usize, (Disk, bool)>,
     /// The host's final block, and the ends of the epochs before it.
     tip: BlockHash,
+    view: View,
     ends: Vec<BlockHash>,
 }
 
 impl Backup {
-    pub(super) fn take(world: &World, host: usize) -> Self {
+    pub(super) fn take(world: &World, host: usize, number: u8) -> Self {
         let node = world.node(host).expect("the host runs");
         let copy =
             |index: usize| (index, (world.places[index].disk.clone(), world.places[index].lost));
         let disks = validators_of(world, node).into_iter().map(copy).collect();
-        Self { disks, tip: node.header().hash(), ends: ends_of(node) }
+        Self {
+            number,
+            disks,
+            tip: node.header().hash(),
+            view: node.header().view,
+            ends: ends_of(node),
+        }
     }
 
     pub(super) fn validators(&self) -> impl Iterator<Item = usize> {
@@ -46,13 +66,33 @@ impl Backup {
         self.tip
     }
 
+    pub(super) const fn view(&self) -> View {
+        self.view
+    }
+
+    /// Returns the last final block on each disk.
+    pub(super) fn tips(&self) -> impl Iterator<Item = BlockHash> {
+        self.disks.values().filter_map(|(disk, _)| last_block(disk))
+    }
+
     /// Whether the chain of `node` has passed through the epoch of this backup.
     pub(super) fn shares_epoch_with(&self, node: &Node) -> bool {
         ends_of(node).starts_with(&self.ends)
     }
 
-    /// Replaces the disk of a stopped validator.
-    pub(super) fn put_back(&self, world: &mut World, node: usize, method: Method) {
+    /// Replaces the disk of a stopped validator, and starts it.
+    pub(super) fn start(&self, world: &mut World, node: usize, method: Method) {
+        self.put_back(world, node, method);
+        let block = last_block(&world.places[node].disk).unwrap_or(self.tip);
+        let block = world.history.branches.describe(block);
+        let kind = if method == Method::Copy { "Old copy" } else { "Restore" };
+        world.log(Some(node), format!("{kind} from backup {}, which ends in {block}", self.number));
+        world.history.views.insert(node, self.view);
+        world.start(node);
+        world.recorder.went_back(world.now, node, world.places[node].height.0);
+    }
+
+    fn put_back(&self, world: &mut World, node: usize, method: Method) {
         let (disk, was_lost) = &self.disks[&node];
         let it = &mut world.places[node];
         it.promises.clear();

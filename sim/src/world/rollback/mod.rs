@@ -1,73 +1,81 @@
-//! The last phase of a run with the script `rollback`: up to three validators go back in time, again
-//! and again (`protocol/docs/consensus.md`, "Going back in time").
+//! The last phase of a run in which validators go back in time, again and again
+//! (`protocol/docs/consensus.md`, "Going back in time"). Its [`Step`]s are decisions.
 //!
-//! The other checks assume one chain, so they end here, and [`Branches`] takes over. People follow the
-//! advice of their nodes: players reset a node that says that the game was restored, and the operator
-//! of one of several validators overrides a lost journal.
+//! The other checks assume one chain, so they end here, and [`Branches`](crate::checks::Branches) takes
+//! over. People follow the advice of their nodes: they reset a node that says that the game was
+//! restored, and the operator of one of two or three validators overrides a lost journal.
 
 mod copy;
+mod draw;
+mod history;
 mod play;
+mod quorum;
+mod small;
+mod step;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use bitcraps_protocol::block::{BlockHash, Header};
-use bitcraps_protocol::event::{Label, Notice, Record};
-use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::block::{BlockHash, View};
 use bitcraps_protocol::node::{HaltCause, Node, Status};
 use bitcraps_protocol::rng::Rng;
 
 use super::deadline::Deadline;
 use super::{NodeKind, World};
-use crate::checks::{Branches, Check, Violation};
+use crate::checks::{Check, Violation, is_jump};
 use crate::config::{Script, root};
-use crate::network::Cut;
-use copy::{Backup, Method};
+use copy::Backup;
+pub(super) use history::History;
+use step::NodeSet;
+pub(crate) use step::Step;
 
 /// Largest number of validators that tolerates no fault.
 const MAX_VALIDATORS: usize = 3;
 
+const HOUR_MS: i64 = 3_600_000;
 /// The time that passes before the phase, which is more than any clock is wrong by.
-const NEXT_DAY_MS: i64 = 24 * 3_600_000;
+const NEXT_DAY_MS: i64 = 24 * HOUR_MS;
 /// The time that a restore takes.
 const RESTORE_MS: i64 = 600_000;
 
-/// The longest pause between two dials of a real node.
-const REDIAL_US: u64 = 15_000_000;
 /// Allowance for a restored validator's wait for lost blocks.
 const WAIT_US: u64 = 30_000_000;
-
-/// The id of the partitions of this phase.
-const CUT: u16 = u16::MAX;
-
-/// What the phase has to know of the whole run.
-#[derive(Debug, Default)]
-pub(super) struct History {
-    branches: Branches,
-    has_begun: bool,
-    /// The peers that each process, by node and life, was linked to before it had any block.
-    early_links: BTreeSet<((usize, u32), PeerId)>,
-}
 
 /// The state of the script.
 struct Rollback<'a> {
     world: &'a mut World,
+    /// Draws the short pauses and the payments of the current step.
     rng: Rng,
-    /// The validator that plays, and whose branch counts. It is never removed.
+    /// The validator that plays. It is never removed.
     host: usize,
-    backups: Vec<Backup>,
+    /// The number of faults that the validators tolerate. Unless it is zero, they do not change.
+    faults: usize,
+    backups: BTreeMap<u8, Backup>,
+    last_backup: u8,
+    /// The validators that wait for their restore.
+    diskless: BTreeSet<usize>,
+    /// The validators that kept their disks at the last loss.
+    intact: Vec<usize>,
+    /// The view at the last loss of disks, if a quorum kept running.
+    unbroken_view: Option<View>,
+    /// Whether some nodes may be on a lost branch.
+    is_unsettled: bool,
 }
 
-/// Runs the phase, if the configuration has its script and the network is small. Hostile players leave
+/// Runs the phase, if the configuration has a script that suits the network. Hostile players leave
 /// first.
 pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     let validators = world.checks.validating();
     let balance = |node: &usize| {
         Some(world.node(*node)?.state().account(&world.address(*node).peer)?.balance)
     };
-    let is_suitable = world.run_config.has_script(Script::Rollback)
-        && validators.len() <= MAX_VALIDATORS
+    let faults = validators.len().saturating_sub(1) / 3;
+    let has = |script| world.run_config.has_script(script);
+    let has_script = match faults {
+        0 => has(Script::Rollback) || has(Script::FastClock),
+        _ => has(Script::RestoredQuorum) && validators.iter().all(|it| *it < NodeSet::CAPACITY),
+    };
+    let is_suitable = has_script
         && validators.iter().all(|node| !world.roles.faulty().contains(node))
         && world.excluded.is_empty()
         && world.places.iter().all(|node| !node.gone);
@@ -80,146 +88,151 @@ pub(super) fn run(world: &mut World) -> Result<(), Violation> {
     }
     world.history.has_begun = true;
     world.checks.end();
-    let rng = root(world.run_config.seed).fork("rollback");
-    let mut script = Rollback { world, rng, host, backups: Vec::new() };
+    let mut rng = root(world.run_config.seed).fork("rollback");
+    let listed = world.decisions.script_steps();
+    let mut script = Rollback {
+        world,
+        rng: rng.fork("steps"),
+        host,
+        faults,
+        backups: BTreeMap::new(),
+        last_backup: 0,
+        diskless: BTreeSet::new(),
+        intact: Vec::new(),
+        unbroken_view: None,
+        is_unsettled: false,
+    };
+    script.fund_host()?;
     script.pass_time(NEXT_DAY_MS);
-    (0..2 + script.rng.below(2)).try_for_each(|_| script.night())
+    script.world.log(None, format!("The script begins a day later, with node {host} as the host"));
+    // A saved run has no steps if it ended before this phase, or is from an earlier release.
+    if listed.is_empty() {
+        return script.draw_nights(&mut rng);
+    }
+    let mut steps = listed.into_iter().filter_map(|(nth, it)| Some((nth, Step::from_choice(it)?)));
+    steps.try_for_each(|(nth, step)| script.perform(nth, step))
 }
 
 impl Rollback<'_> {
-    /// Plays, takes backups on the way, and goes back to one of this night or an earlier one.
-    fn night(&mut self) -> Result<(), Violation> {
-        self.roll(1)?;
-        self.pause(200_000)?;
-        self.backups.push(Backup::take(self.world, self.host));
-        if self.rng.below(2) == 0 {
-            self.restart_validators()?;
-        }
-        // These fall behind, on the part of the chain that is kept or on that which is lost.
-        self.stop_some_players();
-        self.roll(2)?;
-        if self.rng.below(3) == 0 {
-            self.change_validators()?;
-        }
-        self.backups.push(Backup::take(self.world, self.host));
-        self.stop_some_players();
-        self.roll(1)?;
-        self.go_back()?;
-        self.welcome_newcomer()?;
-        self.settle()?;
-        self.accuse()?;
-        self.roll(1)?;
-        let (world, host) = (&*self.world, self.host());
-        let oracle = world.checks.oracle().renewed(&world.genesis);
-        let verdict = world.history.branches.check_state(oracle, host.header(), host.state());
-        verdict.map_err(|(check, message)| world.failure(check, Some(self.host), message))
-    }
-
-    /// Replaces the disks of all validators of a backup, or of one. Requires that play resumes.
-    fn go_back(&mut self) -> Result<(), Violation> {
-        // On different branches, one epoch may have different validators. No node can tell that
-        // from a forgery.
-        self.backups.retain(|backup| {
-            self.world.node(self.host).is_some_and(|it| backup.shares_epoch_with(it))
-        });
-        let backup = self.backups[self.rng.below(self.backups.len() as u64) as usize].clone();
-        let is_on_chain = self.is_on_chain(backup.tip());
-        let mut nodes: Vec<usize> = backup.validators().collect();
-        if is_on_chain && nodes.len() > 1 && self.rng.below(3) == 0 {
-            nodes = vec![nodes[self.rng.below(nodes.len() as u64) as usize]];
-            self.world.count("one of several validators went back in time");
-        } else if nodes.len() > 1 {
-            self.world.count("all validators went back in time");
-        }
-        if !is_on_chain {
-            self.world.count("validator returned to an abandoned branch");
-        }
-        let method = if self.rng.below(2) == 0 { Method::Restore } else { Method::Copy };
-        let is_alone = self.validators() == [self.host];
-        let players = self.players();
-        nodes.iter().for_each(|node| self.world.stop(*node));
-        self.pause(2_000_000)?;
-        self.pass_time(RESTORE_MS);
-
-        let friends = players.iter().filter_map(|node| self.world.node(*node));
-        let newest = friends.map(Node::header).max_by_key(|header| header.height).map(Header::hash);
-        self.cut(CUT, &nodes, &players);
-        for node in nodes {
-            backup.put_back(self.world, node, method);
-            self.world.start(node);
-        }
-        let redial_us = self.rng.below(if method == Method::Restore { REDIAL_US } else { 100_000 });
-        self.world.run_for(redial_us)?;
-        // A friend may also be away until play has resumed.
-        let is_late = self.rng.below(3) == 0;
-        if !is_late {
-            self.world.heal(CUT);
-            self.pause(300_000)?;
-        }
-        self.roll(3)?;
-        self.world.heal(CUT);
-        let must_recover = is_alone && is_on_chain && method == Method::Restore && !is_late;
-        if newest.is_some_and(|block| must_recover && !self.is_on_chain(block)) {
-            let message = "the restore has lost blocks that a running node had".to_owned();
-            return Err(self.world.failure(Check::Durability, Some(self.host), message));
-        }
-        if self.host().recovered_blocks().next().is_some() {
-            self.world.count("lost blocks fetched");
-        }
-        Ok(())
-    }
-
-    /// Requires that a new node that is linked to the only validator is not led onto a lost branch by
-    /// a node that has not heard of the restore.
-    fn welcome_newcomer(&mut self) -> Result<(), Violation> {
-        let (host, players) = (self.host, self.players());
-        let is_unaware = |node: &usize| {
-            let it = &self.world.places[*node];
-            let tip = copy::last_block(&it.disk).filter(|_| it.process.is_none());
-            tip.is_some_and(|block| !self.is_on_chain(block))
-        };
-        let Some(unaware) = players.iter().copied().find(is_unaware) else { return Ok(()) };
-        let knows_both = |node: &usize| {
-            let is_linked =
-                |other: usize| self.world.links.contains(&(other.min(*node), other.max(*node)));
-            *node != unaware && is_linked(host) && is_linked(unaware)
-        };
-        let newcomer = players.iter().copied().find(knows_both);
-        let Some(newcomer) = newcomer.filter(|_| self.validators() == [host]) else {
+    fn perform(&mut self, nth: u64, step: Step) -> Result<(), Violation> {
+        if !self.applies(step) {
             return Ok(());
-        };
-        let others: Vec<_> =
-            (0..self.world.places.len()).filter(|it| *it != unaware && *it != newcomer).collect();
-        self.cut(CUT, &[unaware], &others);
-        self.world.start(unaware);
-        // The link to the host comes up second, but before any block arrives.
-        self.cut(CUT - 1, &[newcomer], &[host]);
-        self.reset(newcomer);
-        self.world.run_for(self.world.run_config.link.latency.typical())?;
-        self.world.heal(CUT - 1);
-        self.wait(|script| {
-            script.lacks_branch(newcomer).filter(|_| script.halt_cause(newcomer).is_none())
-        })?;
-        let process = (newcomer, self.world.places[newcomer].life);
-        let knew_host =
-            self.world.history.early_links.contains(&(process, self.world.address(host).peer));
-        if knew_host && self.halt_cause(newcomer).is_some() {
-            let message =
-                "a new node that was linked to the host has followed a lost branch".to_owned();
-            return Err(self.world.failure(Check::Halted, Some(newcomer), message));
         }
-        if knew_host {
-            self.world.count("newcomer met a lost branch");
+        self.rng = root(self.world.run_config.seed).fork(&format!("rollback step {nth}"));
+        if self.is_unsettled && step.needs_one_branch() {
+            self.perform(nth, Step::Settle)?;
         }
-        self.world.heal(CUT);
+        self.world.log(None, step.to_string());
+        match step {
+            Step::Roll { rolls } if self.faults > 0 && self.is_unsettled => {
+                (0..rolls).try_for_each(|_| self.resume())?;
+            }
+            Step::Roll { rolls } => self.roll(rolls.into())?,
+            Step::BackUp { backup } => {
+                self.pause(200_000)?;
+                self.backups.insert(backup, Backup::take(self.world, self.host, backup));
+                self.last_backup = backup;
+            }
+            Step::Wait { seconds } => self.world.run_for(u64::from(seconds) * 1_000_000)?,
+            Step::Stop { node } => self.world.crash(node.into(), 1_000, 0),
+            Step::Restart { node } => {
+                self.pause(100_000)?;
+                self.world.crash(node.into(), 1_000, 0);
+                self.start(node.into());
+            }
+            Step::RestartValidators { count } => self.restart_validators(count.into())?,
+            Step::ShiftClock { node, hours } => {
+                self.world.jump_wall_clock(node.into(), i64::from(hours) * HOUR_MS);
+            }
+            Step::EndEpoch => self.change_validators(None, None)?,
+            Step::Join { node } => self.change_validators(Some(node.into()), None)?,
+            Step::Leave { node } => self.change_validators(None, Some(node.into()))?,
+            Step::AllGoBack { backup, method, is_hidden } => {
+                self.go_back(backup, None, method, is_hidden)?;
+            }
+            Step::OneGoesBack { node, backup, method } => {
+                let is_hidden = self.rng.below(3) == 0;
+                self.go_back(backup, Some(node.into()), method, is_hidden)?;
+            }
+            Step::LoseDisks { nodes } => self.lose_disks(nodes.to_vec())?,
+            Step::Restore { node, backup } => self.restore(node.into(), Some(backup)),
+            Step::Newcomer => self.welcome_newcomer()?,
+            Step::Settle => self.settle()?,
+            Step::Accuse => {
+                self.accuse()?;
+                self.roll(1)?;
+                self.check_state()?;
+            }
+        }
         Ok(())
+    }
+
+    /// Whether a step is possible. It may not be once `shrink` has removed nodes or other steps.
+    fn applies(&self, step: Step) -> bool {
+        let is_member = |node: u8| usize::from(node) < self.world.run_config.member_count();
+        let is_small = self.faults == 0;
+        match step {
+            Step::Roll { .. }
+            | Step::BackUp { .. }
+            | Step::Wait { .. }
+            | Step::RestartValidators { .. }
+            | Step::Settle
+            | Step::Accuse => true,
+            Step::Stop { node } => {
+                let is_outage = !self.diskless.is_empty() && self.unbroken_view.is_none();
+                is_member(node)
+                    && self.world.places[usize::from(node)].process.is_some()
+                    && (is_outage || self.players().contains(&node.into()))
+            }
+            Step::Restart { node } | Step::ShiftClock { node, .. } => is_member(node),
+            Step::EndEpoch | Step::Newcomer => is_small,
+            Step::Join { node } => is_small && self.can_join(node.into()),
+            Step::Leave { node } => {
+                is_small
+                    && self.host != usize::from(node)
+                    && self.validators().contains(&node.into())
+            }
+            Step::AllGoBack { backup, .. } | Step::OneGoesBack { backup, .. } => {
+                is_small && self.backups.contains_key(&backup)
+            }
+            Step::LoseDisks { .. } => !is_small,
+            Step::Restore { node, .. } => self.diskless.contains(&node.into()),
+        }
+    }
+
+    /// Lets the oracle execute the host's branch, and requires that nobody is marked on it.
+    fn check_state(&self) -> Result<(), Violation> {
+        let host = self.host();
+        let oracle = self.world.checks.oracle().renewed(&self.world.genesis);
+        let verdict = self.world.history.branches.check_state(oracle, host.header(), host.state());
+        verdict.map_err(|(check, message)| self.world.failure(check, Some(self.host), message))
+    }
+
+    /// Whether a jump from this backup need not pass all lost views: a later jump went beyond the
+    /// present clocks of a quorum.
+    fn may_fall_short(&self, backup: &Backup) -> bool {
+        let highest = self.world.history.highest_view;
+        let is_ahead = |node: &usize| {
+            is_jump(highest, View(self.world.places[*node].clock.unix_ms(self.world.now) * 1_000))
+        };
+        is_jump(backup.view(), highest)
+            && backup.validators().filter(is_ahead).count() <= self.faults
+    }
+
+    /// Starts a node, from a backup if it has lost its disk.
+    fn start(&mut self, node: usize) {
+        self.restore(node, None);
+        self.world.start(node);
     }
 
     /// Starts all nodes, and requires that each ends on the host's branch, if need be after it has said
     /// that the game was restored.
     fn settle(&mut self) -> Result<(), Violation> {
         let nodes = 0..self.world.run_config.member_count();
-        nodes.clone().for_each(|node| self.world.start(node));
+        nodes.clone().for_each(|node| self.start(node));
+        if std::mem::take(&mut self.is_unsettled) && self.faults > 0 {
+            self.resume()?;
+        }
         let mut failure = None;
         let result = self.wait(|script| {
             failure = script.reset_halted(nodes.clone()).err();
@@ -229,12 +242,14 @@ impl Rollback<'_> {
     }
 
     /// Follows the advice of several validators: resets one that has halted, and overrides the lost
-    /// journal of one that does not vote. A sole validator must need neither.
+    /// journal of one of two or three that does not vote. A sole validator must need neither.
     fn advise_validators(&mut self) -> Result<(), Violation> {
         let validators = self.validators();
         for node in validators.iter().copied().filter(|_| validators.len() > 1) {
             self.reset_halted(node..node + 1)?;
-            if self.status(node).is_some_and(|it| it.abstains.is_some()) {
+            self.reset_if_disputed(node);
+            if self.faults == 0 && self.status(node).is_some_and(|it| it.abstains.is_some()) {
+                self.world.log(Some(node), "Restarts with --accept-lost-journal".to_owned());
                 self.world.count("operator overrode a lost journal");
                 self.world.crash(node, 1_000, 0);
                 self.world.places[node].overrides = true;
@@ -246,6 +261,7 @@ impl Rollback<'_> {
 
     /// Resets the nodes that have halted, and checks that they had the reason that they give.
     fn reset_halted(&mut self, nodes: Range<usize>) -> Result<(), Violation> {
+        self.choose_host();
         for node in nodes {
             let Some(Status { halted: Some(reason), block, .. }) = self.status(node) else {
                 continue;
@@ -253,54 +269,44 @@ impl Rollback<'_> {
             let is_lost = !self.is_on_chain(block) || self.epoch(node) > self.epoch(self.host);
             if self.halt_cause(node) != Some(HaltCause::GameRestored) || !is_lost {
                 let branch = if is_lost { "a lost" } else { "the host's" };
-                let message = format!("it has halted on {branch} branch: {reason}");
+                let tips = self.describe_tips(block);
+                let message = format!("it has halted on {branch} branch, at {tips}: {reason}");
                 return Err(self.world.failure(Check::Halted, Some(node), message));
             }
             self.world.count(match self.world.run_config.node_kind(node) {
                 NodeKind::Light => "light node was told of a restore",
                 NodeKind::Full | NodeKind::Relay => "full node was told of a restore",
             });
-            self.reset(node);
+            if self.faults > 0 && self.validators().contains(&node) {
+                self.world.count("late validator was told of a restore");
+            }
+            self.reset(node, "it has halted, since the game was restored");
         }
         Ok(())
     }
 
-    /// Describes a node that has not reached the host's branch above its last jump.
+    /// Describes a node that has not reached the host's branch above its last jump, or does not vote.
     fn lacks_branch(&self, node: usize) -> Option<String> {
-        let Status { block, height, view, halted, waiting_for, .. } = self.status(node)?;
+        let Status { block, height, view, halted, abstains, waiting_for, .. } =
+            self.status(node)?;
         let tip = self.host().header();
         let is_there = self.is_on_chain(block) && height.0 + 2 >= tip.height.0 && halted.is_none();
-        (!is_there).then(|| {
-            format!(
-                "node {node} is at height {height} and view {view}, but the host at {} and {}: \
-                 {waiting_for}",
-                tip.height, tip.view
-            )
+        (!is_there || self.faults > 0 && abstains.is_some()).then(|| {
+            format!("node {node} is in view {view} at {}: {waiting_for}", self.describe_tips(block))
         })
     }
 
-    /// Crashes and restarts some validators, with their disks intact.
-    fn restart_validators(&mut self) -> Result<(), Violation> {
-        let mut nodes = self.validators();
-        nodes.truncate(1 + self.rng.below(nodes.len() as u64 + 1) as usize);
-        for node in &nodes {
-            self.world.crash(*node, self.rng.below(1_001) as u32, 0);
-        }
-        self.pause(500_000)?;
-        nodes.into_iter().for_each(|node| self.world.start(node));
-        Ok(())
+    /// Names a node's final block, and that of the current branch.
+    fn describe_tips(&self, block: BlockHash) -> String {
+        let [own, tip] = [block, self.tip()].map(|it| self.world.history.branches.describe(it));
+        format!("{own}, while the current branch ends in {tip}")
     }
 
-    fn stop_some_players(&mut self) {
-        for node in self.players() {
-            if self.rng.below(3) == 0 {
-                self.world.crash(node, 1_000, 0);
-            }
-        }
-    }
-
-    /// Starts a player's node without its chain, as `bitcraps store reset` does.
-    fn reset(&mut self, node: usize) {
+    /// Starts a node without its chain, as `bitcraps store reset` does.
+    fn reset(&mut self, node: usize, why: &str) {
+        self.world.log(Some(node), format!("Is reset: {why}"));
+        self.world.recorder.went_back(self.world.now, node, 0);
+        self.world.history.views.remove(&node);
         let keys = self.world.places[node].keys.clone();
         self.world.wipe(node);
         self.world.places[node].keys = keys;
@@ -317,11 +323,6 @@ impl Rollback<'_> {
         self.world.run_for(self.rng.below(most_us))
     }
 
-    fn cut(&mut self, id: u16, left: &[usize], right: &[usize]) {
-        let [left, right] = [left, right].map(|side| side.iter().map(|it| *it as u16).collect());
-        self.world.cut(id, Cut { left, right, one_way: false, breaks: true });
-    }
-
     /// Runs until `missing` returns `None`, and fails with its last result if that takes too long.
     fn wait(
         &mut self,
@@ -334,10 +335,22 @@ impl Rollback<'_> {
             if deadline.advance(self.world, &all)? {
                 let message =
                     format!("after {} ms, {what}", deadline.elapsed_us(self.world) / 1_000);
+                self.log_validators();
                 return Err(self.world.failure(Check::Liveness, None, message));
             }
         }
         Ok(())
+    }
+
+    /// Adds the status of each running validator to the events.
+    fn log_validators(&mut self) {
+        for node in self.validators() {
+            let Some(Status { view, height, waiting_for, .. }) = self.status(node) else {
+                continue;
+            };
+            self.world
+                .log(Some(node), format!("Is in view {view} at height {height}: {waiting_for}"));
+        }
     }
 
     fn host(&self) -> &Node {
@@ -346,7 +359,10 @@ impl Rollback<'_> {
 
     /// Returns the validators of the host's epoch.
     fn validators(&self) -> Vec<usize> {
-        copy::validators_of(self.world, self.host())
+        match self.faults {
+            0 => copy::validators_of(self.world, self.host()),
+            _ => self.world.checks.validating().to_vec(),
+        }
     }
 
     /// Returns the other honest members.
@@ -356,8 +372,14 @@ impl Rollback<'_> {
         (0..self.world.run_config.member_count()).filter(is_player).collect()
     }
 
+    /// Returns the end of the current branch. Where faults are tolerated, it can grow without the host.
+    fn tip(&self) -> BlockHash {
+        let newest = self.world.history.branches.newest().filter(|_| self.faults > 0);
+        newest.unwrap_or_else(|| self.host().header().hash())
+    }
+
     fn is_on_chain(&self, block: BlockHash) -> bool {
-        self.world.history.branches.contains(self.host().header().hash(), block)
+        self.world.history.branches.contains(self.tip(), block)
     }
 
     fn status(&self, index: usize) -> Option<Status> {
@@ -373,43 +395,5 @@ impl Rollback<'_> {
     fn epoch(&self, index: usize) -> Option<u64> {
         let light = self.world.light_node(index).map(|node| node.follower().epoch());
         light.or_else(|| Some(self.world.node(index)?.validators().1.epoch)).map(|it| it.0)
-    }
-}
-
-impl World {
-    /// Whether validators may have gone back in time, so that the ordinary checks have ended.
-    pub(super) const fn has_branches(&self) -> bool {
-        self.history.has_begun
-    }
-
-    /// Adds a final block that a node writes to the history.
-    pub(super) fn note_record(&mut self, node: usize, record: &Record) {
-        if matches!(record.label, Label::Block(_))
-            && self.run_config.has_script(Script::Rollback)
-            && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
-            && let Err((check, message)) = self.history.branches.add(decided)
-        {
-            self.violate(check, node, message);
-        }
-    }
-
-    /// Checks a notice of this phase, in which all nodes are honest.
-    pub(super) fn note_on_branch(&mut self, index: usize, notice: &Notice) {
-        if let Notice::PeerUp { peer, .. } = notice {
-            let it = &self.places[index];
-            let view =
-                self.node(index).map(|node| (node.validators().1.epoch.0, node.current_view().0));
-            if it.height.0 == 0 && view.is_none_or(|view| view == (0, 1)) {
-                self.history.early_links.insert(((index, it.life), *peer));
-            }
-        }
-        if let Notice::Misbehaved { peer, fault, .. } = notice {
-            let culprit = peer.and_then(|peer| self.node_of_peer(&peer));
-            self.violate(
-                Check::Blame,
-                index,
-                format!("honest node {culprit:?} is blamed for {fault:?}"),
-            );
-        }
     }
 }

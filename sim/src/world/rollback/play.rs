@@ -1,6 +1,7 @@
 //! What the host and the players do between two rollbacks.
 
-use bitcraps_protocol::chain::{Change, Operation, ValidatorCard};
+use bitcraps_protocol::chain::{Accusation, Change, Operation, ValidatorCard};
+use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::event::{Command, CommandId};
 use bitcraps_protocol::node::Node;
@@ -11,7 +12,8 @@ use crate::checks::Violation;
 use crate::owners::empty_change;
 use crate::workload::quick_rules;
 
-const TABLE: &str = "rollback";
+/// Enough chips for the bank of a table and the bets of all nights.
+const HOST_CHIPS: u64 = 600;
 
 impl Rollback<'_> {
     /// Requires that the host settles this many rolls of its own making, while others pay it.
@@ -33,7 +35,7 @@ impl Rollback<'_> {
             if made == rolls {
                 return None;
             }
-            let operation = next_move(host);
+            let operation = next_move(host, script.host);
             let roll = match operation {
                 Operation::Roll { table, round } => Some((table, round)),
                 _ => None,
@@ -44,23 +46,31 @@ impl Rollback<'_> {
         })
     }
 
-    /// Requires a new epoch, with the same validators or one more.
-    pub(super) fn change_validators(&mut self) -> Result<(), Violation> {
+    pub(super) fn can_join(&self, node: usize) -> bool {
+        self.players().contains(&node)
+            && self.validators().len() < MAX_VALIDATORS
+            && self.world.node(node).is_some()
+            && self.host().state().account(&self.world.address(node).peer).is_some()
+    }
+
+    /// Requires a new epoch, with the same validators, one more or one less.
+    pub(super) fn change_validators(
+        &mut self,
+        joiner: Option<usize>,
+        leaver: Option<usize>,
+    ) -> Result<(), Violation> {
         let state = self.host().state();
         if state.reconfiguration().is_none() {
             return Ok(());
         }
         let epoch = state.meta().epoch;
         let mut approvers = self.validators();
-        let can_join = |node: &usize| {
-            let has_account = state.account(&self.world.address(*node).peer).is_some();
-            approvers.len() < MAX_VALIDATORS && self.world.node(*node).is_some() && has_account
-        };
-        let joiner = self.players().into_iter().find(can_join).filter(|_| self.rng.below(2) == 0);
         let card = joiner.map(|node| &self.world.places[node]);
         let card = card.map(|it| ValidatorCard::new(&it.keypair, it.proof));
         let join = List::new(card.into_iter().collect()).expect("at most one");
-        let change = Change { join, ..empty_change() };
+        let leave = leaver.map(|node| self.world.address(node).peer);
+        let leave = List::new(leave.into_iter().collect()).expect("at most one");
+        let change = Change { join, leave, ..empty_change() };
         approvers.extend(joiner);
         let proposer = self.world.address(self.host).peer;
         self.operate(self.host, Operation::Propose { change: change.clone().into() });
@@ -83,21 +93,53 @@ impl Rollback<'_> {
         Ok(())
     }
 
-    /// Lets everybody accuse a validator with its jump and a vote of a lost branch.
+    /// Lets everybody accuse a validator with two of its votes, of which one was lost.
     pub(super) fn accuse(&mut self) -> Result<(), Violation> {
-        let host = self.host();
-        let Some((vote, accusation)) = self.world.history.branches.accusation(host.header()) else {
-            return Ok(());
+        let (validators, context) = self.host().validators();
+        let epoch = context.epoch;
+        let accuse = |votes: Evidence| {
+            let validator = validators.peer(votes.first.voter)?;
+            let accusation = Accusation::Votes { epoch, votes: Box::new(votes) }.into();
+            Some(Operation::Accuse { validator, accusation })
         };
-        let validator = host.validators().0.peer(vote.voter).expect("a voter of this epoch");
-        for node in 0..self.world.run_config.member_count() {
-            self.operate(
-                node,
-                Operation::Accuse { validator, accusation: accusation.clone().into() },
+        let evidence = self.world.history.branches.evidence(validators, &context);
+        let operations: Vec<_> = evidence.iter().copied().filter_map(accuse).collect();
+        for Evidence { first, second } in evidence {
+            let [one, other] = [first, second].map(|vote| describe(vote.statement));
+            self.world.log(
+                None,
+                format!("Validator {} has voted to {one} and to {other}", first.voter.0),
             );
+        }
+        if operations.is_empty() {
+            return Ok(());
+        }
+        let members = self.world.run_config.member_count();
+        for turn in 0..members.max(operations.len()) {
+            self.operate(turn % members, operations[turn % operations.len()].clone());
         }
         self.world.count("restored validator accused");
         self.pause(500_000)
+    }
+
+    /// Lets the richest member help out a host that the workload has left poor. Its backups must hold
+    /// enough chips to play without the others.
+    pub(super) fn fund_host(&mut self) -> Result<(), Violation> {
+        let balance = |script: &Self, node: usize| {
+            let account = script.host().state().account(&script.world.address(node).peer);
+            account.map_or(0, |it| it.balance.0)
+        };
+        let members = self.players().into_iter().chain(self.validators());
+        let richest = members.max_by_key(|node| balance(self, *node));
+        let is_poor = balance(self, self.host) < HOST_CHIPS;
+        let Some(payer) = richest.filter(|node| is_poor && *node != self.host) else {
+            return Ok(());
+        };
+        let to = self.world.address(self.host);
+        self.operate(payer, Operation::Transfer { to, amount: Chips(balance(self, payer) / 2) });
+        self.wait(|script| {
+            script.world.is_waiting(payer).then(|| "the host is not paid".to_owned())
+        })
     }
 
     fn pay_host(&mut self) {
@@ -116,9 +158,21 @@ impl Rollback<'_> {
     }
 }
 
+fn describe(statement: Statement) -> String {
+    match statement {
+        Statement::Notarize { view, block, .. } => {
+            format!("notarize {} in view {view}", block.short())
+        }
+        Statement::Finalize { view, block } => format!("finalize {} in view {view}", block.short()),
+        Statement::Nullify { view, highest } => {
+            format!("nullify the views after {highest} up to {view}")
+        }
+    }
+}
+
 /// Returns the next step towards a roll at the host's own table.
-fn next_move(host: &Node) -> Operation {
-    let name = Text::new(TABLE).expect("a short name");
+fn next_move(host: &Node, index: usize) -> Operation {
+    let name = Text::new(format!("rollback {index}")).expect("a short name");
     let me = Player(host.address().peer.0);
     let mut tables = host.state().tables();
     let Some((table, entry)) = tables.find(|(_, it)| it.name == name && !it.table.is_closing())

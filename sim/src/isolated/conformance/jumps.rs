@@ -1,0 +1,354 @@
+//! Tests when a validator offers and makes a jump, and above all when it must not
+//! (`protocol/docs/consensus.md`, "Going back in time").
+
+use std::time::Duration;
+
+use bitcraps_protocol::block::{Height, ValidatorIndex, View};
+use bitcraps_protocol::consensus::{
+    Certificate, Input, JournalState, Message, Nullification, Output, Request, Statement, Status,
+    ViewResponse,
+};
+use bitcraps_protocol::identity::{Context, Epoch};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::BlockTime;
+use bitcraps_protocol::wire::Hash;
+
+use super::amnesia::{nonce, view_response};
+use super::harness::{GUEST, Harness, LONGEST_VIEW, Outputs, link_to};
+use super::peers::list;
+use super::{Outcome, epochs, expect, pick, require};
+use crate::checks::is_jump;
+use crate::clock::START_UNIX_MS;
+use crate::plan::shuffle;
+
+/// The unsigned offer of release 0.5.0.
+const LEGACY_OFFER: Message = Message::Request(Request::Certificate { above: View(u64::MAX) });
+const OFFER_LIFETIME: Duration = Duration::from_secs(30);
+/// The greatest distance between the final views of an offer and of a receiver without doubts.
+const RECENT_VIEWS: u64 = 64;
+const DAY_MS: u64 = 86_400_000;
+const SECOND: Duration = Duration::from_secs(1);
+
+/// A validator with its journal follows neither f hostile validators nor a guest. It offers with f + 1
+/// others, and jumps with a quorum. The second time, the first offers are replayed too.
+pub(super) fn intact(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 5, 7], rng)?;
+    it.grow(1 + rng.below(2))?;
+    if rng.below(3) == 0 {
+        epochs::close(&mut it, rng)?;
+        it.grow(1)?;
+    }
+    let mut replays = Vec::new();
+    let mut outputs = restart(&mut it, JournalState::Known, 0)?;
+    for day in [1, 2] {
+        let target = view_on(day);
+        let mut voters = it.peers.voters.clone();
+        shuffle(&mut voters, rng);
+        let (hostile, honest) = voters.split_at(it.peers.faults());
+        it.wait(OFFER_LIFETIME)?;
+        outputs.add(it.receive(offer(&it, honest[0], target))?);
+        outputs.add(it.wait(OFFER_LIFETIME)?);
+        for voter in hostile.iter().chain(hostile) {
+            let lure = View(target.0 + 1 + rng.below(1_000));
+            let messages = [offer(&it, *voter, lure), jump_vote(&it, *voter, lure), LEGACY_OFFER];
+            for message in messages.into_iter().take(1 + rng.below(3) as usize) {
+                outputs.add(it.receive_on(it.link_of(*voter), message)?);
+            }
+        }
+        stays(&std::mem::take(&mut outputs), "f hostile validators and an expired offer")?;
+        let stale = View(it.node.finalized().view.0 + RECENT_VIEWS + 1);
+        let mut misses = near_misses(&it, honest[0], target);
+        misses.push(("an offer from another time", offer_at(&it, honest[0], stale, target)));
+        misses.append(&mut replays);
+        for (what, message) in misses {
+            stays(&it.receive_on(GUEST, message)?, what)?;
+        }
+        stays(&it.wait(3 * SECOND)?, "f hostile validators and a guest")?;
+
+        let needed = it.peers.quorum() - 1 - hostile.len();
+        for (count, voter) in (1..=needed).zip(honest) {
+            replays.push(("a replayed offer", offer(&it, *voter, view_on(day + 1))));
+            let finalized = View(it.node.finalized().view.0 + pick(&[0, RECENT_VIEWS], rng));
+            let new = it.receive_on(GUEST, offer_at(&it, *voter, finalized, target))?;
+            if count == 1 {
+                expect("its offer after f + 1 others", offered(&new), Some(target))?;
+            }
+            let what = format!("its jump with {} offers missing", needed - count);
+            expect(&what, jumps(&new), Vec::from_iter((count == needed).then_some(target)))?;
+        }
+        it.skip()?;
+        it.grow(1)?;
+    }
+    Ok(())
+}
+
+/// For a minute after `--accept-lost-journal`, a validator supports one that has jumped alone.
+pub(super) fn consent(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[4, 7], rng)?;
+    it.grow(1)?;
+    restart(&mut it, JournalState::Accepted, 0)?;
+    let is_restarted = rng.below(3) == 0;
+    if is_restarted {
+        restart(&mut it, JournalState::Known, 0)?;
+    }
+    let seconds = pick(&[59, 60], rng);
+    stays(&it.wait(seconds * SECOND)?, "its operator's consent alone")?;
+    let voter = it.peers.voters[0];
+    stays(&it.receive(offer(&it, voter, view_on(1)))?, "one offer and its operator's consent")?;
+    let outputs = it.receive(jump_vote(&it, voter, view_on(1)))?;
+    let expected = (seconds < 60 && !is_restarted).then_some(view_on(1));
+    expect("its offer after one validator's jump", offered(&outputs), expected)?;
+    expect("its jumps without a quorum", jumps(&outputs), Vec::new())
+}
+
+/// A restored validator keeps offering and casts no vote, until a quorum offers or f + 1 vouch for it.
+pub(super) fn restored(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[2, 3, 4, 4, 5, 7], rng)?;
+    it.restart(0, JournalState::Lost)?;
+    let mut outputs = restart(&mut it, JournalState::Overridden, 0)?;
+    outputs.add(waits(&mut it, "alone")?);
+    if it.peers.faults() > 0 && rng.below(2) == 0 {
+        let blocks = it.peers.chain([1, 2]);
+        outputs.add(it.serve(blocks)?);
+        outputs.add(waits(&mut it, "after fetched blocks")?);
+    }
+    if rng.below(2) == 0 {
+        outputs.add(restart(&mut it, pick(&[JournalState::Lost, JournalState::Known], rng), 0)?);
+        outputs.add(waits(&mut it, "after a restart")?);
+    }
+    expect("the votes of a restored validator", outputs.cast(), Vec::new())?;
+    shuffle(&mut it.peers.voters, rng);
+    if rng.below(3) == 0 { vouch(&mut it, nonce(&outputs)?) } else { agree(&mut it, rng) }
+}
+
+/// Requires that a restored validator only repeats its offer.
+fn waits(it: &mut Harness, when: &str) -> Outcome<Outputs> {
+    let mut outputs = it.wait(LONGEST_VIEW)?;
+    let later = it.wait(5 * SECOND)?;
+    require(offered(&later).is_some(), &format!("a restored validator stops offering {when}"))?;
+    outputs.add(later);
+    expect(&format!("the votes of a restored validator {when}"), outputs.cast(), Vec::new())?;
+    Ok(outputs)
+}
+
+/// Lets f validators respond to a restored one, and then one more.
+fn vouch(it: &mut Harness, nonce: Hash) -> Outcome {
+    let own = it.peers.own;
+    let view = it.node.view();
+    let voters = it.peers.voters.clone();
+    let (first, rest) = voters.split_at(it.peers.faults());
+    let mut responses = vec![view_response(it, own, Hash([1; 32]), rest[0], view)];
+    responses
+        .extend(first.iter().flat_map(|voter| [view_response(it, own, nonce, *voter, view); 2]));
+    let unreached = View(view.0 + 9);
+    responses.extend(rest.get(1).map(|voter| view_response(it, own, nonce, *voter, unreached)));
+    for response in responses {
+        expect(
+            "its votes after f responses",
+            it.receive(Message::Answer(response))?.cast(),
+            vec![],
+        )?;
+    }
+    waits(it, "after f responses")?;
+    let mut outputs = it.receive(Message::Answer(view_response(it, own, nonce, rest[0], view)))?;
+    outputs.add(it.wait(LONGEST_VIEW)?);
+    stays(&outputs, "f + 1 validators that vouch for it")?;
+    require(!outputs.cast().is_empty(), "it does not vote after f + 1 responses")?;
+    if it.peers.faults() == 0 {
+        return Ok(());
+    }
+    require(!outputs.notarizes(), "it proposes in a view that it may have used")?;
+    it.skip()?;
+    for _ in 0..2 {
+        let block = it.next_block()?;
+        let is_unused = block.header.view > view.next();
+        expect(
+            "it notarizes, which it must only above m + 1",
+            it.notarize(&block)?.notarizes(),
+            is_unused,
+        )?;
+    }
+    Ok(())
+}
+
+/// Gives a validator in doubt one offer less than a quorum, near misses of the last, and then that.
+fn agree(it: &mut Harness, rng: &mut Rng) -> Outcome {
+    let target = view_on(1);
+    let voters = it.peers.voters.clone();
+    let last = voters[0];
+    let mut outputs = Outputs::default();
+    if it.peers.quorum() > 2 {
+        let expiring = if rng.below(2) == 0 { offer(it, last, target) } else { LEGACY_OFFER };
+        outputs.add(it.receive_on(link_to(last), expiring)?);
+        outputs.add(it.wait(OFFER_LIFETIME)?);
+    }
+    for voter in &voters[1..it.peers.quorum() - 1] {
+        outputs.add(it.receive_on(link_to(*voter), offer(it, *voter, target))?);
+        outputs.add(it.receive_on(GUEST, offer(it, *voter, target))?);
+    }
+    expect("its jumps without a quorum of current offers", jumps(&outputs), Vec::new())?;
+    let mut misses = near_misses(it, last, target);
+    misses.push(("an offer below its own target", offer(it, last, View(1 << 21))));
+    for (what, message) in misses {
+        expect(&format!("its jumps after {what}"), jumps(&it.receive_on(GUEST, message)?), vec![])?;
+    }
+    let outputs = it.receive_on(GUEST, offer(it, last, target))?;
+    expect("its jumps after the offers of a quorum", jumps(&outputs), vec![target])
+}
+
+/// Two or three validators jump only if all have restarted.
+pub(super) fn few(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[2, 3], rng)?;
+    restart(&mut it, JournalState::Known, 0)?;
+    stays(&it.wait(LONGEST_VIEW)?, "its first start")?;
+    for voter in it.peers.voters.clone() {
+        for (what, message) in near_misses(&it, voter, view_on(1)) {
+            stays(&it.receive_on(GUEST, message)?, what)?;
+        }
+        for message in [offer(&it, voter, view_on(1)), LEGACY_OFFER] {
+            stays(&it.receive_on(link_to(voter), message)?, "the restarts of the others")?;
+        }
+    }
+    let outputs = restart(&mut it, JournalState::Known, 0)?;
+    require(offered(&outputs).is_some(), "it offers no jump after a restart")?;
+    agree(&mut it, rng)
+}
+
+/// A sole validator jumps once at every start but the first, whatever a guest sends. It stops only for
+/// its own certificate from a view that it has not passed.
+pub(super) fn sole(rng: &mut Rng) -> Outcome {
+    let mut it = Harness::new(&[1], rng)?;
+    it.peers.voters = vec![it.peers.own];
+    restart(&mut it, JournalState::Known, 0)?;
+    stays(&it.wait(LONGEST_VIEW)?, "its first start")?;
+    for day in [1, 2] {
+        let lost = it.peers.block(it.node.view(), it.node.tip());
+        let mut outputs = restart(&mut it, JournalState::Known, day)?;
+        let due = View((it.node.clock(it.now).0 + 10_000) * 1_000);
+        outputs.add(pester(&mut it)?);
+        outputs.add(it.wait(10 * SECOND - Duration::from_millis(1))?);
+        expect("its votes before a block is needed", outputs.cast(), Vec::new())?;
+        expect("its jumps after 10 s", jumps(&it.wait(SECOND)?), vec![due])?;
+
+        let mut outputs = pester(&mut it)?;
+        let vote = Message::Vote(it.peers.notarize(it.peers.own, lost.as_parent()));
+        let certificate = it.peers.notarized(lost.as_parent());
+        for message in [vote, certificate, Message::Decided(list(vec![it.peers.decided(lost)]))] {
+            outputs.add(it.receive_on(GUEST, message)?);
+        }
+        outputs.add(it.wait(LONGEST_VIEW)?);
+        stays(&outputs, "a guest with a lost branch")?;
+        require(it.node.abstains().is_none() && outputs.notarizes(), "a guest has stopped it")?;
+    }
+    let certificate = it.peers.nullified(view_on(3), it.node.tip().view);
+    it.receive_on(GUEST, certificate)?;
+    expect("its votes after a later certificate", it.wait(LONGEST_VIEW)?.cast(), Vec::new())?;
+    restart(&mut it, JournalState::Accepted, 2)?;
+    it.wait(LONGEST_VIEW)?;
+    require(is_jump(view_on(3), it.node.view()), "its jump does not pass that certificate")?;
+
+    // The views are now a day ahead of its clock, and block time is not.
+    let copy = it.journal.len();
+    let mut start_from_copy = || -> Outcome<_> {
+        it.journal.truncate(copy);
+        restart(&mut it, JournalState::Known, 2)?;
+        Ok(jumps(&it.wait(11 * SECOND)?))
+    };
+    let first = start_from_copy()?;
+    require(
+        start_from_copy()? != first,
+        "the dice repeat: two starts from one copy jump to one view",
+    )
+}
+
+/// Sends a sole validator a guest's claims, and a forged certificate and block.
+fn pester(it: &mut Harness) -> Outcome<Outputs> {
+    let view = view_on(9);
+    let mut vote = it.peers.sign(it.peers.own, Statement::Nullify { view, highest: View(0) });
+    vote.signature.0[0] ^= 1;
+    let forged = Nullification::forge(view, &[vote]).expect("the vote matches");
+    let block = it.peers.block(it.node.view(), it.node.tip());
+    let mut decided = it.peers.decided(block);
+    decided.block.header.time.0 += 1;
+    let mut outputs = Outputs::default();
+    for message in [
+        LEGACY_OFFER,
+        offer(it, it.peers.own, view),
+        Message::Status(Status { view, finalized: Height(1_000) }),
+        Message::Vote(vote),
+        Message::Certificate(Certificate::Nullification(forged, None)),
+        Message::Decided(list(vec![decided])),
+    ] {
+        outputs.add(it.receive_on(GUEST, message)?);
+    }
+    Ok(outputs)
+}
+
+/// Returns messages from a guest that look like an offer of `voter`, but are none.
+fn near_misses(it: &Harness, voter: ValidatorIndex, target: View) -> Vec<(&'static str, Message)> {
+    let context = it.peers.context;
+    let signed = |signer, context| {
+        let finalized = it.node.finalized().view;
+        let key = it.peers.key(signer);
+        Message::Testimony(ViewResponse::offer(voter, key, &context, finalized, target))
+    };
+    let response = view_response(it, it.peers.own, Hash([0; 32]), voter, target);
+    vec![
+        ("a guest's unsigned offer", LEGACY_OFFER),
+        ("a replayed jump vote", jump_vote(it, voter, target)),
+        ("a replay of its own offer", offer(it, it.peers.own, target)),
+        ("an offer with another's signature", signed(it.peers.own, context)),
+        ("an offer of another epoch", signed(voter, Context { epoch: Epoch(9), ..context })),
+        ("an offer beyond every clock", offer(it, voter, View(1 << 53))),
+        ("a response with a high view", Message::Testimony(response)),
+    ]
+}
+
+/// Restarts with a guest, and with a wall clock on this day.
+fn restart(it: &mut Harness, journal_state: JournalState, day: u64) -> Outcome<Outputs> {
+    let mut outputs = it.reboot(journal_state)?;
+    let unix_ms = START_UNIX_MS + day * DAY_MS + it.now.as_micros() / 1_000;
+    outputs.add(it.step(Input::WallClock(BlockTime(unix_ms)))?);
+    outputs.add(it.admit_guest()?);
+    Ok(outputs)
+}
+
+/// Returns the view that a clock selects at the start of this day.
+const fn view_on(day: u64) -> View {
+    View((START_UNIX_MS + day * DAY_MS) * 1_000)
+}
+
+fn offer(it: &Harness, voter: ValidatorIndex, target: View) -> Message {
+    offer_at(it, voter, it.node.finalized().view, target)
+}
+
+fn offer_at(it: &Harness, voter: ValidatorIndex, finalized: View, target: View) -> Message {
+    let key = it.peers.key(voter);
+    Message::Testimony(ViewResponse::offer(voter, key, &it.peers.context, finalized, target))
+}
+
+fn jump_vote(it: &Harness, voter: ValidatorIndex, view: View) -> Message {
+    Message::Vote(it.peers.sign(voter, Statement::Nullify { view, highest: it.node.tip().view }))
+}
+
+/// Requires that the validator neither offers nor jumps.
+fn stays(outputs: &Outputs, cause: &str) -> Outcome {
+    let offers = offered(outputs).is_some() || outputs.sent().any(|it| *it.1 == LEGACY_OFFER);
+    require(jumps(outputs).is_empty(), &format!("it jumps because of {cause}"))?;
+    require(!offers, &format!("it offers a jump because of {cause}"))
+}
+
+/// Returns the target of the last signed offer.
+fn offered(outputs: &Outputs) -> Option<View> {
+    outputs.0.iter().rev().find_map(|output| match output {
+        Output::Broadcast { message: Message::Testimony(it), .. }
+        | Output::Send { message: Message::Testimony(it), .. } => Some(it.as_offer()?.1),
+        _ => None,
+    })
+}
+
+/// Returns the views of the jump votes.
+fn jumps(outputs: &Outputs) -> Vec<View> {
+    let spans_jump = |it: &Statement| matches!(*it, Statement::Nullify { view, highest } if is_jump(highest, view));
+    outputs.cast().into_iter().filter(spans_jump).map(|it| it.view()).collect()
+}
