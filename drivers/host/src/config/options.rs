@@ -20,8 +20,8 @@ pub struct Options {
     pub proof: ProofOfWork,
     /// The node's local policy.
     pub config: Config,
-    /// Whether a validator whose journal was lost votes immediately, without first asking the
-    /// other validators for an upper bound on its earlier votes. Leave this decision to an
+    /// Whether a validator whose journal was lost votes again although too few other validators
+    /// can give it an upper bound on its earlier votes. Leave this decision to an
     /// operator: a vote that contradicts an earlier one is evidence of equivocation.
     pub accept_lost_journal: bool,
     /// The block retention policy.

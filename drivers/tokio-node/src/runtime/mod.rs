@@ -149,8 +149,8 @@ impl Running {
     ///
     /// Creates an identity if there is none, and a new proof of work if the network requires a
     /// higher difficulty. `passphrase` is required if the identity is encrypted. With
-    /// `accept_lost_journal`, a validator whose journal was lost votes immediately, without asking
-    /// its peers how far it had voted; it may equivocate and be penalized.
+    /// `accept_lost_journal`, a validator whose journal was lost votes again even if too few
+    /// peers can tell how far it had voted; it may equivocate and be penalized.
     pub async fn launch(
         config: &Settings,
         passphrase: Option<Passphrase>,

@@ -20,9 +20,9 @@ pub(crate) struct NodeArgs {
     /// The key file written by `network new --private`; needed only on the first start
     #[arg(long, value_name = "FILE")]
     pub(crate) network_key: Option<PathBuf>,
-    /// Vote even though this validator's journal was lost, without asking its peers how far it had
-    /// voted. It may contradict an earlier vote and be penalized. Use only if the peers cannot
-    /// answer (three validators or fewer, or too many lost journals)
+    /// Vote even though this validator's journal was lost, and too few peers can tell how far it
+    /// had voted. It may contradict an earlier vote and be penalized. Use only with three
+    /// validators or fewer, after too many lost journals, or if `status` asks for it
     #[arg(long)]
     pub(crate) accept_lost_journal: bool,
 }
