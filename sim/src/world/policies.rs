@@ -103,8 +103,8 @@ impl World {
     fn enforces_key_wait(&self, node: usize) -> bool {
         let mut past = self.timed.iter().filter(|(at, _)| *at <= self.now.as_micros());
         let is_fast = past.any(|(_, it)| {
-matches!(it, TimedFault::Jump { place, by_ms: 1.. } if usize::from(*place) == node)
-});
+            matches!(it, TimedFault::Jump { place, by_ms: 1.. } if usize::from(*place) == node)
+        });
         let knows_key = self.key_age.snapshots.get(&node) <= Some(&self.key_age.since_height);
         self.is_sound(node) && knows_key && !is_fast
     }

@@ -17,10 +17,12 @@ use core::time::Duration;
 
 use super::LightNode;
 use super::outbox::POLL_INTERVAL;
+use crate::beacon::threshold;
 use crate::block::{Header, Height, View};
 use crate::chain::{StateEntry, StateKey};
 use crate::consensus::branches::is_jump;
 use crate::event::{Fault, LinkId, Notice};
+use crate::identity::PeerId;
 use crate::light::{
     FollowError, Follower, Found, Proven, Query, Request, Response, Settlement, Unavailable,
     Verified,
@@ -198,7 +200,7 @@ impl LightNode {
         self.internal.iter().find(|(_, query)| is_end(query)).map(|(id, _)| *id)
     }
 
-    pub(super) fn on_answer(&mut self, link: LinkId, answer: Response) {
+    pub(super) fn on_answer(&mut self, link: LinkId, mut answer: Response) {
         let requested = answer.subject;
         let mut min_height = None;
         let mut ids: Vec<RequestId> = Vec::new();
@@ -225,6 +227,9 @@ impl LightNode {
                 query.request = None;
             }
             return;
+        }
+        if self.distrusts_after_end(link, &answer.found) {
+            answer.trail = None;
         }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
@@ -262,12 +267,29 @@ impl LightNode {
     /// Whether headers from this link are ignored, because those of a trusted validator are on
     /// their way. Another peer may be on a branch that the validators have abandoned.
     pub(super) fn distrusts(&self, link: LinkId) -> bool {
+        let validators = self.follower.validators();
+        validators.faults() == 0
+            && self.awaits_other(link, |peer| validators.index(&peer).is_some())
+    }
+
+    /// The same for headers that come with the end of this epoch, whose validators no longer count.
+    fn distrusts_after_end(&self, link: LinkId, found: &Found) -> bool {
+        let Found::Entry(entry, _) = found else { return false };
+        let StateEntry::End(end) = &**entry else { return false };
+        end.as_end().filter(|it| it.epoch > self.follower.epoch()).is_some_and(|closing| {
+            let next = closing.validators;
+            usize::from(threshold(next.len())) == next.len()
+                && self.awaits_other(link, |peer| next.contains(&peer))
+        })
+    }
+
+    /// Whether this link is no validator's, and a validator's first proof is awaited.
+    fn awaits_other(&self, link: LinkId, is_validator: impl Fn(PeerId) -> bool) -> bool {
+        let is_validator_link = |link| self.mesh.peer(link).is_some_and(&is_validator);
         let is_awaited = |(id, peer): (&LinkId, &Peer)| {
-            peer.awaited_until.is_some_and(|until| self.now < until) && self.is_validator_link(*id)
+            peer.awaited_until.is_some_and(|until| self.now < until) && is_validator_link(*id)
         };
-        self.follower.validators().faults() == 0
-            && !self.is_validator_link(link)
-            && self.peers.iter().any(is_awaited)
+        !is_validator_link(link) && self.peers.iter().any(is_awaited)
     }
 
     /// Whether there is a sign that validators which tolerate no fault have left this node's
