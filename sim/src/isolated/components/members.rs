@@ -150,7 +150,7 @@ pub(super) fn invited_latecomers(rng: &mut Rng) -> Result<()> {
     club.rig.wait_ms(1_000)?;
     let opening =
         Operation::OpenTable { name: Text::default(), rules: Rules::default(), bank: Chips(1_000) };
-    club.operate("host", opening)?;
+    club.operate("host", opening.clone())?;
     let buy_in = Chips(100);
     club.operate("host", Operation::Game(GameOperation::StartNight { table: TableId(1), buy_in }))?;
     let listed = club.peers(&["host", "founder"]).into_iter().collect();
@@ -172,6 +172,13 @@ pub(super) fn invited_latecomers(rng: &mut Rng) -> Result<()> {
                 club.operate("host", Operation::Game(GameOperation::Admit { player }))?;
             }
         }
+    }
+    // Another host's grant is no approval by this one.
+    club.operate("founder", opening)?;
+    let player = club.identity("waiting").address;
+    let night = GameOperation::StartNight { table: TableId(2), buy_in };
+    for operation in [night, GameOperation::Grant { player, amount: Chips(1) }] {
+        club.operate("founder", Operation::Game(operation))?;
     }
     club.complete(rotation, &["approved"], &["waiting", "unasked"])
 }

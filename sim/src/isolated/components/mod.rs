@@ -60,6 +60,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("mempool", mempool::sparse),
         ("sleeping", pacing::sleeping),
         ("outages", pacing::outages),
+        ("payer of a table", pacing::table_payer),
         ("circuit limits", capacities::circuits),
         ("keyring", keyring::test),
         ("coins", coins::test),

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::chain::{Body, Operation, TableId};
 use bitcraps_protocol::craps::{Bet, Chips, Rules, Table};
 use bitcraps_protocol::rng::Rng;
@@ -143,13 +143,46 @@ pub(super) fn outages(rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
+/// A table's richest bettor pays for its betting window and its house roll. A rich player who only
+/// sits there does not.
+pub(super) fn table_payer(rng: &mut Rng) -> Result<()> {
+    for (who, rich_bets) in [("a rich and a paced bettor", true), ("only a paced bettor", false)] {
+        let rules =
+            Rules { window_blocks: 6, window_ms: 1_000, shooter_ms: 41_000, ..Rules::default() };
+        let mut game = Game::with(rules, 11, rng)?;
+        game.spend_until(|game, _| game.leader.slot.time > START.plus_millis(5_000))?;
+        let round = game.table()?.round();
+        let bet = Operation::Bet { table: TABLE, round, bet: Bet::Pass, amount: Chips(10) };
+        game.submit(1, bet.clone())?;
+        game.spend_until(|_, body| !body.transactions.is_empty())?;
+        let deadline = game.table()?.deadline().context("the paced player has no bet")?;
+        if rich_bets {
+            game.submit(0, bet)?;
+        }
+        // These blocks use up anything that the paced player has left.
+        for _ in 0..3 {
+            game.leader.commit(START)?;
+        }
+        same(&format!("a brisk betting window with {who}"), game.is_brisk(), rich_bets)?;
+        game.spend_until(|_, body| !body.rolls.is_empty())?;
+        let is_punctual = game.leader.slot.time == deadline;
+        same(&format!("a punctual house roll with {who}"), is_punctual, rich_bets)?;
+    }
+    Ok(())
+}
+
 impl Game {
     fn open(rng: &mut Rng) -> Result<Self> {
-        let players = Identity::cheap(2, rng);
-        let leader = Leader::new(&genesis(&players, 1, |_| RICH)?);
         let window_ms = 1_000 + rng.below(20_000);
         let (window_blocks, shooter_ms) = (2 + rng.below(5) as u32, window_ms + 40_000);
         let rules = Rules { window_blocks, window_ms, shooter_ms, ..Rules::default() };
+        Self::with(rules, RICH, rng)
+    }
+
+    /// Seats a rich shooter, and a second player with these `chips`.
+    fn with(rules: Rules, chips: u64, rng: &mut Rng) -> Result<Self> {
+        let players = Identity::cheap(2, rng);
+        let leader = Leader::new(&genesis(&players, 1, |at| if at == 0 { RICH } else { chips })?);
         let mut game = Self { leader, players, rules: rules.clone() };
         game.submit(
             0,
@@ -250,6 +283,21 @@ impl Game {
         same("a call and house rolls", (body.transactions.len(), body.rolls.len()), (1, 0))?;
         same("house rolls right after a call", self.leader.commit(later)?.1.rolls.len(), 0)?;
         Ok(header.time.plus_millis(self.rules.shooter_ms))
+    }
+
+    /// Lets the second player send transactions as fast as it may, until a block satisfies `is_done`.
+    fn spend_until(&mut self, is_done: impl Fn(&Self, &Body) -> bool) -> Result<()> {
+        for _ in 0..1_000 {
+            let is_ready = self.leader.has_content(self.leader.slot.time);
+            if !is_ready && !self.leader.mempool().is_paced(&self.players[1].peer()) {
+                self.submit(1, self.players[1].payment(1))?;
+            }
+            let (_, body) = self.next_block()?;
+            if is_done(self, &body) {
+                return Ok(());
+            }
+        }
+        bail!("the expected block never comes while a player spends its allowance")
     }
 
     /// Makes blocks at most `gap_ms` apart, up to the last moment before `end`.

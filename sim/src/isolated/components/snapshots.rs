@@ -2,9 +2,9 @@
 //! it creates, serves and restores snapshots.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use bitcraps_protocol::block::{Height, Milestone};
+use bitcraps_protocol::block::{Height, Milestone, View};
 use bitcraps_protocol::chain::{Chain, PartAnswer, PartId};
-use bitcraps_protocol::consensus::{Decided, Message};
+use bitcraps_protocol::consensus::{Decided, Message, Status};
 use bitcraps_protocol::event::{
     Command, CommandError, Event, Fault, Label, LinkId, Notice, Position, Record,
 };
@@ -23,6 +23,7 @@ use super::{one_in, same};
 const OWN: usize = 2;
 const INTERVAL: u64 = 8;
 const TIMEOUT_MS: u64 = 5_000;
+const MIN_JUMP: u64 = 1 << 20;
 
 struct Test {
     script: Script,
@@ -38,6 +39,7 @@ pub(super) fn download(rng: &mut Rng) -> Result<()> {
     let payment = script.members[0].payment(1);
     script.execute(OWN, script.members[0].payment(2))?;
     script.advance(INTERVAL - script.height().0 % INTERVAL)?;
+    trust(&script, rng).context("trust")?;
     let mut rig = start(setup(&script), &[])?;
     let id = rig.call(|node, now| node.submit(now, Command::Operate(payment)))??;
     let claimants = [rig.join(rng)?, rig.join(rng)?];
@@ -61,6 +63,37 @@ pub(super) fn download(rng: &mut Rng) -> Result<()> {
     script.advance(2)?;
     script.sync(&mut rig, rng)?;
     milestones(&script, &mut rig, rng).context("milestones")
+}
+
+/// If the validator of a snapshot's later epoch may have jumped since, a newcomer accepts only that
+/// validator's offer (`protocol/docs/consensus.md`, "Branches").
+fn trust(script: &Script, rng: &mut Rng) -> Result<()> {
+    let guest = Identity::new(rng);
+    for (who, other) in [
+        ("the former validator", Some(&script.members[0])),
+        ("a guest", Some(&guest)),
+        ("the new validator", None),
+    ] {
+        for lead in [MIN_JUMP - 1, MIN_JUMP] {
+            let mut rig = start(setup(script), &[])?;
+            let validator = rig.connect(&script.members[1])?;
+            let sender = other.map_or(Ok(validator), |it| rig.connect(it))?;
+            script.claim(&mut rig, sender)?;
+            let view = View(script.leader.slot.view.0 + lead);
+            let status = Message::Status(Status { view, finalized: script.height() });
+            rig.unicast(validator, &in_epoch(script.leader.epoch, status))?;
+            rig.wait_ms(250)?;
+            rig.unicast(sender, &script.offer()?)?;
+            rig.unicast(sender, &ends(&script.ends)?)?;
+            same(
+                &format!("it downloads from {who} if the new validator is {lead} views ahead"),
+                !script.requested(&mut rig, sender).is_empty(),
+                sender == validator || lead < MIN_JUMP,
+            )?;
+            same("the link of a neighbour with a valid offer", rig.closed(sender), None)?;
+        }
+    }
+    Ok(())
 }
 
 impl Test {

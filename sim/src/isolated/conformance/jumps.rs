@@ -82,23 +82,43 @@ pub(super) fn intact(rng: &mut Rng) -> Outcome {
     Ok(())
 }
 
-/// For a minute after `--accept-lost-journal`, a validator supports one that has jumped alone.
+/// For a minute after `--accept-lost-journal`, a validator supports one that has jumped alone. No
+/// other start is consent.
 pub(super) fn consent(rng: &mut Rng) -> Outcome {
+    consent_after(JournalState::Accepted, rng)?;
+    consent_after(JournalState::Lost, rng).map_err(|why| format!("without the flag, {why}"))
+}
+
+fn consent_after(journal_state: JournalState, rng: &mut Rng) -> Outcome {
     let mut it = Harness::new(&[4, 7], rng)?;
     it.grow(1)?;
-    restart(&mut it, JournalState::Accepted, 0)?;
+    let outputs = restart(&mut it, journal_state, 0)?;
+    let has_flag = journal_state == JournalState::Accepted;
+    if !has_flag {
+        recover(&mut it, nonce(&outputs)?)?;
+    }
     let is_restarted = rng.below(3) == 0;
     if is_restarted {
-        restart(&mut it, JournalState::Known, 0)?;
+        restart(&mut it, if has_flag { JournalState::Known } else { journal_state }, 0)?;
     }
-    let seconds = pick(&[59, 60], rng);
-    stays(&it.wait(seconds * SECOND)?, "its operator's consent alone")?;
+    let seconds = pick(if has_flag { &[59, 60] } else { &[3, 59] }, rng);
+    stays(&it.wait(seconds * SECOND)?, "its start alone")?;
     let voter = it.peers.voters[0];
-    stays(&it.receive(offer(&it, voter, view_on(1)))?, "one offer and its operator's consent")?;
+    stays(&it.receive(offer(&it, voter, view_on(1)))?, "one offer after its start")?;
     let outputs = it.receive(jump_vote(&it, voter, view_on(1)))?;
-    let expected = (seconds < 60 && !is_restarted).then_some(view_on(1));
+    let expected = (has_flag && seconds < 60 && !is_restarted).then_some(view_on(1));
     expect("its offer after one validator's jump", offered(&outputs), expected)?;
     expect("its jumps without a quorum", jumps(&outputs), Vec::new())
+}
+
+/// Completes an amnesia recovery, while no time passes.
+fn recover(it: &mut Harness, nonce: Hash) -> Outcome {
+    for voter in it.peers.voters.clone() {
+        let response = view_response(it, it.peers.own, nonce, voter, it.node.view());
+        it.receive(Message::Answer(response))?;
+    }
+    it.grow(3)?;
+    expect("its reason to abstain after a recovery", it.node.abstains(), None)
 }
 
 /// A restored validator keeps offering and casts no vote, until a quorum offers or f + 1 vouch for it.

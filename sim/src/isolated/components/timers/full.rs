@@ -16,6 +16,7 @@ const ANNOUNCE_MS: u64 = 20;
 pub(in crate::isolated::components) fn test(rng: &mut Rng) -> Result<()> {
     offers(rng)?;
     restores(rng)?;
+    old_copy(rng)?;
     start_without_clock(rng)
 }
 
@@ -50,6 +51,20 @@ fn restores(rng: &mut Rng) -> Result<()> {
         expect(rig, "lost blocks", exactly(rest_ms), |rig| !rig.machine.is_waiting(&id))?;
     }
     Ok(())
+}
+
+/// A sole validator waits as long if a peer's block shows that its journal is an old copy.
+fn old_copy(rng: &mut Rng) -> Result<()> {
+    let mut script = Script::new(1, rng)?;
+    script.advance(1)?;
+    let rig = &mut start(script.setup(0), &script.journal(1, rng)?)?;
+    let pause_ms = rng.below(100);
+    rig.wait_ms(pause_ms)?;
+    script.advance(1)?;
+    script.sync(rig, rng)?;
+    let id = pay(rig, &script)?;
+    let rest = exactly(20_000 - pause_ms);
+    expect(rig, "the blocks after an old copy", rest, |rig| !rig.machine.is_waiting(&id))
 }
 
 /// A sole validator that is never told the wall clock jumps after a second.
