@@ -294,6 +294,9 @@ fn few_table_slots(seed: u64) -> RunConfig {
 fn damaged_journal(drawn: &RunConfig) -> RunConfig {
     let mut config = small(drawn, 5_000);
     config.rules = Some(rules::HOSTED);
+    config.nodes = 7;
+    config.byzantine = 1;
+    config.strategies = vec!["weak-certificates".to_owned()];
     config.faults.rotten = 1;
     // It must restart before the recovery, which leaves it out.
     config.stabilises_ms = 3_500;
@@ -306,7 +309,7 @@ fn damaged_journal(drawn: &RunConfig) -> RunConfig {
 
 /// In a full mesh, a validator contradicts votes that arrive after their certificate.
 fn late_votes(seed: u64) -> RunConfig {
-    let strategies = ["equivocate-widely", "double-notarize"].map(str::to_owned).to_vec();
+    let strategies = ["equivocate-widely", "double-notarize", "usurp"].map(str::to_owned).to_vec();
     RunConfig { byzantine: 1, strategies, ..upgrading(seed, rules::FIRST) }
 }
 
@@ -322,6 +325,7 @@ fn strategies_in_turn(seed: u64, slot: u64) -> RunConfig {
     let first_rules = if slot == 0 { rules::NEWEST } else { rules::RECONFIGURATION };
     let mut config = RunConfig { nodes: 7, byzantine: 2, ..upgrading(seed, first_rules) };
     config.strategies = chosen.map(|it| it.name.to_owned()).to_vec();
+    config.strategies.extend((slot == 1).then(|| "forged-answers".to_owned()));
     config.gathers_from = chosen.iter().any(|it| it.gathers()).then_some(1);
     config.dice_key = DiceKeySource::Chain;
     config.workload.regulars = true;

@@ -81,7 +81,7 @@ fn shrunk(drawn: RunConfig, nodes: u16, rng: &mut Rng) -> RunConfig {
         players: light + drawn.hostile_players + 1 + rng.below(2) as u16,
         byzantine: 0,
         strategies: Vec::new(),
-        // Several validators jump only over direct links, and every node has to hear of it.
+        // Only a direct link to a validator tells a node of every kind of restore.
         topology: Topology::Full,
         views: None,
         relays: 0,
