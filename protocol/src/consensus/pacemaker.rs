@@ -21,6 +21,8 @@ pub(super) struct Pacemaker {
     brisk_from: Time,
     /// Successful views since the last failed one.
     successes: u32,
+    /// Views since the last one that was notarized after its timeout.
+    since_late: u32,
     /// The length of the last successful view, counted from `busy_since`.
     latest: Duration,
     /// The time of the next retransmission, and the interval after that.
@@ -48,6 +50,7 @@ impl Pacemaker {
             failures: 0,
             brisk_from: now,
             successes: 0,
+            since_late: u32::MAX,
             latest: typical,
             resend_at: now,
             resend_after: Duration::ZERO,
@@ -62,6 +65,15 @@ impl Pacemaker {
         // A view that outlasted its timeout may span an outage, so its length is no sample. It
         // counts as failed, which still lets the timeout grow on slow links (Karn's algorithm).
         let is_late = self.busy_since.is_some_and(|since| now.since(since) > self.timeout());
+        self.since_late = self.since_late.saturating_add(1);
+        if is_late && ending == Ending::Notarized {
+            // Late views that recur are no outage. Quick ones between them undo the doubling, so
+            // without this lower bound of their length, no block might ever be finalized.
+            if self.since_late <= STEADY_VIEWS {
+                self.typical = (self.typical * 7 + self.base_timeout()) / 8;
+            }
+            self.since_late = 0;
+        }
         match ending {
             Ending::Notarized if !is_late => {
                 self.failures = self.failures.saturating_sub(1);
@@ -254,6 +266,23 @@ mod tests {
             is_late
         });
         assert_eq!(late.collect::<alloc::vec::Vec<_>>(), [0, 1, 2]);
+    }
+
+    #[test]
+    fn the_timeout_outgrows_slow_views_that_alternate_with_instant_ones() {
+        // One of two validators waits a round trip as the leader, and not at all as the voter.
+        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let round_trip = Duration::from_millis(1_600);
+        let late = (0..50).filter(|turn| {
+            let is_late = pacemaker.timeout() < round_trip;
+            let end = Time::ZERO + round_trip * (turn + 1);
+            for start in [Time::ZERO + round_trip * *turn, end] {
+                pacemaker.busy(start);
+                pacemaker.enter(end, Ending::Notarized);
+            }
+            is_late
+        });
+        assert_eq!(late.collect::<alloc::vec::Vec<_>>(), [0, 1, 2, 3, 4]);
     }
 
     #[test]

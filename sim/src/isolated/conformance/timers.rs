@@ -21,12 +21,14 @@ pub(super) struct Timers {
     /// The smoothed duration of successful views, in which the newest has a weight of an eighth.
     smoothed: Duration,
     doublings: u32,
+    /// One bit for each of the last eight views, set if it was notarized after its timeout.
+    late: u8,
 }
 
 impl Timers {
     pub(super) fn new(now: Time) -> Self {
         let (demand, smoothed) = (Demand::default(), FIRST_TIMEOUT / 4);
-        Self { demand, entered: now, started: None, smoothed, doublings: 0 }
+        Self { demand, entered: now, started: None, smoothed, doublings: 0, late: 0 }
     }
 
     /// Starts the view timer, unless it is running.
@@ -37,6 +39,11 @@ impl Timers {
     pub(super) fn end_view(&mut self, now: Time, is_notarized: bool) {
         // Karn's algorithm.
         let is_late = self.started.is_some_and(|started| now.since(started) > self.timeout());
+        if is_notarized && is_late && self.late != 0 {
+            let at_least = (self.smoothed * 4).clamp(SHORTEST_TIMEOUT, LONGEST_TIMEOUT);
+            self.smoothed = (self.smoothed * 7 + at_least) / 8;
+        }
+        self.late = self.late << 1 | u8::from(is_notarized && is_late);
         let has_succeeded = is_notarized && !is_late;
         if let Some(started) = self.started.take().filter(|_| has_succeeded) {
             self.smoothed = (self.smoothed * 7 + now.since(started)) / 8;
