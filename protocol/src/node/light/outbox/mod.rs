@@ -84,7 +84,7 @@ pub(crate) struct Outbox {
     /// The highest nonce that was signed here.
     last_signed: Nonce,
     /// The highest nonce that the previous process may have left pending. Set when the first own
-    /// transaction is signed.
+    /// transaction is signed, or compared with the account.
     inherited: Option<Nonce>,
     /// The highest nonce of an abandoned transaction. It is not reused, because without a peer's
     /// proof two transactions with one nonce cannot be told apart.

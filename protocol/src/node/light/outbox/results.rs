@@ -15,6 +15,7 @@ use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::ledger::Account;
 use crate::light::{Follower, SubmitStatus};
 use crate::node::common::output::SubmitError;
+use crate::wire::limits;
 
 /// The time that peers have to accept or refuse a transaction.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -90,6 +91,10 @@ impl Outbox {
             let created = (!operation.needs_account()).then(Account::default);
             let Some(account) = account.or(created) else { continue };
             let (height, used) = (*height, account.nonce);
+            // The transaction may have been signed elsewhere.
+            if sender.peer == self.signer.peer() {
+                self.inherited.get_or_insert(Nonce(used.0.saturating_add(limits::NONCE_GAP)));
+            }
             if used < nonce {
                 if height > expires {
                     self.fail(&id, Rejection::Expired { expires });
