@@ -5,11 +5,7 @@ use std::fs;
 use std::path::Path;
 
 fn main() -> std::io::Result<()> {
-    let names: Vec<String> = std::env::args().skip(1).collect();
-    for target in bitcraps_fuzz::targets() {
-        if !names.is_empty() && !names.iter().any(|name| name == target.name) {
-            continue;
-        }
+    for target in bitcraps_fuzz::targets_from_arguments() {
         let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target.name);
         fs::create_dir_all(&corpus)?;
         let seeds = (target.seeds)();

@@ -13,3 +13,15 @@ pub fn targets() -> impl Iterator<Item = Target> {
         .chain(bitcraps_smol::fuzzing::TARGETS);
     targets
 }
+
+/// Returns the targets that the program's arguments name, or all if there are none. Exits with 2
+/// if a name is not a target of this build.
+pub fn targets_from_arguments() -> impl Iterator<Item = Target> {
+    let names: Vec<String> = std::env::args().skip(1).collect();
+    let known: std::collections::BTreeSet<&str> = targets().map(|target| target.name).collect();
+    if let Some(name) = names.iter().find(|name| !known.contains(name.as_str())) {
+        eprintln!("this build has no target {name:?}: use {}", Vec::from_iter(known).join(", "));
+        std::process::exit(2);
+    }
+    targets().filter(move |target| names.is_empty() || names.iter().any(|name| name == target.name))
+}

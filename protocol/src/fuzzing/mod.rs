@@ -80,13 +80,15 @@ pub fn assert_printable(message: &str) {
 }
 
 impl Target {
-    /// Runs the seed inputs and the committed corpus. Returns the number of inputs in the corpus.
+    /// Runs the seed inputs, the corpus and the regressions. Returns the number of files.
     ///
     /// Panics if the corpus is empty, or if the body panics. In that case it first names the input
     /// on standard error.
     pub fn replay(&self) -> usize {
-        let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus").join(self.name);
-        let files = std::fs::read_dir(&corpus).expect("every target has a corpus");
+        let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz");
+        let list = |kind| std::fs::read_dir(fuzz.join(kind).join(self.name));
+        let corpus = list("corpus").expect("every target has a corpus");
+        let files = corpus.chain(list("regressions").into_iter().flatten());
         let mut paths: Vec<_> =
             files.map(|file| file.expect("the corpus can be read").path()).collect();
         paths.sort();

@@ -37,8 +37,13 @@ pub const ORACLE_TARGETS: [Target; 2] = [
 
 /// The lowest first byte that selects each version of the rules. Committed inputs depend on these
 /// values. Each is a multiple of 6, so that adding it does not change a choice among 2, 3 or 6.
-const FIRST_BYTES: [(u32, u8); 4] =
-    [(rules::FIRST, 0), (rules::RECONFIGURATION, 24), (rules::HOSTED, 42), (rules::NEWEST, 60)];
+const FIRST_BYTES: [(u32, u8); 5] = [
+    (rules::FIRST, 0),
+    (rules::RECONFIGURATION, 24),
+    (rules::HOSTED, 42),
+    (rules::REDRAW, 54),
+    (rules::NEWEST, 60),
+];
 
 /// Returns the rules that an input selects. It consumes no byte, so that an input for rules 1 has the
 /// same format as the regressions that were found under them.
@@ -94,7 +99,7 @@ mod tests {
             "recovery/crash-block-out-of-order",
             "world/crash-alone-says-its-newest-again",
         ] {
-            let input = std::fs::read(corpus.join(regression)).unwrap();
+            let input = std::fs::read(corpus.join("../regressions").join(regression)).unwrap();
             assert_eq!(rules_of(&input), rules::FIRST, "{regression}");
         }
     }
