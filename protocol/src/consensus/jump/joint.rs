@@ -10,6 +10,7 @@ use core::time::Duration;
 
 use super::Doubt;
 use super::offers::{Budget, LIFETIME, Offers, Received};
+use super::older::FALLBACK_WAIT;
 use super::policy::{Offer, Stance, is_agreed};
 use crate::block::{ValidatorIndex, View};
 use crate::consensus::branches::is_jump;
@@ -51,6 +52,10 @@ pub(super) struct Joint {
     pub(super) responses: BTreeMap<ValidatorIndex, View>,
     /// The last view in which it may have cast a lost vote, according to the responses.
     pub(super) last_used: View,
+    /// J7: when its doubt ends although at most f validators vouch for it.
+    fallback_at: Option<Time>,
+    /// J7: the end of the pause in which it echoes offers only if another validator has jumped.
+    pub(super) echoes_from: Time,
     jumped_at: Time,
     linked_at: Time,
 }
@@ -62,6 +67,8 @@ pub(crate) enum JumpWait {
     Quorum(Vec<ValidatorIndex>),
     /// It was restored, and fetches later blocks.
     Blocks,
+    /// It was restored, and soon votes without a jump, which an older release would not join.
+    Fallback,
     /// It has jumped, and these have not.
     Votes(Vec<ValidatorIndex>),
 }
@@ -113,7 +120,11 @@ impl Consensus {
             return;
         }
         let offers: Vec<Offer> = self.jump.joint.offers.all().map(|it| it.offer).collect();
-        let target = self.stance().offer(&offers, self.validators.faults());
+        let stance = self.stance();
+        let may_offer = now >= self.jump.joint.echoes_from
+            || stance.is_seeking
+            || offers.iter().any(|offer| offer.has_jumped);
+        let target = stance.offer(&offers, self.validators.faults()).filter(|_| may_offer);
         self.announce(target.or_else(|| self.is_jumping().then_some(self.view)));
         let Some(target) = target else { return };
         self.jump.joint.target = Some((target, now + COMMITMENT));
@@ -254,15 +265,33 @@ impl Consensus {
         self.jump.joint.responses.get(&voter).copied()
     }
 
-    /// J1: more than f validators include a member of every quorum, so none has gone back.
+    /// The validators that have responded with a view that this one has reached, and those views.
+    pub(super) fn vouchers(&self) -> impl Iterator<Item = (ValidatorIndex, View)> {
+        let responses = self.jump.joint.responses.iter().map(|(voter, view)| (*voter, *view));
+        responses.filter(|(_, view)| *view <= self.view)
+    }
+
+    /// J1: more than f validators include a member of every quorum, so none has gone back. J7
+    /// settles for fewer.
     fn try_to_end_doubt(&mut self) {
+        let pending = self.jump.joint.fallback_at.take();
+        if !self.is_in_doubt() {
+            return;
+        }
         let faults = self.validators.faults();
-        let reached = self.jump.joint.responses.values().filter(|view| **view <= self.view);
-        if !self.is_in_doubt() || reached.clone().count() <= faults {
+        let fallback_at =
+            self.needs_fallback().then(|| pending.unwrap_or(self.now + FALLBACK_WAIT));
+        if self.vouchers().count() <= faults && fallback_at.is_none_or(|at| self.now < at) {
+            self.jump.joint.fallback_at = fallback_at;
             return;
         }
         if faults > 0 {
-            self.jump.joint.last_used = reached.max().copied().unwrap_or_default().next();
+            let highest = self.vouchers().map(|(_, view)| view).max();
+            self.jump.joint.last_used = highest.unwrap_or_default().next();
+        }
+        // More than f offers that reach no quorum would keep each other alive for ever.
+        if self.has_older_voucher() {
+            self.jump.joint.echoes_from = self.now + COMMITMENT;
         }
         self.jump.doubt = None;
     }
@@ -279,7 +308,7 @@ impl Consensus {
             self.jump.wait_until(),
             self.jumped_at() + OVERDUE,
         ];
-        times.into_iter().filter(|time| *time > self.now).min()
+        times.into_iter().chain(self.jump.joint.fallback_at).filter(|time| *time > self.now).min()
     }
 
     /// Whether this validator has lost its journal, and the others are slow to respond.
@@ -301,6 +330,9 @@ impl Consensus {
         let others = || self.validators.indexes().filter(|it| Some(*it) != self.index());
         if self.fetches_lost_blocks() || self.tree.path(&self.tip().hash).is_err() {
             return Some(JumpWait::Blocks);
+        }
+        if joint.fallback_at.is_some() {
+            return Some(JumpWait::Fallback);
         }
         let is_silent = |it: &_| {
             joint.offers.get(*it).is_none_or(|offer| self.has_other_blocks(offer))

@@ -9,10 +9,11 @@ mod joint;
 #[cfg(test)]
 mod model;
 mod offers;
+mod older;
 mod policy;
 mod sole;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use super::amnesia::Memory;
@@ -26,6 +27,7 @@ use crate::time::Time;
 pub(crate) use joint::JumpWait;
 use joint::{COMMITMENT, Joint};
 pub(super) use offers::OPEN_OFFER;
+pub(crate) use older::FALLBACK_WAIT;
 
 /// The highest view that a clock can select. JavaScript still reads the views above it exactly.
 const MAX_TARGET: u64 = 7 << 50;
@@ -61,6 +63,8 @@ pub(super) struct Jump {
     /// `None` once the validator has jumped, or needs no jump.
     doubt: Option<Doubt>,
     joint: Joint,
+    /// The links with the greeting of an older release. Each greeting evicts the closed ones.
+    older_links: BTreeSet<LinkId>,
     /// Until when its operator lets it follow a single validator's jump.
     follows_until: Time,
     /// During replay: the notarization of the final block.
@@ -77,6 +81,7 @@ impl Jump {
         Self {
             doubt: None,
             joint: Joint::default(),
+            older_links: BTreeSet::new(),
             follows_until: now,
             final_notarization: None,
             made_at: None,

@@ -15,7 +15,7 @@ use crate::block::ValidatorIndex;
 use crate::chain::{State, rules};
 use crate::consensus::Progress;
 use crate::consensus::halt::Halt;
-use crate::consensus::jump::JumpWait;
+use crate::consensus::jump::{FALLBACK_WAIT, JumpWait};
 use crate::diagnostic::Validators;
 use crate::identity::PeerId;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
@@ -188,16 +188,22 @@ fn describe_jump(wait: &JumpWait, quorum: usize) -> String {
     match wait {
         JumpWait::Quorum(silent) if silent.is_empty() => format!(
             "{RESTORED}, and is agreeing with the others on where to continue. If that lasts, \
-             upgrade those that run an older release"
+             connect directly to those that run an older release, or upgrade them"
         ),
         JumpWait::Quorum(silent) => format!(
             "{RESTORED}, and votes once {quorum} validators agree on where to continue: start {}, \
-             with --accept-lost-journal after a restore. Upgrade those that run an older release",
+             with --accept-lost-journal after a restore. Connect directly to those that run an \
+             older release, or upgrade them",
             Validators(silent)
         ),
         JumpWait::Blocks => format!(
             "{RESTORED}, and is fetching later blocks from its peers. If its height stops growing \
              for a minute, restart it"
+        ),
+        JumpWait::Fallback => format!(
+            "{RESTORED}, and its quorum needs a validator of an older release. It waits up to {} s \
+             for more validators, and then continues from that one's view",
+            FALLBACK_WAIT.as_secs()
         ),
         JumpWait::Votes(silent) => format!(
             "this validator has jumped to a later view, and cannot vote until a quorum follows: \

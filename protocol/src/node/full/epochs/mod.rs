@@ -81,10 +81,12 @@ impl Node {
     }
 
     fn on_greeting(&mut self, link: LinkId, view: View) {
+        let version = u32::from((u64::MAX - view.0) as u8) + 1;
+        self.consensus.note_supported_rules(self.now, link, version);
         // A circuit's greeting is only a hint, for a validator that has no link.
         let is_best = |peer: &PeerId| self.mesh.peer(link).is_some() || !self.mesh.is_linked(*peer);
         if let Some(peer) = self.peer_at(link).filter(is_best) {
-            self.on_supported_rules(peer, u32::from((u64::MAX - view.0) as u8) + 1);
+            self.on_supported_rules(peer, version);
         }
         // A client link does not count against the link limit, so it must not become a peer again.
         if self.epochs.on_greeting(link)

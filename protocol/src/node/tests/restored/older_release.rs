@@ -1,6 +1,72 @@
-//! Journals that older releases have left after a restore.
+//! Restores beside validators of older releases, and the journals that those have left.
 
 use super::*;
+use crate::chain::rules::{NEWEST, REDRAW};
+use crate::node::tests::upgrades::greet;
+
+/// Stops all validators but the host, and restores `restored` of them. The host echoes no offers,
+/// and has greeted them with the `supported` rules a second ago. Also returns the backup.
+fn restore_beside_host(
+    validators: usize,
+    restored: usize,
+    rules: u32,
+    supported: u32,
+) -> (Network, Vec<Record>) {
+    let mut net = Network::validators(validators).rules(rules).start();
+    net.any_may_close = true;
+    grow(&mut net, 1);
+    let backup = back_up(&net);
+    grow(&mut net, 2);
+    net.run_for(SECOND);
+    (1..validators).for_each(|index| net.crash(index));
+    net.node_mut(HOST).consensus.suspend_echoes(60 * MINUTE);
+    (1..=restored).for_each(|index| start_from(&mut net, index, &backup, JournalState::Overridden));
+    wait(&mut net);
+    greet(&mut net, HOST, supported);
+    (net, backup)
+}
+
+fn has_voted(net: &Network, index: usize) -> bool {
+    entries(net, index).any(|it| matches!(it, Entry::Vote(_)))
+}
+
+#[test]
+fn a_quorum_with_an_intact_older_validator_plays_after_ten_seconds() {
+    for (validators, restored) in [(4, 2), (7, 4)] {
+        let (mut net, _) = restore_beside_host(validators, restored, REDRAW, REDRAW);
+        let is_waiting = |net: &Network, index| status(net, index).waiting_for.contains("to 10 s");
+        net.run_for(8 * SECOND);
+        assert!((1..=restored).all(|index| is_waiting(&net, index) && !has_voted(&net, index)));
+        net.run_for(2 * SECOND);
+        assert!((1..=restored).all(|index| net.node(index).consensus.jump_wait().is_none()));
+        assert!(pays_within(&mut net, HOST, MINUTE), "{validators}");
+
+        // Offers that were still repeated would now reach a quorum.
+        net.run_for(2 * MINUTE);
+        net.start(validators - 1);
+        wait(&mut net);
+        assert_eq!(jumped(&net), vec![false; restored + 2]);
+    }
+}
+
+#[test]
+fn one_response_is_too_few_without_older_rules_an_older_greeting_and_a_quorum() {
+    for case in [(2, NEWEST, REDRAW), (2, REDRAW, NEWEST), (1, REDRAW, REDRAW)] {
+        let (restored, rules, supported) = case;
+        let (mut net, _) = restore_beside_host(4, restored, rules, supported);
+        net.run_for(MINUTE);
+        assert!(!has_voted(&net, 1), "{case:?}");
+        assert!(status(&net, 1).waiting_for.contains("votes once 3 validators"), "{case:?}");
+    }
+}
+
+#[test]
+fn a_quorum_that_is_restored_during_the_wait_for_the_fallback_jumps() {
+    let (mut net, backup) = restore_beside_host(4, 2, REDRAW, REDRAW);
+    start_from(&mut net, 3, &backup, JournalState::Overridden);
+    wait(&mut net);
+    assert_eq!(jumped(&net), [true; 4]);
+}
 
 /// Restarts all four validators, each with these entries added to its journal.
 fn restart_with(net: &mut Network, added: [Vec<Entry>; 4]) {

@@ -1,0 +1,59 @@
+//! The fallback for a quorum that needs intact validators of older releases, which join no jump
+//! (`docs/consensus.md`, J7).
+
+use core::time::Duration;
+
+use crate::block::ValidatorIndex;
+use crate::consensus::{Consensus, Input};
+use crate::identity::Epoch;
+use crate::link::LinkId;
+use crate::time::Time;
+
+/// How long such a quorum waits for further validators, with which it needs no fallback.
+pub(crate) const FALLBACK_WAIT: Duration = Duration::from_secs(10);
+/// The newest rules of release 0.5.0, the last one that does not echo offers.
+const LAST_OLDER_RULES: u32 = 4;
+
+impl Consensus {
+    /// Notes the newest rules that a neighbour supports, according to its greeting.
+    pub(crate) fn note_supported_rules(&mut self, now: Time, link: LinkId, version: u32) {
+        self.jump.older_links.retain(|it| *it != link && self.sync.peer(*it).is_some());
+        if version <= LAST_OLDER_RULES {
+            self.jump.older_links.insert(link);
+            if self.is_restored() {
+                self.handle(now, Input::Tick);
+            }
+        }
+    }
+
+    /// Whether a validator of an older release vouches for this one. Under rules that no such
+    /// release can run, its greeting is not believed.
+    pub(super) fn has_older_voucher(&self) -> bool {
+        let mut links = self.vouchers().filter_map(|(voter, _)| self.route_to_validator(voter));
+        links.any(|link| self.jump.older_links.contains(&link)) && self.has_older_rules()
+    }
+
+    fn has_older_rules(&self) -> bool {
+        let closing = self.ended().and_then(|ended| ended.end.block.closing());
+        self.epoch() == Epoch(0) || closing.is_some_and(|it| it.rules <= LAST_OLDER_RULES)
+    }
+
+    /// Whether a quorum runs, but cannot jump because of an older release.
+    pub(super) fn needs_fallback(&self) -> bool {
+        if !self.has_older_voucher() || self.withholds_offer() {
+            return false;
+        }
+        let offers = &self.jump.joint.offers;
+        let has_no_offer = |voter: ValidatorIndex| offers.get(voter).is_none();
+        let offering = offers.all().count() + 1;
+        let vouching = self.vouchers().filter(|(voter, _)| has_no_offer(*voter)).count();
+        let quorum = self.validators.quorum();
+        offering < quorum && offering + vouching >= quorum
+    }
+
+    /// Makes this validator echo no offers for `span`, like an older release.
+    #[cfg(test)]
+    pub(crate) fn suspend_echoes(&mut self, span: Duration) {
+        self.jump.joint.echoes_from = self.now + span;
+    }
+}
