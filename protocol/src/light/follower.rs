@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{Found, HeaderChain, Query, Response, Unavailable};
@@ -43,7 +44,8 @@ pub struct Follower {
     validators: ValidatorSet,
     validators_hash: Hash,
     /// Oldest first, each the parent of the next; at most [`HEADERS`].
-    headers: VecDeque<Header>,
+    /// Simulated nodes share them.
+    headers: VecDeque<Arc<Header>>,
     /// The finalization of the last header.
     finalization: Option<Finalization>,
 }
@@ -182,7 +184,7 @@ impl Follower {
 
     /// The latest finalized header received.
     pub fn tip(&self) -> Option<&Header> {
-        self.headers.back()
+        self.headers.back().map(Arc::as_ref)
     }
 
     /// The height of the tip; 0 if no header was received yet.
@@ -272,7 +274,9 @@ impl Follower {
         self.validators_hash = Commitments::hash_of_validators(&closing.validators);
         self.context = context;
         self.lacks_end = false;
-        self.ends.push(end.clone());
+        // Clones share the body and the signatures.
+        let name = || Hash::of("bitcraps 2026 shared end", end);
+        self.ends.push(Arc::unwrap_or_clone(self.validators.hooks().cached(name, || end.clone())));
         Ok(())
     }
 
@@ -327,11 +331,13 @@ impl Follower {
         if first.height != self.height().next() {
             self.headers.clear();
         }
-        for header in news {
+        // The chain is linked, so it states the hash of each header.
+        let hashes = news[1..].iter().map(|child| child.parent.hash);
+        for (header, hash) in news.iter().zip(hashes.chain([header_chain.finalization.block])) {
             if self.headers.len() == HEADERS {
                 self.headers.pop_front();
             }
-            self.headers.push_back(header);
+            self.headers.push_back(self.validators.hooks().same(|| hash, || Arc::new(*header)));
         }
         self.finalization = Some(header_chain.finalization.clone());
     }
@@ -340,7 +346,7 @@ impl Follower {
     pub fn header(&self, height: Height) -> Option<&Header> {
         let first = self.headers.front()?.height.0;
         let index = height.0.checked_sub(first)?;
-        self.headers.get(usize::try_from(index).ok()?)
+        self.headers.get(usize::try_from(index).ok()?).map(Arc::as_ref)
     }
 
     /// Checks that a finalized header is consistent with the cached ones.

@@ -159,7 +159,8 @@ impl LightNode {
         let validators = mesh::Input::Validators { peers: peers.iter().copied().collect() };
         mesh.handle(now, validators);
         let context = Context { network: genesis.network(), epoch: Epoch(0) };
-        let genesis_root = genesis.state_root();
+        let name = || Hash::of("bitcraps 2026 shared genesis root", &context.network);
+        let genesis_root = *hooks.cached(name, || genesis.state_root());
         let mut follower = Follower::new(genesis).with_hooks(hooks);
         let faults = follower.validators().faults();
         if let Some(bytes) = kept {
