@@ -135,7 +135,8 @@ impl Hostile {
     ) -> Option<Bytes> {
         let history = self.history.make_contiguous();
         let state = self.inner[0].state();
-        let message = self.forger.mutate(packet, mutation, history, state, rng)?;
+        let message = (0..self.urgency.attempts(self.following))
+            .find_map(|_| self.forger.mutate(packet, mutation, history, state, rng))?;
         self.followed("forged");
         Some(message)
     }
@@ -167,7 +168,7 @@ impl Hostile {
 
     /// Broadcasts a message, or sends it to every peer if it may not be broadcast.
     fn tell_all(&mut self, now: Time, attempt: Attempt, message: Bytes) {
-        if Packet::decode(&message).is_ok_and(|packet| !packet.is_gossip()) {
+        if self.node().decode(&message).is_ok_and(|packet| !packet.is_gossip()) {
             for link in self.links.keys().copied().collect::<Vec<_>>() {
                 let (to, message) = (To::Link(link), message.clone());
                 self.inner[0].release(now, Outgoing { to, message });

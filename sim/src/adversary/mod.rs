@@ -34,6 +34,7 @@ mod tables;
 mod tests;
 mod twin_nodes;
 mod twins;
+mod urgency;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -80,6 +81,7 @@ pub use scheme::Scheme;
 use stranding::Stranding;
 pub use strategies::{How, STRATEGIES, Strategy, named, playable};
 pub use twins::{Round, Scenario, bare_twins, scenarios};
+use urgency::Urgency;
 
 #[doc(hidden)]
 pub use crate::compat::adversary::*;
@@ -108,6 +110,8 @@ pub struct Part {
     is_player: bool,
     is_private: bool,
     is_never_banned: bool,
+    /// Whether its strategies take their first rare chance for certain.
+    is_urgent: bool,
 }
 
 impl Part {
@@ -138,6 +142,7 @@ impl Part {
             changes: config.changes > 0,
             is_player,
             is_private: config.private,
+            is_urgent: config.awaits_strategies && config.workload.rolls > 0,
             is_never_banned,
         }
     }
@@ -214,6 +219,7 @@ pub struct Hostile {
     custom_timers: custom::Timers,
     /// The strategy behind the current action.
     following: &'static str,
+    urgency: Urgency,
     /// Number of hostile actions, by strategy and kind.
     followed: BTreeMap<(&'static str, &'static str), u64>,
 }
@@ -240,6 +246,7 @@ impl Hostile {
             is_player,
             is_private,
             is_never_banned,
+            is_urgent,
         } = part;
         let parts = setup();
         let deals = strategies.iter().any(|it| it.makes_keys())
@@ -323,6 +330,7 @@ impl Hostile {
             subscription: None,
             damage: None,
             following: TWINS,
+            urgency: Urgency::of_rare_chances(if is_urgent { &strategies } else { &[] }),
             followed: BTreeMap::new(),
         })
     }
@@ -427,6 +435,11 @@ impl Hostile {
         outcome
     }
 
+    /// Makes those of these strategies that it follows take their next chance for certain.
+    pub(crate) fn take_any_chance(&mut self, strategies: &[&Strategy]) {
+        self.urgency = Urgency::of_all_chances(strategies);
+    }
+
     /// Returns the wrapped honest node, which owns the links.
     pub fn node(&self) -> &Node {
         &self.inner[0]
@@ -457,7 +470,7 @@ impl Hostile {
                     self.subscription = Some(it);
                 }
                 is_large = message.len() > LARGE_BYTES;
-                heard = Packet::decode(message).ok().map(|packet| (link, forge::plain(packet)));
+                heard = self.node().decode(message).ok().map(|packet| (link, forge::plain(packet)));
             }
         }
         if let Some((link, packet)) = heard {
@@ -491,7 +504,7 @@ impl Hostile {
         if let Some(Ok(message)) = PushMessage::decode(&outgoing.message) {
             return self.say_push(now, outgoing, &message, decisions);
         }
-        let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
+        let Ok(packet) = self.node().decode(&outgoing.message).map(forge::plain) else { return };
         if self.custom_send(now, &packet, decisions) == Original::Drop {
             return;
         }
@@ -548,6 +561,12 @@ impl Hostile {
             let taken = (1..).zip(rules).find(|(_, (_, rule))| {
                 matching(rule) && rng.below(1_000) < u64::from(rule.permille)
             });
+            let taken = taken.or_else(|| {
+                let forced = (1..).zip(rules).filter(|(_, (strategy, rule))| {
+                    self.urgency.forces(strategy, rule.on) && matching(rule)
+                });
+                forced.min_by_key(|_| rng.below(u64::MAX))
+            });
             taken.map_or(0, |(number, _)| number | (rng.below(1 << 24) as u32) << 8)
         });
         let (strategy, rule) = *rules.get((choice as usize & 0xff).checked_sub(1)?)?;
@@ -572,6 +591,7 @@ impl Hostile {
     }
 
     fn followed(&mut self, what: &'static str) {
+        self.urgency.note_action(self.following);
         *self.followed.entry((self.following, what)).or_default() += 1;
     }
 }

@@ -498,6 +498,12 @@ impl Strategy {
         self.number == 41
     }
 
+    /// Whether it acts only while dice are rolled.
+    pub(crate) fn needs_rolls(&self) -> bool {
+        let needs_roll = |rule: &Rule| rule.on == On::Share || rule.act == LateBet;
+        matches!(self.how, Rules(rules) if rules.iter().all(needs_roll))
+    }
+
     /// Whether it is one of the generic adversaries, which every hostile node of a run follows.
     pub const fn is_generic(&self) -> bool {
         self.number == 42

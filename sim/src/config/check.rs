@@ -29,8 +29,13 @@ impl RunConfig {
     /// an effect, such as a timeline.
     pub(crate) fn check_basics(&self) -> anyhow::Result<()> {
         ensure!(self.nodes >= 1, "a network needs at least one validator");
-        ensure!(self.nodes <= 512, "a network has at most 512 validators");
-        ensure!(u16::try_from(self.node_count()).is_ok(), "a network has at most 65535 nodes");
+        ensure!(
+            self.nodes <= 512,
+            "a network has at most 512 validators: lower --nodes, and add other nodes with \
+             --players and --light"
+        );
+        self.check_size()?;
+        self.check_overflows()?;
         for name in &self.strategies {
             ensure!(
                 adversary::named(name).is_some(),
@@ -38,7 +43,7 @@ impl RunConfig {
             );
         }
         for name in self.injected_flaws() {
-            ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
+            ensure!(canary::all().any(|it| it.name == name), "there is no flaw {name:?}");
         }
         ensure!(
             self.byzantine < self.nodes,
@@ -74,6 +79,29 @@ impl RunConfig {
         if let Latency::Uniform { least, most } = self.link.latency {
             ensure!(least <= most, "the lowest latency is above the highest");
         }
+        Ok(())
+    }
+
+    /// Refuses the numbers that overflow when they are converted to a smaller unit.
+    fn check_overflows(&self) -> anyhow::Result<()> {
+        let fits = |number: u64, factor| number.checked_mul(factor).is_some();
+        for (name, ms, factor) in [
+            ("the fault phase (--until)", self.faulty_ms, 1_000),
+            ("stabilises_ms", self.stabilises_ms, 1_000),
+            ("the time of the upgrade (--upgrade)", self.upgrade_ms.unwrap_or(0), 1_000),
+            ("the time between two actions (--every)", self.workload.every_ms, 2_000),
+        ] {
+            ensure!(fits(ms, factor), "{name} must be at most a year");
+        }
+        ensure!(
+            fits(self.link.kilobits_per_second, 1_000),
+            "link.kilobits_per_second is too large: use 0 for no limit"
+        );
+        // With an absent node, a journal keeps eight records for each of these blocks.
+        ensure!(
+            fits(self.snapshot_blocks, if self.absent_ms > 0 { 8 } else { 2 }),
+            "snapshot_blocks is too large: use 0 for the default"
+        );
         Ok(())
     }
 
@@ -161,17 +189,33 @@ mod tests {
             (r#"{"faults": {"loss_ppm": 1000001}}"#, "use at most 1000000 ppm"),
             (r#"{"faults": {"delay_ppm": 2000000}}"#, "use at most 1000000 ppm"),
             (r#"{"players": 2, "light": 2, "hostile_players": 1}"#, "raise --players to 3"),
-            (r#"{"rules": 5}"#, "--rules must be 1 to 4"),
-            (r#"{"rules": 4, "upgrade_ms": 0}"#, "lower --rules"),
+            (r#"{"rules": 6}"#, "--rules must be 1 to 5"),
+            (r#"{"rules": 5, "upgrade_ms": 0}"#, "lower --rules"),
             (r#"{"rules": 2, "nodes": 129}"#, "lower --nodes"),
             (r#"{"players": 2, "exclusions": 1}"#, "add --private"),
             (r#"{"workload": {"rolls": 1, "tables": 0}}"#, "raise --tables to at least 1"),
             (r#"{"faulty_ms": 18446744073709551615}"#, "must be at most a year"),
+            (r#"{"stabilises_ms": 18446744073709551615}"#, "must be at most a year"),
+            (r#"{"snapshot_blocks": 18446744073709551615}"#, "use 0 for the default"),
+            (r#"{"link": {"kilobits_per_second": 18446744073709551615}}"#, "use 0 for no limit"),
+            (r#"{"nodes": 10000}"#, "with --players and --light"),
+            (r#"{"players": 65535, "light": 65535}"#, "lower --players or --relays"),
+            (r#"{"players": 10000}"#, "light nodes with --light"),
+            (r#"{"players": 3000}"#, "use --topology small-world"),
+            (r#"{"nodes": 500, "relays": 60000}"#, "lower --relays"),
+            (r#"{"players": 3000, "light": 3000, "private": true}"#, "omit --private"),
             (r#"{"timeline": [[1, {"wipe": {"place": 4}}]]}"#, "the nodes are 0 to 3"),
         ] {
             let error = RunConfig::from_json(json).unwrap_err().to_string();
             assert!(error.ends_with(advice), "{json}: {error}");
         }
-        RunConfig::from_json(r#"{"faults": {"loss_ppm": 1000000}}"#).unwrap();
+        for json in [
+            r#"{"faults": {"loss_ppm": 1000000}}"#,
+            r#"{"players": 2040}"#,
+            r#"{"players": 3000, "topology": "ring"}"#,
+            r#"{"nodes": 128, "players": 9872, "light": 9672}"#,
+        ] {
+            RunConfig::from_json(json).unwrap();
+        }
     }
 }

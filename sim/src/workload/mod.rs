@@ -10,9 +10,11 @@ pub(crate) mod games;
 mod hosting;
 mod house;
 mod load;
+mod newcomers;
 pub mod owners;
 mod regulars;
 mod rush;
+pub(crate) mod strategies;
 
 use std::time::Duration;
 
@@ -24,7 +26,7 @@ use bitcraps_protocol::event::Command;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Text;
 
-use crate::adversary;
+use crate::adversary::{self, Strategy};
 use crate::checks::{Check, Violation};
 use crate::config::{RunConfig, Scaled, Workload};
 use crate::world::World;
@@ -34,6 +36,8 @@ pub use crowd::MAX_CROWD;
 use hosting::Absences;
 pub(crate) use house::quick as quick_rules;
 use load::Load;
+pub(crate) use newcomers::NEWCOMER_CHIPS;
+use newcomers::Newcomers;
 use regulars::Regulars;
 
 /// Simulated time without a roll after which a run stops waiting for [`Workload::rolls`].
@@ -68,6 +72,10 @@ pub struct Player {
     crowd: Crowd,
     load: Load,
     absences: Absences,
+    /// Set if the genesis could not fund the players.
+    newcomers: Option<Newcomers>,
+    /// The strategies for which play goes on after the rolls are made.
+    awaited: Vec<&'static Strategy>,
     asked: u32,
 }
 
@@ -90,6 +98,7 @@ impl Player {
             workload: Some(config.workload),
             rng: Some(rng.fork("workload")),
             bets: Bets::new(),
+            newcomers: config.exceeds_genesis().then(Newcomers::default),
             ..Self::default()
         }
     }
@@ -105,6 +114,11 @@ impl Player {
         if is_large && workload.rolls > 0 && world.now.as_micros() < WARM_UP_US {
             return WARM_UP_US - world.now.as_micros();
         }
+        let has_regulars = workload.regulars || workload.rolls > 0;
+        if let Some(newcomers) = self.newcomers.as_mut().filter(|_| has_regulars) {
+            let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
+            regulars.nodes().iter().for_each(|node| newcomers.fund(world, *node));
+        }
         // Generating a key takes hundreds of blocks if a dealer is silent. Once the faults are over,
         // a large network's players wait for it, as people would.
         let is_calm = world.now.as_micros() >= world.run_config.faulty_ms * 1_000;
@@ -116,6 +130,10 @@ impl Player {
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
         self.asked += 1;
+        let node = match &mut self.newcomers {
+            Some(newcomers) => newcomers.assign_turn(world, node, &mut rng.fork("newcomers")),
+            None => node,
+        };
         if workload.crowd > 0 {
             let payer = (0..world.places.len()).find(|node| !world.roles.is_faulty(*node));
             self.crowd.grow(world, payer.unwrap_or(0), workload.crowd);
@@ -130,8 +148,9 @@ impl Player {
         {
             rush::play(world);
         }
-        let has_regulars = workload.regulars || workload.rolls > 0;
-        if has_regulars {
+        // Among many nodes, busy tables make the views expensive that most strategies wait for.
+        let needs_rolls = self.awaited.is_empty() || self.awaited.iter().any(|it| it.needs_rolls());
+        if has_regulars && (needs_rolls || !is_large) {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
             regulars.play(world, &self.bets, &self.absences, &workload, &rng);
         }
@@ -202,9 +221,9 @@ impl Player {
                 unknown.then(|| world.address(other))
             },
         );
-        if let Some(to) = newcomer.filter(|_| rng.below(4) == 0) {
+        if let Some(to) = newcomer.filter(|_| self.newcomers.is_none() && rng.below(4) == 0) {
             world.count("newcomer joined");
-            return ask(world, node, Operation::Transfer { to, amount: Chips(5_000) });
+            return ask(world, node, Operation::Transfer { to, amount: NEWCOMER_CHIPS });
         }
         let own = state.tables().find(|(_, entry)| entry.owner == me).map(|(id, _)| id);
         let tables: Vec<_> = state.tables().collect();
@@ -273,7 +292,8 @@ pub(crate) fn draw(config: &mut RunConfig, rng: &mut Rng) {
     workload.regulars = config.nodes <= 7 && rng.below(3) == 0;
 }
 
-/// Continues a run until its rolls are made, its crowd is paid and its scripts have ended.
+/// Continues a run until its rolls are made, its crowd is paid, its strategies have acted and its
+/// scripts have ended.
 pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
     let Workload { rolls: wanted, crowd, .. } = world.run_config.workload;
     let start = world.now;
@@ -296,6 +316,7 @@ pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
             (made, since) = (rolls(world), world.now);
         }
     }
+    strategies::complete(world)?;
     crate::world::run_scripts(world)
 }
 

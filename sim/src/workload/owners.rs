@@ -325,7 +325,8 @@ fn withdraw(world: &mut World, chief: usize, rng: &mut Rng) {
 /// The running sound node that is furthest ahead.
 pub(crate) fn chief(world: &World) -> Option<usize> {
     let runs = |node: &usize| world.is_sound(*node) && world.node(*node).is_some();
-    (0..world.places.len()).filter(runs).max_by_key(|node| world.places[*node].height)
+    let nodes = 0..world.run_config.full_node_count();
+    nodes.filter(runs).max_by_key(|node| world.places[*node].height)
 }
 
 fn node_of(world: &World, peer: &PeerId) -> Option<usize> {

@@ -21,6 +21,10 @@ const BETTORS: u64 = 4;
 /// multiply the transactions of a round to save at most a block.
 const READY_SEATS: usize = 8;
 
+/// The guests of each table in a network that exceeds its genesis. If all were regulars, thousands
+/// would race for the seats, and full nodes would win them all.
+const SAMPLED_GUESTS: usize = 11;
+
 /// The honest players, and the rounds in which they have acted.
 #[derive(Debug)]
 pub(super) struct Regulars {
@@ -33,7 +37,19 @@ impl Regulars {
     pub(super) fn new(world: &World) -> Self {
         let honest = |node: &usize| !world.roles.byzantine.contains(node);
         let players = world.run_config.member_count();
-        Self { nodes: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
+        let mut nodes: Vec<usize> = (0..players).filter(honest).collect();
+        if world.run_config.exceeds_genesis() {
+            let tables = usize::from(world.run_config.workload.tables).clamp(1, nodes.len());
+            let guests = nodes.split_off(tables);
+            let step = guests.len().div_ceil(tables * SAMPLED_GUESTS).max(1);
+            nodes.extend(guests.into_iter().step_by(step));
+        }
+        Self { nodes, acted: BTreeMap::new() }
+    }
+
+    /// Returns their node indexes.
+    pub(super) fn nodes(&self) -> &[usize] {
+        &self.nodes
     }
 
     /// Lets every player act that is not waiting for a command.

@@ -10,10 +10,12 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Flaw;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
+use bitcraps_protocol::wire::limits::GENESIS_ALLOCATIONS;
 
 use crate::canary;
 use crate::clock::START_UNIX_MS;
 use crate::config::{DiceKeySource, RunConfig};
+use crate::workload::NEWCOMER_CHIPS;
 
 /// Leading zero bits of the proofs of work. The lowest number suffices, since they are not tested
 /// here.
@@ -31,6 +33,7 @@ struct Cause {
     seed: u64,
     nodes: u16,
     players: u16,
+    light: u16,
     relays: u16,
     lively: bool,
     dice_key: DiceKeySource,
@@ -46,9 +49,17 @@ thread_local! {
 /// Returns the genesis and the identities of a configuration. `rng` is the stream of its seed.
 pub(super) fn found(config: &RunConfig, rng: &Rng) -> Rc<Founded> {
     let too_low = config.flaws.iter().any(|it| canary::flaw(it) == Some(Flaw::ThresholdTooLow));
-    let RunConfig { seed, nodes, players, relays, dice_key, .. } = *config;
-    let cause =
-        Cause { seed, nodes, players, relays, lively: config.workload.lively, dice_key, too_low };
+    let RunConfig { seed, nodes, players, light, relays, dice_key, .. } = *config;
+    let cause = Cause {
+        seed,
+        nodes,
+        players,
+        light,
+        relays,
+        lively: config.workload.lively,
+        dice_key,
+        too_low,
+    };
     LAST.with_borrow_mut(|last| match last {
         Some((of, founded)) if *of == cause => founded.clone(),
         Some(_) | None => {
@@ -67,20 +78,12 @@ fn found_anew(config: &RunConfig, too_low: bool, rng: &Rng) -> Founded {
         (keypair, proof)
     };
     let identities: Vec<_> = (0..config.node_count()).map(identity).collect();
-    let of = |(keypair, proof): &(Keypair, ProofOfWork)| {
-        (Address { peer: keypair.peer(), proof: *proof }, Chips(CHIPS))
-    };
     let members = &identities[..usize::from(config.nodes)];
     let cards = members.iter().map(|(keypair, proof)| ValidatorCard::new(keypair, *proof));
     let cards: Vec<_> = cards.collect();
     let name = Text::new("simulated").expect("a short name");
     let time = BlockTime(START_UNIX_MS);
-    // Every other lively player starts without chips, and joins when it is paid.
-    let owners = identities.iter().enumerate().filter(|(node, _)| {
-        let newcomer = config.workload.lively && *node >= members.len() && node % 2 == 1;
-        !newcomer && *node < config.member_count()
-    });
-    let allocations = owners.map(|(_, identity)| of(identity)).collect();
+    let allocations = allocations(config, &identities);
     let genesis = match config.dice_key {
         DiceKeySource::Chain => Genesis::new(name, cards, allocations, time, PROOF_OF_WORK_BITS),
         DiceKeySource::Dealer => {
@@ -94,4 +97,20 @@ fn found_anew(config: &RunConfig, too_low: bool, rng: &Rng) -> Founded {
         genesis = genesis.with_dice_threshold(config.tolerated() + 1, &mut deal);
     }
     (genesis, identities)
+}
+
+/// Returns the initial balances. If not all players fit, only full nodes get one: every node holds a
+/// copy of the genesis. Each then has enough to pay all others.
+fn allocations(config: &RunConfig, identities: &[(Keypair, ProofOfWork)]) -> Vec<(Address, Chips)> {
+    let allocate = |node: usize, chips| {
+        let (keypair, proof) = &identities[node];
+        (Address { peer: keypair.peer(), proof: *proof }, Chips(chips))
+    };
+    if !config.exceeds_genesis() {
+        return config.first_owners().map(|node| allocate(node, CHIPS)).collect();
+    }
+    let chips = CHIPS + NEWCOMER_CHIPS.0 * u64::from(config.players);
+    (0..config.full_node_count().min(GENESIS_ALLOCATIONS))
+        .map(|node| allocate(node, chips))
+        .collect()
 }

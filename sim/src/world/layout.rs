@@ -12,7 +12,7 @@ use crate::plan::{self, Roles, shuffle};
 use crate::topology::{self, Links};
 
 /// Number of full nodes that a light node is linked to.
-pub(super) const LIGHT_LINKS: usize = 3;
+pub(crate) const LIGHT_LINKS: usize = 3;
 
 /// The kind of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

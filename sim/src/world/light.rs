@@ -2,7 +2,7 @@
 //! client does, and passes everything that they accept to
 //! [`Beliefs`](super::beliefs::Beliefs).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, StateKey, TableId};
@@ -27,6 +27,8 @@ const CURIOUS: u64 = 8;
 const SUBSCRIBERS: usize = 6;
 /// Number of blocks after which a subscriber moves on to the next table.
 const BLOCKS_PER_TABLE: u64 = 64;
+/// Number of distinct saved headers that light nodes can share.
+const SHARED_HEADERS: usize = 16;
 
 /// The driver's state for one light node.
 #[derive(Debug, Default)]
@@ -42,6 +44,22 @@ pub(super) struct Client {
     pub(super) receipts: Receipts,
     /// The table that it subscribes to, if it does not move from one to the next.
     pub(super) table: Option<TableId>,
+}
+
+/// The headers that light nodes have saved last. Each includes certificates, so that thousands of
+/// copies would take hundreds of megabytes.
+#[derive(Debug, Default)]
+pub(super) struct SavedHeaders(VecDeque<Bytes>);
+
+impl SavedHeaders {
+    fn intern(&mut self, bytes: Bytes) -> Bytes {
+        if let Some(known) = self.0.iter().find(|known| **known == bytes) {
+            return known.clone();
+        }
+        self.0.truncate(SHARED_HEADERS - 1);
+        self.0.push_front(bytes.clone());
+        bytes
+    }
 }
 
 impl World {
@@ -177,7 +195,9 @@ impl World {
         {
             match output {
                 LightOutput::Action(action) => self.execute(index, action),
-                LightOutput::Keep(bytes) => self.places[index].client.kept = Some(bytes),
+                LightOutput::Keep(bytes) => {
+                    self.places[index].client.kept = Some(self.saved_headers.intern(bytes))
+                }
                 LightOutput::Submitted { submission, answer } => {
                     self.on_submitted(index, submission, answer);
                 }
@@ -215,6 +235,9 @@ impl World {
             Some((command, id)) => {
                 self.count("operation accepted");
                 self.count("light node's command accepted");
+                if matches!(command, Command::Operate(Operation::Bet { .. })) {
+                    self.count("light node's bet accepted");
+                }
                 if matches!(&command, Command::Operate(it) if it.as_claim().is_some()) {
                     self.count("light node claimed an invitation");
                 }

@@ -17,10 +17,15 @@ const SLOW_LINK_US: u64 = 1_000_000;
 
 const ROLLS: u32 = 10;
 
+/// The tables of a larger network, and the mean time between two actions of its players.
+const MANY_TABLES: u16 = 20;
+const BUSY_INTERVAL: Duration = Duration::from_millis(20);
+
 impl NetworkOptions {
     /// Adds a workload that settles rolls, if these options choose none and the network is too large
     /// for the default one. The fault phase then lasts until the rolls are settled, so options with
-    /// which the network may never play stay as they are.
+    /// which the network may never play stay as they are. At any size, such a run also plays until
+    /// every hostile strategy has acted.
     ///
     /// # Errors
     ///
@@ -37,6 +42,13 @@ impl NetworkOptions {
             || config.faulty() > config.tolerated()
             || config.faults.loss_ppm > MILLION / 10
             || config.link.latency.typical() > SLOW_LINK_US;
+        self.awaits_strategies = config.byzantine > 0 && !is_chosen && !may_stall;
+        let is_radio = matches!(config.topology, Topology::Radio { .. });
+        if config.exceeds_genesis() && !self.is_predefined() && !is_radio {
+            // Thousands of players need more than a few tables, whatever else was chosen.
+            self.tables.get_or_insert(MANY_TABLES);
+            self.every.get_or_insert(BUSY_INTERVAL);
+        }
         if is_chosen || may_stall || config.node_count() <= CASUAL_NODES {
             return Ok(self);
         }
@@ -46,10 +58,10 @@ impl NetworkOptions {
         let needs_time = config.faults != Faults::default()
             || !self.strategies.is_empty()
             || self.absent.or(self.upgrade).is_some()
-            || matches!(config.topology, Topology::Radio { .. });
+            || is_radio;
         if config.node_count() > SMALL_NODES && !needs_time {
-            self.tables = Some(20);
-            self.every = Some(Duration::from_millis(20));
+            self.tables = Some(MANY_TABLES);
+            self.every = Some(BUSY_INTERVAL);
             self.until = Some(Duration::from_secs(1));
             self.blocks = Some(1);
         }
@@ -65,13 +77,21 @@ mod tests {
     fn only_a_plain_run_of_a_larger_network_gets_a_workload() {
         let config = |line: &str| options(line).with_default_workload().unwrap().config(1).unwrap();
         let flags = "--nodes 300 --byzantine 99 --rolls 10 --blocks 1 --tables 20 --every 20";
-        assert_eq!(config("--nodes 300 --byzantine 99"), options(flags).config(1).unwrap());
+        let awaiting = |line: &str| {
+            let mut config = options(line).config(1).unwrap();
+            config.awaits_strategies = config.byzantine > 0;
+            config
+        };
+        assert_eq!(config("--nodes 300 --byzantine 99"), awaiting(flags));
+        assert_eq!(config("--byzantine 1"), awaiting("--byzantine 1"));
         for line in ["--nodes 31", "--nodes 70 --crashes 5", "--nodes 70 --strategy censor"] {
-            let expected = options(&format!("{line} --rolls 10")).config(1).unwrap();
-            assert_eq!(config(line), expected, "{line}");
+            assert_eq!(config(line), awaiting(&format!("{line} --rolls 10")), "{line}");
         }
+        let crowd = "--light 3000 --rolls 100";
+        assert_eq!(config(crowd), awaiting(&format!("{crowd} --tables 20 --every 20")));
         for line in [
             "--nodes 16",
+            "--byzantine 1 --until 2s",
             "--nodes 31 --until 2s",
             "--nodes 31 --tables 0",
             "--nodes 31 --byzantine 11",

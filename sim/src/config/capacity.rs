@@ -1,0 +1,88 @@
+//! The size of the networks that the simulator can build.
+
+use anyhow::ensure;
+use bitcraps_protocol::keyring;
+use bitcraps_protocol::wire::limits::GENESIS_ALLOCATIONS;
+
+use super::RunConfig;
+use crate::topology::Topology;
+use crate::world::LIGHT_LINKS;
+
+/// Maximum number of links of a network that exceeds its genesis: a full mesh of 1,000 nodes, and
+/// light nodes for the rest.
+const MAX_LINKS: u64 = 700_000;
+
+/// Maximum number of full nodes of such a network.
+const MAX_FULL_NODES: usize = 4_000;
+
+/// Maximum number of links of any other network. Only thousands of relays can exceed it.
+const MAX_RELAYED_LINKS: u64 = 10_000_000;
+
+impl RunConfig {
+    /// Returns the nodes that start with chips, if the genesis has room for all of them. Every other
+    /// lively player starts without, and joins when it is paid.
+    pub(crate) fn first_owners(&self) -> impl Iterator<Item = usize> {
+        let validators = usize::from(self.nodes);
+        (0..self.member_count())
+            .filter(move |node| !self.workload.lively || *node < validators || node % 2 == 0)
+    }
+
+    /// Whether there are more players than a genesis can fund.
+    pub(crate) fn exceeds_genesis(&self) -> bool {
+        self.first_owners().nth(GENESIS_ALLOCATIONS).is_some()
+    }
+
+    /// Returns an error if the network is too large to build.
+    pub(super) fn check_size(&self) -> anyhow::Result<()> {
+        let nodes = self.node_count();
+        ensure!(
+            u16::try_from(nodes).is_ok(),
+            "a network has at most 65535 nodes, not {nodes}: lower --players or --relays"
+        );
+        let links = self.max_links();
+        if !self.exceeds_genesis() {
+            ensure!(
+                links <= MAX_RELAYED_LINKS,
+                "{links} links need too much memory: lower --relays"
+            );
+            return Ok(());
+        }
+        let full = self.full_node_count();
+        ensure!(
+            full <= MAX_FULL_NODES,
+            "{full} full nodes need too much memory: make all but a few hundred players light \
+             nodes with --light"
+        );
+        ensure!(
+            links <= MAX_LINKS,
+            "up to {links} links need too much memory; the limit is {MAX_LINKS}: {}",
+            if usize::from(self.relays) > full / 2 {
+                "lower --relays"
+            } else {
+                "make most players light nodes with --light, or use --topology small-world"
+            }
+        );
+        ensure!(
+            !self.private || nodes <= keyring::MEMBERS,
+            "a private network has at most {} members: lower --players, or omit --private",
+            keyring::MEMBERS
+        );
+        Ok(())
+    }
+
+    /// Estimates the number of links from above, without drawing them.
+    fn max_links(&self) -> u64 {
+        let full = self.full_node_count() as u64;
+        let mesh = full * (full - 1) / 2;
+        let backbone = match self.topology {
+            Topology::Full | Topology::Radio { .. } => mesh,
+            Topology::Star => full,
+            Topology::Ring => 2 * full,
+            Topology::SmallWorld { neighbours, .. } => u64::from(neighbours.max(1)) * full,
+            Topology::Islands { count } => mesh / u64::from(count.max(1)) + full,
+        };
+        backbone.min(mesh)
+            + LIGHT_LINKS as u64 * u64::from(self.light)
+            + full * u64::from(self.relays)
+    }
+}

@@ -1,0 +1,145 @@
+//! Plays on until every hostile strategy has acted, and explains why one has not.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::node;
+
+use super::POLL_INTERVAL;
+use crate::adversary::{self, Strategy};
+use crate::checks::Violation;
+use crate::config::{DiceKeySource, RunConfig};
+use crate::process::Process;
+use crate::run::RunReport;
+use crate::world::World;
+
+/// Number of views that the wait may take in any network.
+const MIN_VIEWS: u64 = 16;
+
+/// The limit on further views times the square of the number of validators, with which the cost of
+/// a view grows. Each of 100 validators can lead once more.
+const MAX_WORK: u64 = 1_000_000;
+
+/// The longest wait, in simulated time.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Continues a run with [`RunConfig::awaits_strategies`] until no strategy is left that may yet act.
+pub(super) fn complete(world: &mut World) -> Result<(), Violation> {
+    if !world.run_config.awaits_strategies {
+        return Ok(());
+    }
+    let config = &world.run_config;
+    let validators = u64::from(config.nodes);
+    let views = MIN_VIEWS + (2 * validators).min(MAX_WORK / validators.pow(2));
+    let last_view = world.checks.tally.view + views;
+    let deadline = world.now + TIMEOUT;
+    world.player.awaited = assigned(config).filter(|it| obstacle(config, it).is_none()).collect();
+    while world.checks.tally.view < last_view && world.now < deadline {
+        let has_key = world.dice_wait().is_none();
+        let awaited = &mut world.player.awaited;
+        awaited.retain(|it| !(world.followed.contains_key(it.name) || it.makes_keys() && has_key));
+        if awaited.is_empty() {
+            break;
+        }
+        for node in &world.roles.byzantine {
+            if let Some(Process::Hostile(hostile)) = &mut world.places[*node].process {
+                hostile.take_any_chance(awaited);
+            }
+        }
+        world.run_until(world.now + POLL_INTERVAL)?;
+    }
+    world.player.awaited.clear();
+    Ok(())
+}
+
+/// Describes the wait for strategies, if the run is in it.
+pub(crate) fn wait(world: &World) -> Option<String> {
+    let names: Vec<_> = world.player.awaited.iter().map(|it| it.name).collect();
+    (!names.is_empty()).then(|| format!("strategies yet to act: {}", names.join(", ")))
+}
+
+impl RunReport {
+    /// Returns the strategies of hostile validators that never acted, each with the reason. It is
+    /// empty after a violation, which ends a run early.
+    pub fn idle_strategies(&self) -> BTreeMap<&'static str, &'static str> {
+        let is_idle =
+            |it: &&Strategy| self.violation.is_none() && !self.followed.contains_key(it.name);
+        let reason = |strategy: &Strategy| match obstacle(&self.config, strategy) {
+            Some(obstacle) => obstacle,
+            None if strategy.makes_keys() => "it had no chance during key generation",
+            None if strategy.needs_rolls() => "it had no chance during a roll; raise --rolls",
+            None => "it had no chance before the run ended; raise --until",
+        };
+        assigned(&self.config).filter(is_idle).map(|it| (it.name, reason(it))).collect()
+    }
+}
+
+/// Returns the strategies of the hostile validators.
+fn assigned(config: &RunConfig) -> impl Iterator<Item = &'static Strategy> {
+    config.strategies.iter().filter(|_| config.byzantine > 0).filter_map(|it| adversary::named(it))
+}
+
+/// Returns why a strategy cannot act in a configuration, however long it runs.
+fn obstacle(config: &RunConfig, strategy: &Strategy) -> Option<&'static str> {
+    let gathers = match config.gathers_from {
+        Some(from) => config.nodes >= from,
+        None => {
+            config.final_rules() > rules::FIRST
+                && usize::from(config.nodes) >= node::Config::default().consensus.gathers_from
+        }
+    };
+    if strategy.gathers() && !gathers {
+        return Some("votes are not aggregated; use --gathers-from 1");
+    }
+    let is_dealt = config.dice_key == DiceKeySource::Dealer && config.changes == 0;
+    (strategy.makes_keys() && is_dealt).then_some("the dice key is dealt; use --dice-key chain")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::extension::Extensions;
+    use crate::run::{Watch, replay};
+
+    /// Returns a run that is over before most validators have led.
+    fn short(strategies: &[&str], awaits_strategies: bool) -> RunConfig {
+        RunConfig {
+            nodes: 10,
+            byzantine: strategies.len() as u16,
+            strategies: strategies.iter().map(ToString::to_string).collect(),
+            awaits_strategies,
+            stand_in: true,
+            faulty_ms: 1,
+            stabilises_ms: 1,
+            blocks: 1,
+            ..RunConfig::default()
+        }
+    }
+
+    #[test]
+    fn a_run_waits_for_rare_strategies_and_replays() {
+        let strategies = ["stale-parent", "silent-leader", "bad-signatures"];
+        assert!(!short(&strategies, false).run().report.idle_strategies().is_empty());
+
+        let outcome = short(&strategies, true).run();
+        let report = &outcome.report;
+        assert_eq!((&report.violation, report.idle_strategies()), (&None, BTreeMap::new()));
+        let saved = RunConfig::from_json(&serde_json::to_string(report).unwrap()).unwrap();
+        let again =
+            replay(&saved, &outcome.decisions, Watch::default(), None, &Extensions::default(), 1);
+        assert_eq!(again.report.digest, report.digest);
+    }
+
+    #[test]
+    fn strategies_that_cannot_act_are_explained_and_not_awaited() {
+        let run = |awaits| short(&["bad-gatherer", "no-deal"], awaits).run().report;
+        let report = run(true);
+        let reasons = [
+            ("bad-gatherer", "votes are not aggregated; use --gathers-from 1"),
+            ("no-deal", "the dice key is dealt; use --dice-key chain"),
+        ];
+        assert_eq!(report.idle_strategies(), reasons.into());
+        assert_eq!(report.digest, run(false).digest);
+    }
+}
