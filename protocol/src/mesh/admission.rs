@@ -81,7 +81,7 @@ impl Mesh {
             return true;
         }
         let mut waiting: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
-        for (&link, known) in &self.links {
+        for (&link, known) in self.links.iter() {
             if known.peer().is_none() && known.direction == Direction::Inbound {
                 let oldest = (known.since(), link);
                 let of_host = waiting.entry(Host::of(&known.endpoint)).or_insert((0, oldest));
@@ -114,7 +114,11 @@ impl Mesh {
         let (peer, is_extra) = (address.peer, self.neighbour_count() > self.config.links);
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra });
         self.tell_membership(now, membership::Input::Met { link, peer: address.peer });
-        self.announcing.changed(now);
+        if self.reputation.peers.get(&peer).is_some_and(|record| !record.is_over(now)) {
+            let is_listed = self.links_to(peer).count() > 1;
+            self.announcing.freeze(now, peer, is_listed, self.neighbour_count());
+        }
+        self.announcing.added(now, self.neighbour_count());
         if acknowledges {
             self.acknowledge(now, link);
         }
@@ -219,6 +223,9 @@ impl Mesh {
         let response = if is_misdialled || is_busy_validator {
             Response::Disconnected
         } else {
+            if let Some(culprit) = culprit.filter(|_| !self.clients.contains(&link)) {
+                self.announcing.freeze(now, culprit, true, self.neighbour_count());
+            }
             let is_shared = self.is_shared(now, link, &host);
             self.reputation.blame(now, culprit, &host, is_shared, fault)
         };
@@ -277,7 +284,7 @@ impl Mesh {
             self.outputs.push_back(Output::PeerDown { link, peer: peer.address.peer });
             let is_lost = matches!(ending, Ending::Lost | Ending::Closed(CloseReason::TimedOut));
             if is_lost && self.plumtree.validator_at(link).is_some() {
-                self.announcing.lost_validator(now);
+                self.announcing.lost_validator(now, peer.address.peer);
             }
             self.tell_plumtree(now, broadcast::Input::LinkDown { link });
             self.announcing.changed(now);

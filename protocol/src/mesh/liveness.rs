@@ -14,7 +14,8 @@
 
 use core::time::Duration;
 
-use super::link::Link;
+use super::link::{Due, Link};
+use super::neighbours::MANY_LINKS;
 use super::packet::Packet;
 use super::{Lane, Mesh, membership};
 use crate::identity::PeerId;
@@ -23,6 +24,10 @@ use crate::time::Time;
 
 /// The maximum delay of an acknowledgement.
 const ACKNOWLEDGE: Duration = Duration::from_secs(1);
+/// How much earlier a node with many links may send one.
+const ACKNOWLEDGE_SLACK: Duration = Duration::from_millis(250);
+/// The same for a ping, as a divisor of its interval.
+const PING_SLACK_DIVISOR: u32 = 15;
 /// The time after which an answer is overdue, in addition to two round trips.
 const ANSWER: Duration = Duration::from_millis(3_500);
 /// A second timer after that one. If this node was suspended, it reads its backlog meanwhile.
@@ -145,6 +150,27 @@ impl Mesh {
         }
     }
 
+    /// Sends the acknowledgements and pings that are nearly due, so that a node with many
+    /// neighbours does not wake for each.
+    pub(super) fn coalesce_keep_alives(&mut self, now: Time) {
+        if self.neighbour_count() <= MANY_LINKS {
+            return;
+        }
+        let acknowledge_by = now + ACKNOWLEDGE_SLACK;
+        let ping_by = now + self.config.ping_after / PING_SLACK_DIVISOR;
+        for link in self.timers.expiring(acknowledge_by.max(ping_by)) {
+            let Some(known) = self.links.get_mut(&link) else { continue };
+            if known.has_datagrams() || known.is_sending() || known.is_backlogged() {
+                continue;
+            }
+            if known.liveness.acknowledge_at.take_if(|at| *at <= acknowledge_by).is_some() {
+                self.acknowledge(now, link);
+            } else if known.due(ping_by, &self.config) == Some(Due::Ping) {
+                self.push(now, link, Lane::Control, Packet::Ping.encode().into());
+            }
+        }
+    }
+
     fn stalled(&mut self, now: Time, link: LinkId) {
         let Some(peer) = self.peer(link) else { return };
         let is_replaced = self.links_to(peer).any(|(_, known)| !known.liveness.is_stalled());
@@ -152,7 +178,7 @@ impl Mesh {
             self.is_client && (self.linked.len() > 1 || !self.membership.has_dialled(link));
         self.tell_membership(now, membership::Input::Stalled { link });
         if self.plumtree.validator_at(link).is_some() {
-            self.announcing.lost_validator(now);
+            self.announcing.lost_validator(now, peer);
         }
         self.announcing.changed(now);
         if is_replaced || is_dispensable {

@@ -14,9 +14,18 @@ use crate::time::Time;
 use crate::wire::List;
 use crate::wire::limits::NEIGHBOURS;
 
+/// The number of links up to which a frame for each is cheap.
+pub(super) const FEW_LINKS: usize = 16;
+/// The number of links above which a node accepts delays to save frames and wake-ups.
+pub(super) const MANY_LINKS: usize = 64;
+
 /// A peer and its neighbours, sorted; at most [`NEIGHBOURS`] and itself.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Neighbourhood(Arc<[Shorthand]>);
+pub(super) struct Neighbourhood {
+    /// Compared first, because the lists of a dense mesh have long common prefixes.
+    checksum: u64,
+    peers: Arc<[Shorthand]>,
+}
 
 impl Neighbourhood {
     pub(super) fn of(peers: impl IntoIterator<Item = Shorthand>) -> Self {
@@ -24,20 +33,23 @@ impl Neighbourhood {
         // Nearly sorted, because peers announce theirs in order.
         peers.sort();
         peers.dedup();
-        Self(peers.into())
+        Self {
+            checksum: peers.iter().fold(0, |sum, peer| sum ^ peer.number()),
+            peers: peers.into(),
+        }
     }
 
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
-        self.0.len() * Shorthand::BYTES
+        self.peers.len() * Shorthand::BYTES
     }
 
     pub(super) fn as_slice(&self) -> &[Shorthand] {
-        &self.0
+        &self.peers
     }
 
     pub(super) fn contains(&self, peer: Shorthand) -> bool {
-        self.0.binary_search(&peer).is_ok()
+        self.peers.binary_search(&peer).is_ok()
     }
 }
 
@@ -147,6 +159,10 @@ pub(super) struct Schedule {
     /// The last announcement, and the intervals to wait after it.
     last: Option<(Time, u32)>,
     due: Option<Time>,
+    /// Penalised peers, each with whether it is listed until `frozen_until`, regardless of its
+    /// links. At most [`MOST_FROZEN`]; further ones are announced like any peer.
+    frozen: BTreeMap<PeerId, bool>,
+    frozen_until: Option<Time>,
 }
 
 const NEIGHBOURS_AN_INTERVAL: usize = 8;
@@ -155,10 +171,11 @@ const MANY_NEIGHBOURS: usize = 128;
 const MOST_INTERVALS: usize = 100;
 /// The same, if the lost link is a validator's.
 const MOST_URGENT_INTERVALS: u32 = 16;
+const MOST_FROZEN: usize = 64;
 
 impl Schedule {
     pub(super) const fn new(interval: Duration) -> Self {
-        Self { interval, last: None, due: None }
+        Self { interval, last: None, due: None, frozen: BTreeMap::new(), frozen_until: None }
     }
 
     /// Records that a neighbour was added or removed.
@@ -167,20 +184,49 @@ impl Schedule {
         self.due.get_or_insert(earliest.max(now));
     }
 
+    /// Records that a link was established. Among more than a few, others tend to follow. The delay
+    /// also lets the node's greeting go first, before which the peer may ignore a list.
+    pub(super) fn added(&mut self, now: Time, neighbours: usize) {
+        self.changed(if neighbours > FEW_LINKS { now + self.interval } else { now });
+    }
+
+    /// Keeps a penalised peer listed or unlisted for up to the maximum delay, if there are many
+    /// neighbours. Its disconnections, redials and ban then share one list with those of others.
+    pub(super) fn freeze(&mut self, now: Time, peer: PeerId, is_listed: bool, neighbours: usize) {
+        if neighbours > MANY_NEIGHBOURS && self.frozen.len() < MOST_FROZEN {
+            self.frozen.entry(peer).or_insert(is_listed);
+            self.frozen_until.get_or_insert(now + self.interval * MOST_INTERVALS as u32);
+        }
+    }
+
+    /// The peers to list, given those with a working link.
+    pub(super) fn listed(
+        &self,
+        linked: impl Iterator<Item = PeerId>,
+    ) -> impl Iterator<Item = PeerId> {
+        let kept = self.frozen.iter().filter(|(_, is_listed)| **is_listed).map(|(peer, _)| *peer);
+        linked.filter(|peer| !self.frozen.contains_key(peer)).chain(kept)
+    }
+
     /// Records that a validator's link was lost. Its votes now depend on relays, so players that
     /// keep reconnecting must not delay the announcement for long.
-    pub(super) fn lost_validator(&mut self, now: Time) {
+    pub(super) fn lost_validator(&mut self, now: Time, peer: PeerId) {
+        self.frozen.entry(peer).and_modify(|is_listed| *is_listed = false);
         self.changed(now);
         let latest = self.last.map_or(now, |(at, _)| at + self.interval * MOST_URGENT_INTERVALS);
         self.due = self.due.min(Some(latest.max(now)));
     }
 
-    pub(super) const fn deadline(&self) -> Option<Time> {
-        self.due
+    pub(super) fn deadline(&self) -> Option<Time> {
+        self.due.into_iter().chain(self.frozen_until).min()
     }
 
     /// Whether an announcement is due, given the neighbour count. If so, records it as sent.
     pub(super) fn take(&mut self, now: Time, neighbours: usize) -> bool {
+        if self.frozen_until.take_if(|until| *until <= now).is_some() {
+            self.frozen.clear();
+            self.due = Some(now);
+        }
         let Some(due) = self.due.take_if(|due| *due <= now) else { return false };
         let most = neighbours / NEIGHBOURS_AN_INTERVAL + neighbours.saturating_sub(MANY_NEIGHBOURS);
         let most = most.clamp(1, MOST_INTERVALS) as u32;
@@ -222,8 +268,28 @@ mod tests {
             schedule.take(at(millis), 200);
         }
         assert_eq!(schedule.deadline(), Some(at(6300 + 6400)));
-        schedule.lost_validator(at(7000));
+        schedule.lost_validator(at(7000), peer(1));
         assert_eq!(schedule.deadline(), Some(at(6300 + 1600)));
+    }
+
+    #[test]
+    fn penalised_peers_change_a_long_list_once_in_100_intervals() {
+        let at = |millis: u64| Time::from_micros(millis * 1000);
+        let listed = |it: &Schedule| it.listed([3, 4].map(peer).into_iter()).collect::<Vec<_>>();
+        let mut schedule = Schedule::new(Duration::from_millis(100));
+        schedule.freeze(at(0), peer(0), true, 128);
+        for (millis, number, is_listed) in
+            [(5, 1, true), (6, 2, true), (7, 1, false), (8, 3, false)]
+        {
+            schedule.freeze(at(millis), peer(number), is_listed, 129);
+        }
+        assert_eq!(listed(&schedule), [4, 1, 2].map(peer));
+        schedule.lost_validator(at(9), peer(2));
+        assert!(schedule.take(at(9), 129));
+        assert_eq!(listed(&schedule), [4, 1].map(peer));
+        assert_eq!(schedule.deadline(), Some(at(10_005)));
+        assert!(schedule.take(at(10_005), 129));
+        assert_eq!(listed(&schedule), [3, 4].map(peer));
     }
 
     fn peer(number: u8) -> PeerId {

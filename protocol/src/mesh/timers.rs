@@ -11,11 +11,20 @@ use crate::time::Time;
 
 /// When to check each link: at its deadline, or earlier if traffic has postponed that since.
 #[derive(Debug, Default)]
-pub(super) struct Timers(BTreeSet<(Time, LinkId)>);
+pub(super) struct Timers {
+    checks: BTreeSet<(Time, LinkId)>,
+    /// The time of the first check, which every event reads several times.
+    first: Option<Time>,
+}
 
 impl Timers {
     pub(super) fn deadline(&self) -> Option<Time> {
-        self.0.first().map(|(at, _)| *at)
+        self.first
+    }
+
+    /// The links whose check is due by `time`.
+    pub(super) fn expiring(&self, time: Time) -> Vec<LinkId> {
+        self.checks.iter().take_while(|(at, _)| *at <= time).map(|(_, link)| *link).collect()
     }
 
     /// Brings a link's check forward to its deadline. Call it whenever that may have become
@@ -25,13 +34,17 @@ impl Timers {
         if known.check_at.is_none_or(|at| deadline < at) {
             self.cancel(link, known);
             known.check_at = Some(deadline);
-            self.0.insert((deadline, link));
+            self.checks.insert((deadline, link));
+            self.first = Some(self.first.map_or(deadline, |first| first.min(deadline)));
         }
     }
 
     pub(super) fn cancel(&mut self, link: LinkId, known: &mut Link) {
         if let Some(at) = known.check_at.take() {
-            self.0.remove(&(at, link));
+            self.checks.remove(&(at, link));
+            if self.first == Some(at) {
+                self.first = self.checks.first().map(|(at, _)| *at);
+            }
         }
     }
 }
@@ -46,8 +59,7 @@ impl Mesh {
 
     /// Resumes, pings, resends or times out links where it is due.
     pub(super) fn check_links(&mut self, now: Time) {
-        let expired = self.timers.0.iter().take_while(|(at, _)| *at <= now);
-        let mut links: Vec<LinkId> = expired.map(|(_, link)| *link).collect();
+        let mut links = self.timers.expiring(now);
         links.sort_unstable();
         links.iter().for_each(|link| self.resume(now, *link));
         links.iter().for_each(|link| self.check_liveness(now, *link));
@@ -59,8 +71,9 @@ impl Mesh {
                 Due::Ping => self.push(now, link, Lane::Control, Packet::Ping.encode().into()),
             }
         }
+        self.coalesce_keep_alives(now);
         // Postpone checks until the first is really due, so that the node does not wake in vain.
-        while let Some(&(at, link)) = self.timers.0.first()
+        while let Some(&(at, link)) = self.timers.checks.first()
             && let Some(known) = self.links.get_mut(&link)
             && known.deadline(&self.config) > at
         {

@@ -13,7 +13,6 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
-use core::ops::Bound;
 use core::time::Duration;
 
 use super::jump::OPEN_OFFER;
@@ -21,6 +20,7 @@ use super::{Certificate, Consensus, Message, Output, Request, Status};
 use crate::block::{BlockHash, Height, View};
 use crate::identity::{Epoch, PeerId};
 use crate::link::LinkId;
+use crate::link_map::LinkMap;
 use crate::time::Time;
 use crate::wire::encode;
 use finals::Serving;
@@ -31,7 +31,7 @@ use wanted::Wanted;
 /// The neighbours and the outstanding requests to them.
 #[derive(Debug)]
 pub(super) struct Sync {
-    links: BTreeMap<LinkId, Link>,
+    links: LinkMap<Link>,
     /// Block requests that their link's [`Throttle`] delays, at most one per link.
     delayed: BTreeMap<LinkId, (Time, Serving)>,
     /// The highest [`Link::rank`] assigned.
@@ -134,7 +134,7 @@ const MANY_NEIGHBOURS: usize = 64;
 impl Sync {
     pub(super) const fn new(now: Time) -> Self {
         Self {
-            links: BTreeMap::new(),
+            links: LinkMap::new(),
             delayed: BTreeMap::new(),
             last_rank: 0,
             wanted: BTreeMap::new(),
@@ -158,9 +158,8 @@ impl Sync {
 
     /// The next neighbour, in round-robin order, to be sent this node's vote summary.
     pub(super) fn next_to_ask(&mut self) -> Option<LinkId> {
-        let after = self.last_vote_summary.map_or(Bound::Unbounded, Bound::Excluded);
-        let next = self.links.range((after, Bound::Unbounded)).next();
-        let link = *next.or_else(|| self.links.first_key_value())?.0;
+        let next = self.links().find(|link| Some(*link) > self.last_vote_summary);
+        let link = next.or_else(|| self.links().next())?;
         self.last_vote_summary = Some(link);
         Some(link)
     }
@@ -205,7 +204,7 @@ impl Sync {
     pub(super) fn renewed(self, now: Time, claims_from: Option<Epoch>) -> Self {
         let mut next =
             Self { last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) };
-        for (id, link) in self.links {
+        for (id, link) in self.links.into_entries() {
             let Link { peer, announced, epoch, later, rank, backoff, throttle, .. } = link;
             let new = Link::new(peer, link.is_authenticated, now);
             let link = Link { announced, epoch, rank, backoff, throttle, ..new };
@@ -427,7 +426,7 @@ impl Consensus {
         self.sync.status_turn = self.sync.status_turn.wrapping_add(1);
         let own_byte = self.key.as_ref().map_or(0, |key| key.peer().0[0]);
         let (mut validators, mut others) = (Vec::new(), Vec::new());
-        for (link, Link { peer, .. }) in &self.sync.links {
+        for (link, Link { peer, .. }) in self.sync.links.iter() {
             match self.index().and_then(|own| Some(self.validators.index(peer)?.0 + own.0)) {
                 Some(sum) => validators.push((*link, usize::from(sum))),
                 None => others.push((*link, usize::from(peer.0[0]) + usize::from(own_byte))),
@@ -442,14 +441,22 @@ impl Consensus {
         }
     }
 
-    /// Whether all neighbours have the same status as this node, and were sent it recently.
+    /// Whether this node has more than [`MANY_NEIGHBOURS`] links to validators.
+    pub(crate) fn has_many_validator_links(&self) -> bool {
+        let mut linked = self.sync.peers().filter(|peer| self.validators.index(peer).is_some());
+        self.validators.len() > MANY_NEIGHBOURS && linked.nth(MANY_NEIGHBOURS).is_some()
+    }
+
+    /// Whether this node has sent its current status recently, and all neighbours have the same.
+    /// Among many validators the latter is not required: statuses that arrive in turns never agree.
     fn is_status_redundant(&self) -> bool {
         let status = self.status();
         let silence = self.config.status_interval * SILENCE;
         self.sync
             .last_status
             .is_some_and(|(last_status, at)| last_status == status && self.now < at + silence)
-            && self.sync.links.values().all(|link| link.status == Some(status))
+            && (self.sync.links.values().all(|link| link.status == Some(status))
+                || self.has_many_validator_links())
     }
 
     fn on_status(&mut self, link: LinkId, status: Status) {
@@ -459,7 +466,11 @@ impl Consensus {
             known.view = status.view;
             self.sync.claimed_view = self.sync.claimed_view.max(status.view);
         }
-        if status.view < self.view {
+        // Among many validators, the neighbour's turn may be minutes away.
+        let lacks_finalization = status.view == self.view
+            && status.finalized < self.tree.root().height
+            && self.has_many_validator_links();
+        if status.view < self.view || lacks_finalization {
             self.send_status_to_lagging(link);
         } else {
             self.request_higher_view();

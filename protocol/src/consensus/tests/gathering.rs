@@ -81,6 +81,25 @@ fn many_players_are_sent_the_status_in_turn() {
     assert_eq!(counts.iter().sum::<usize>(), 100);
 }
 
+#[test]
+fn unchanged_status_is_repeated_every_ten_seconds_among_many_validators() {
+    let rounds = |links: u16| {
+        let mut node = machine(100, 0, Time::ZERO);
+        for index in 1..=links {
+            let peer = node.validators().peer(ValidatorIndex(index)).unwrap();
+            node.handle(Time::ZERO, Input::LinkUp { link: LinkId(index.into()), peer });
+        }
+        drain(&mut node);
+        let is_sent = |second: &u32| {
+            node.now = Time::ZERO + *second * SECOND;
+            node.drive_sync();
+            !drain(&mut node).is_empty()
+        };
+        (1..=20).filter(is_sent).count()
+    };
+    assert_eq!([64, 65].map(rounds), [10, 2]);
+}
+
 /// Returns the nullify votes sent until view 1, whose leader is silent, has ended everywhere, and
 /// the time that this took. The leaders of the `deaf` views get no nullify votes, and the leader of
 /// the view `selective` sends messages only to those.

@@ -14,8 +14,10 @@
 //! delay a transaction only until it is offered again. Anybody can be a player, so the neighbours
 //! of any other publisher are skipped only if many are validators, and a few of those never.
 
+mod announcements;
+
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -26,21 +28,17 @@ use super::message::{Broadcast, Hops, MessageId, Tree, Trees};
 use super::missing::{Arrival, Missing};
 use super::sampling::{Subset, Validators};
 use super::seen::{Novelty, Seen};
+use crate::hooks::{Hint, Hooks};
 use crate::identity::PeerId;
 use crate::link::LinkId;
+use crate::link_map::LinkMap;
 use crate::mesh::budget::Bucket;
 use crate::mesh::neighbours::{Neighbourhood, Neighbourhoods};
 use crate::mesh::packet::{Packet, Shorthand};
 use crate::mesh::{Attempt, Lane, Rate, Serial, Tally};
 use crate::time::Time;
+use announcements::Queue;
 
-/// The batching delay for announcements: the minimum, and the maximum for trees that are already
-/// seconds behind.
-const DIGEST_PAUSE: Duration = Duration::from_millis(20);
-const MOST_DIGEST_PAUSE: Duration = Duration::from_millis(250);
-/// Above this many links, the delay is at least a millisecond for each, because a batch may go to
-/// all.
-const MANY_LINKS: usize = 64;
 /// The batch size at which announcements are sent immediately.
 pub(in crate::mesh) const DIGESTS: usize = 64;
 /// How long a grafted link is protected from pruning in its tree.
@@ -101,7 +99,7 @@ pub(in crate::mesh) enum Input {
     /// Broadcast a message of this node, or relay a verified one.
     Say { said: Broadcast, from: Option<LinkId> },
     /// Announce an earlier message again.
-    Remind { said: Broadcast },
+    Remind { said: Broadcast, is_own: bool },
     /// Deliver a message again if it arrives again.
     Forget { body: Bytes },
     /// The same after [`DISCARDED_FOR`], for a message that was relayed.
@@ -138,7 +136,7 @@ pub(in crate::mesh) struct Plumtree {
     missing: Missing,
     /// When to forget discarded messages, oldest first; at most as many as `seen` holds.
     discarded: VecDeque<(Time, MessageId)>,
-    edges: BTreeMap<LinkId, Box<Edge>>,
+    edges: LinkMap<Box<Edge>>,
     neighbourhoods: Neighbourhoods,
     validators: BTreeSet<PeerId>,
     ordered_validators: Validators,
@@ -151,6 +149,7 @@ pub(in crate::mesh) struct Plumtree {
     settling: VecDeque<(Time, LinkId)>,
     tally: Tally,
     outputs: VecDeque<Output>,
+    pub(in crate::mesh) hooks: Hooks,
 }
 
 /// A message that was just delivered.
@@ -179,21 +178,20 @@ struct Edge {
     /// For each tree, the time until which this link is protected from pruning. Most links are
     /// never grafted.
     holds_until: Option<Box<[Time; Tree::COUNT]>>,
-    /// Batched announcements; at most [`DIGESTS`].
-    digests: BTreeSet<MessageId>,
+    queue: Queue,
     pulls: Bucket,
     repeats: Bucket,
 }
 
 impl Plumtree {
-    pub(in crate::mesh) const fn new(limits: Limits) -> Self {
+    pub(in crate::mesh) fn new(limits: Limits) -> Self {
         Self {
             seen: Seen::new(limits.seen, limits.attempt_pause),
             cache: Cache::new(limits.kept_bytes),
             limits,
             missing: Missing::new(),
             discarded: VecDeque::new(),
-            edges: BTreeMap::new(),
+            edges: LinkMap::new(),
             neighbourhoods: Neighbourhoods::new(),
             validators: BTreeSet::new(),
             ordered_validators: Validators::NONE,
@@ -210,6 +208,7 @@ impl Plumtree {
                 flood_bytes: 0,
             },
             outputs: VecDeque::new(),
+            hooks: Hooks::default(),
         }
     }
 
@@ -242,7 +241,7 @@ impl Plumtree {
                 }
             }
             Input::Say { said, from } => self.say(now, said, from),
-            Input::Remind { said } => self.remind(now, said),
+            Input::Remind { said, is_own } => self.remind(now, said, is_own),
             Input::Forget { body } => self.seen.forget(MessageId::of(Attempt::default(), &body)),
             Input::Discard { body } => {
                 if self.discarded.len() >= 2 * self.limits.seen {
@@ -262,6 +261,9 @@ impl Plumtree {
     }
 
     pub(in crate::mesh) fn set_validators(&mut self, validators: BTreeSet<PeerId>) {
+        if validators == self.validators {
+            return;
+        }
         self.ordered_validators = Validators::of(&validators);
         self.validators = validators;
         self.linked = Subset::NONE;
@@ -302,7 +304,7 @@ impl Plumtree {
         let of_edges = self
             .edges
             .values()
-            .map(|edge| edge.digests.len() * size_of::<MessageId>() + edge.hears.held());
+            .map(|edge| edge.queue.ids.len() * size_of::<MessageId>() + edge.hears.held());
         let latest = self.latest.as_ref().map_or(0, |it| it.body.len());
         let machines = self.seen.held() + self.cache.held() + self.missing.held();
         machines + latest + self.neighbourhoods.held() + of_edges.sum::<usize>()
@@ -317,7 +319,7 @@ impl Plumtree {
             lazy: Trees::all(),
             unsettled: Some(Trees::default()),
             holds_until: None,
-            digests: BTreeSet::new(),
+            queue: Queue::default(),
             pulls: Bucket::new(now, self.limits.pulled),
             repeats: Bucket::new(now, self.limits.repeated),
         };
@@ -375,7 +377,7 @@ impl Plumtree {
         tree: Tree,
         body: Bytes,
     ) {
-        let id = MessageId::of(attempt, &body);
+        let id = MessageId::of_by(&self.hooks, attempt, &body);
         if !self.has(link, id) {
             return;
         }
@@ -412,7 +414,7 @@ impl Plumtree {
     /// Records that a peer has a message; returns whether the link exists.
     fn has(&mut self, link: LinkId, id: MessageId) -> bool {
         let Some(edge) = self.edges.get_mut(&link) else { return false };
-        edge.digests.remove(&id);
+        edge.queue.ids.remove(&id);
         self.outputs.push_back(Output::Withdraw { link, id });
         true
     }
@@ -453,7 +455,7 @@ impl Plumtree {
         let is_it = |it: &Latest| it.id.attempt == attempt && it.body == body;
         let (id, holders) = match self.latest.take().filter(is_it) {
             Some(Latest { id, holders, .. }) => (id, holders),
-            None => (MessageId::of(attempt, &body), Vec::new()),
+            None => (MessageId::of_by(&self.hooks, attempt, &body), Vec::new()),
         };
         let arrived_after = from.and_then(|_| self.seen.hops(id));
         let hops = from.map_or(Hops(0), |_| arrived_after.unwrap_or(Hops(0)).next());
@@ -477,13 +479,14 @@ impl Plumtree {
         if from.is_some() && receivers.is_empty() {
             return;
         }
-        let packet = Packet::Gossip { attempt, hops, tree, body }.encode();
+        let packet = self.encode(attempt, hops, tree, body);
         let cached = Cached { packet, lane, tree, author, serial, at: now };
         // The other validators among the neighbours get the message too, and can announce it.
         let mut relays = self.linked;
         for index in receivers.iter().filter_map(|link| self.edges.get(link)?.index) {
             relays.set(index, false);
         }
+        let is_scarce = from.is_some_and(|from| self.is_peripheral(from));
         for link in receivers {
             let Some(edge) = self.edges.get(&link) else { continue };
             if from.is_some() && holders.contains(&link) {
@@ -496,10 +499,20 @@ impl Plumtree {
             // A validator in the sample of a publisher's neighbours may have no other source.
             let is_sampled = publisher.is_some_and(|it| edge.hears.contains(Shorthand::of(it)));
             if is_sampled || self.ordered_validators.announces(now, &relays, link, &edge.linked) {
-                self.announce_soon(now, link, id);
+                let is_urgent = is_sampled
+                    || is_scarce
+                    || self.ordered_validators.are_many(&relays, &edge.linked);
+                self.announce_soon(now, link, id, is_urgent);
             }
         }
         self.cache.insert(id, cached);
+    }
+
+    /// Encodes a message for the cache. Simulated relays share one copy.
+    fn encode(&self, attempt: Attempt, hops: Hops, tree: Tree, body: Bytes) -> Bytes {
+        let header = Hint { checksum: u64::from(attempt.0) << 8 | u64::from(hops.0), bytes: 0 };
+        let packet = Packet::Gossip { attempt, hops, tree, body: body.clone() };
+        self.hooks.once(&packet, |_| Hint::of(&body).and(Some(header)), Packet::encode)
     }
 
     /// The links on which to relay a message. A `publisher` claims to have sent it to all its
@@ -541,34 +554,6 @@ impl Plumtree {
         is_skipped
     }
 
-    /// Announces an earlier message again.
-    fn remind(&mut self, now: Time, said: Broadcast) {
-        let Broadcast { lane, author, serial, attempt, body } = said;
-        let id = MessageId::of(attempt, &body);
-        if !self.seen.contains(id) {
-            self.seen.note(now, id, Hops(0));
-        }
-        let (hops, tree) = (self.seen.hops(id).unwrap_or(Hops(0)).next(), Tree::of(author));
-        let packet = Packet::Gossip { attempt, hops, tree, body }.encode();
-        self.cache.insert(id, Cached { packet, lane, tree, author, serial, at: now });
-        let hear_of_it = self.edges.iter().filter(|(_, edge)| Some(edge.peer) != author);
-        let links: Vec<LinkId> = hear_of_it.map(|(link, _)| *link).collect();
-        links.into_iter().for_each(|link| self.announce_soon(now, link, id));
-    }
-
-    /// Queues an announcement for a peer.
-    fn announce_soon(&mut self, now: Time, link: LinkId, id: MessageId) {
-        let Some(edge) = self.edges.get_mut(&link) else { return };
-        edge.digests.insert(id);
-        if edge.digests.len() >= DIGESTS {
-            let ids = core::mem::take(&mut edge.digests).into_iter().collect();
-            self.outputs.push_back(Output::Announce { link, ids });
-        }
-        let links = if self.edges.len() > MANY_LINKS { self.edges.len() } else { 0 };
-        let pause = (self.missing.lateness() / 8).max(Duration::from_millis(links as u64));
-        self.announce_at.get_or_insert(now + pause.clamp(DIGEST_PAUSE, MOST_DIGEST_PAUSE));
-    }
-
     fn keep_time(&mut self, now: Time) {
         while let Some(&(at, link)) = self.settling.front()
             && at <= now
@@ -576,14 +561,8 @@ impl Plumtree {
             self.settling.pop_front();
             self.settle(now, link);
         }
-        if self.announce_at.is_some_and(|at| at <= now) {
-            self.announce_at = None;
-            for (&link, edge) in &mut self.edges {
-                if !edge.digests.is_empty() {
-                    let ids = core::mem::take(&mut edge.digests).into_iter().collect();
-                    self.outputs.push_back(Output::Announce { link, ids });
-                }
-            }
+        if self.announce_at.take_if(|at| *at <= now).is_some() {
+            self.send_announcements(now);
         }
         for (link, ids) in self.missing.overdue(now) {
             if self.edges.contains_key(&link) {

@@ -67,11 +67,20 @@ impl Validators {
         link: LinkId,
         neighbours: &Subset,
     ) -> bool {
-        let common =
-            holders.0.iter().zip(neighbours.0).map(|(it, other)| (it & other).count_ones());
+        !self.are_many(holders, neighbours)
+            || draw(now, link) % self.honest(holders, neighbours) < SAMPLE
+    }
+
+    /// Whether two subsets have enough honest validators in common for a sample.
+    pub(super) fn are_many(&self, one: &Subset, other: &Subset) -> bool {
+        self.honest(one, other) > 2 * SAMPLE
+    }
+
+    /// The minimum number of honest validators that two subsets have in common.
+    fn honest(&self, one: &Subset, other: &Subset) -> u64 {
+        let common = one.0.iter().zip(other.0).map(|(it, other)| (it & other).count_ones());
         let faults = self.0.len().saturating_sub(1) as u64 / 3;
-        let honest = u64::from(common.sum::<u32>()).saturating_sub(faults);
-        honest <= 2 * SAMPLE || draw(now, link) % honest < SAMPLE
+        u64::from(common.sum::<u32>()).saturating_sub(faults)
     }
 }
 
@@ -85,7 +94,7 @@ impl Subset {
 }
 
 /// A number that differs between nodes, whose clocks and link ids do (the finalizer of SplitMix64).
-const fn draw(now: Time, LinkId(link): LinkId) -> u64 {
+pub(super) const fn draw(now: Time, LinkId(link): LinkId) -> u64 {
     let seed = (now.as_micros() / PERIOD_MICROS).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ link;
     let seed = (seed ^ seed >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let seed = (seed ^ seed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -12,6 +12,7 @@ mod capacities;
 mod chat;
 mod coins;
 mod deals;
+mod dense;
 mod downloads;
 pub(super) mod fixture;
 mod gossip;
@@ -102,6 +103,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("allowances", pacing::allowances),
         ("bans", bans::test),
         ("gossip", gossip::test),
+        ("statuses among many validators", dense::statuses),
         ("members", members::lists),
         ("earlier lists", members::earlier_lists),
         ("latecomers", members::latecomers),
@@ -118,6 +120,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
     &[
         ("links", links::test),
         ("liveness", liveness::test),
+        ("dense mesh", dense::test),
         ("admission", admission::test),
         ("light node", light::test),
         ("snapshots", snapshots::creation),

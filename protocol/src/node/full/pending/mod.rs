@@ -226,7 +226,10 @@ impl Node {
         let mut links = self.links_and_circuits();
         links.retain(|link| !self.sync.is_light_link(*link) && !self.privacy.is_stranger(*link));
         self.pending.back_off(self.now, links.len());
-        links.into_iter().for_each(|link| self.repeat_greeting(link));
+        // Statuses confirm a greeting, and are rare among many validators. They also repeat it.
+        if self.privacy.is_private() || !self.consensus.has_many_validator_links() {
+            links.into_iter().for_each(|link| self.repeat_greeting(link));
+        }
         for signed in self.own_records().cloned().collect::<Vec<_>>() {
             self.reoffer(&Packet::KeyGeneration(signed), Some(self.signer.peer()));
         }
