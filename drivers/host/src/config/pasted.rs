@@ -8,6 +8,8 @@ pub(super) fn plain(text: &str) -> String {
     let text = without_fence(text);
     let mut plain = String::with_capacity(text.len());
     let mut rest = text.as_str();
+    // Repeating a failed search for a closing quote would take quadratic time.
+    let mut unclosed = Vec::new();
     while let Some(symbol) = rest.chars().next() {
         let after = &rest[symbol.len_utf8()..];
         let kept = match symbol {
@@ -20,10 +22,15 @@ pub(super) fn plain(text: &str) -> String {
                 };
                 plain.push(quote);
                 rest = after;
+                if unclosed.contains(&quote) {
+                    continue;
+                }
                 if let Some((content, after)) = after.split_once(ends) {
                     plain.push_str(content);
                     plain.push(quote);
                     rest = after;
+                } else {
+                    unclosed.push(quote);
                 }
                 continue;
             }
@@ -66,6 +73,7 @@ mod tests {
         );
         let valid = "a = \"\\\"\u{a0}“\"\nb = 'D:\\'\nc = '''\n'\u{a0}’'''\n# it's\u{a0}\n";
         assert_eq!(plain(valid), valid);
+        assert!(plain(&"„".repeat(300_000)) == "\"".repeat(300_000));
         assert_eq!(plain("a = \"\\é"), "a = \"\\é");
     }
 }
