@@ -14,7 +14,6 @@ use super::overlay::{Delta, Overlay};
 use super::state::State;
 use super::table_index::Timer;
 use super::transaction::TableId;
-use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Height, View};
 use crate::hooks::Hooks;
 use crate::identity::PeerId;
@@ -70,8 +69,10 @@ pub(super) struct Outlook {
     pub(super) window_payer: Option<PeerId>,
     /// The view from which no roll needs blocks for its coin.
     pub(super) rolling_until: View,
-    /// Whether a dice key is being generated.
+    /// Whether a dice key is being generated, and does not just wait for its timer.
     pub(super) generating: bool,
+    /// The earliest time at which the timer of a key generation expires.
+    pub(super) stage_ends: Option<BlockTime>,
 }
 
 #[derive(Clone, Debug)]
@@ -269,13 +270,16 @@ impl Outlook {
         let short = overlay.timers(Timer::WindowHeight, slot.height.next().0.saturating_add(1));
         let payers = short.filter_map(|(_, id)| Some((id, overlay.table_payer(id)?)));
         let richest = payers.max_by_key(|(id, peer)| (overlay.balance(peer), *id));
+        let current = overlay.generation().filter(|it| it.is_running());
+        let next = overlay.next_generation().filter(|_| !overlay.is_preparation_blocked());
+        let timers = || current.into_iter().chain(next).map(|it| it.stage.ends_at());
         Self {
             deadline: first(Timer::Deadline, 0),
             betting_ends: slot.time.0.checked_add(1).and_then(|it| first(Timer::BettingEnds, it)),
             window_payer: richest.map(|(_, peer)| peer),
             rolling_until: overlay.rolls_need_blocks_until(),
-            generating: overlay.generation().is_some_and(Generation::is_running)
-                || overlay.next_generation().is_some() && !overlay.is_preparation_blocked(),
+            generating: timers().any(|timer| timer.is_none()),
+            stage_ends: timers().flatten().min(),
         }
     }
 }

@@ -110,12 +110,13 @@ impl Chain {
     pub(crate) fn next_check(&self, parent: &BlockHash) -> Option<BlockTime> {
         let Search { later, tables_at, rolls_at, .. } = &self.search;
         let sender_at = later.first().map(|(time, _)| *time);
-        let next = [sender_at, *tables_at, *rolls_at].into_iter().flatten().min();
+        let stage_ends = self.blocks.info(parent).and_then(|info| info.outlook.stage_ends);
+        let next = [sender_at, *tables_at, *rolls_at, stage_ends].into_iter().flatten().min();
         next.filter(|_| self.search.parent == *parent)
     }
 
     /// Whether blocks on `parent` are needed soon even without content: a roll that is not frozen
-    /// awaits its coin, a betting window needs blocks, or a DKG is running.
+    /// awaits its coin, a betting window needs blocks, or a DKG is running without a timer.
     pub fn is_brisk(&self, parent: &BlockHash) -> bool {
         self.blocks.info(parent).is_some_and(|info| {
             // By the parent's time, because a view that turned brisk late would time out at once.
@@ -207,7 +208,7 @@ impl Chain {
                 return true;
             }
         }
-        if self.expects_record(parent, time) {
+        if outlook.stage_ends.is_some_and(|end| end <= time) || self.expects_record(parent, time) {
             return true;
         }
         while let Some((_, peer)) = self.search.later.first().copied().filter(|it| it.0 <= time) {

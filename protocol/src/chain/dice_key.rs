@@ -4,14 +4,14 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::Offence;
 use super::body::BODY_RECORDS;
 use super::execute::Execution;
 use super::memo::Memo;
 use super::state::{StateEntry, StateKey};
+use super::{Offence, rules};
 use crate::beacon::generation::{Advance, Generation, InclusionError, Statement, VerifiedRecord};
 use crate::block::ValidatorIndex;
-use crate::hooks::Flaw;
+use crate::hooks::{Flaw, LaterFlaw};
 use crate::wire::Hash;
 
 impl Execution<'_> {
@@ -41,7 +41,7 @@ impl Execution<'_> {
         let epoch = generation.epoch;
         let deals = |version, dealer| self.writes.deal(epoch, version, dealer);
         let before = generation.excluded.clone();
-        generation.apply(self.terms.network, record, &deals)?;
+        generation.apply_by(&self.terms.hooks, self.terms.network, record, &deals)?;
         self.records += 1;
         let guilty: Vec<ValidatorIndex> =
             generation.excluded.difference(&before).copied().collect();
@@ -91,6 +91,13 @@ impl Execution<'_> {
             return;
         };
         let mut generation = before.clone();
+        if self.writes.reconfiguration().is_some_and(|it| it.rules >= rules::TIMED_STAGES) {
+            let parent = self.below.entry(&state_key).and_then(StateEntry::generation);
+            let records = |it: &Generation| it.deals.len() + it.attested.len();
+            let has_record = parent.map(records) != Some(records(before))
+                && !self.terms.hooks.has_later(LaterFlaw::TimerIgnoresRecords);
+            generation.update_timer(self.slot.height, self.slot.time, has_record);
+        }
         let (epoch, in_force) = (generation.epoch, state_key == StateKey::Generation);
         let deals = |version, dealer| self.writes.deal(epoch, version, dealer);
         let (version, dealers) = (generation.version, generation.deals.clone());

@@ -16,5 +16,8 @@ pub const HOSTED: u32 = 3;
 /// Adds the redraw of a roll that a faulty dealer has frozen.
 pub const REDRAW: u32 = 4;
 
+/// Adds deadlines in block time to the stages of key generation.
+pub const TIMED_STAGES: u32 = 5;
+
 /// The latest rules version that this release supports.
-pub const NEWEST: u32 = REDRAW;
+pub const NEWEST: u32 = TIMED_STAGES;

@@ -63,6 +63,8 @@ pub struct DiceWait {
     pub validators: Vec<ValidatorIndex>,
     /// When the dice roll without them; `None` while that depends on other validators.
     pub remaining: Option<Duration>,
+    /// When the current stage of the key generation ends without them, if its timer runs.
+    pub(crate) stage_remaining: Option<Duration>,
 }
 
 /// The cause of a [`DiceWait`].
@@ -92,6 +94,9 @@ impl fmt::Display for DiceWait {
             _ if self.validators.is_empty() => f.write_str("the dice wait for a new dice key")?,
             DiceWaitCause::KeyGeneration => {
                 write!(f, "the dice wait for {awaited} to help generate the dice key")?;
+                if let Some(remaining) = self.stage_remaining {
+                    write!(f, " (this step ends in {} s)", remaining.as_millis().div_ceil(1_000))?;
+                }
             }
             DiceWaitCause::Confirmation => {
                 write!(f, "the dice wait up to a minute for {awaited} to confirm the new dice key")?

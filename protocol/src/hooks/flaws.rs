@@ -1,6 +1,6 @@
 //! Sets of flaws.
 
-use super::{Flaw, LimitGroup};
+use super::{Flaw, LaterFlaw, LimitGroup};
 
 /// A set of [`Flaw`]s, and of [`LimitGroup`]s that are scaled down.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -24,6 +24,16 @@ impl Flaws {
         self.flaws >> flaw as u64 & 1 == 1
     }
 
+    /// Like [`and`](Self::and), for a [`LaterFlaw`].
+    #[must_use]
+    pub const fn and_later(self, flaw: LaterFlaw) -> Self {
+        Self { flaws: self.flaws | flaw.bit(), ..self }
+    }
+
+    pub(super) const fn has_later(self, flaw: LaterFlaw) -> bool {
+        self.flaws & flaw.bit() != 0
+    }
+
     /// Adds a group of limits to scale down.
     #[must_use]
     pub const fn and_scaled(self, group: LimitGroup) -> Self {
@@ -45,6 +55,12 @@ impl From<Flaw> for Flaws {
 impl core::fmt::Debug for Flaws {
     fn fmt(&self, formatter: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         formatter.debug_set().entries(Flaw::ALL.iter().filter(|flaw| self.has(**flaw))).finish()
+    }
+}
+
+impl LaterFlaw {
+    const fn bit(self) -> u64 {
+        1 << (Flaw::ALL.len() + self as usize)
     }
 }
 

@@ -6,6 +6,9 @@
 mod coverage;
 #[cfg(feature = "simulation")]
 mod flaws;
+mod once;
+#[cfg(feature = "simulation")]
+mod results;
 mod scaling;
 #[cfg(feature = "simulation")]
 mod shared;
@@ -16,6 +19,7 @@ mod signatures;
 pub use coverage::Coverage;
 #[cfg(feature = "simulation")]
 pub use flaws::Flaws;
+pub(crate) use once::Hint;
 pub(crate) use scaling::Limit;
 #[cfg(feature = "simulation")]
 pub use scaling::LimitGroup;
@@ -168,6 +172,15 @@ pub enum Flaw {
     Unpaced,
 }
 
+/// An injected bug that is newer than [`Flaw`], which is stable and cannot grow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "then nobody can ask"))]
+#[non_exhaustive]
+pub enum LaterFlaw {
+    /// The timer of a key generation starts at a record's stale block time, and never restarts.
+    TimerIgnoresRecords,
+}
+
 /// The settings of a simulated node. The default behaves like a real one.
 #[cfg(feature = "simulation")]
 #[derive(Clone, Debug, Default)]
@@ -224,6 +237,19 @@ impl Hooks {
     #[cfg(feature = "simulation")]
     pub(crate) const fn has(&self, flaw: Flaw) -> bool {
         self.flaws.has(flaw)
+    }
+
+    /// Whether the node is broken in this way.
+    #[cfg(not(feature = "simulation"))]
+    #[expect(clippy::unused_self, reason = "the simulation asks itself")]
+    pub(crate) const fn has_later(&self, _: LaterFlaw) -> bool {
+        false
+    }
+
+    /// Whether the node is broken in this way.
+    #[cfg(feature = "simulation")]
+    pub(crate) const fn has_later(&self, flaw: LaterFlaw) -> bool {
+        self.flaws.has_later(flaw)
     }
 
     /// Checks that `peer` signed `bytes` as a `domain` statement in `context`.

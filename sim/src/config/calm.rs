@@ -38,7 +38,7 @@ impl RunConfig {
         );
         ensure!(
             *self == self.calmed(script),
-            "the script {script} needs the newest rules, a full mesh of unlimited streams, and no \
+            "the script {script} needs rules 4 or later, a full mesh of unlimited streams, and no \
              fault, change, scaled limit or other script: start from sim/scenarios/{script}.toml"
         );
         Ok(())
@@ -84,7 +84,7 @@ impl RunConfig {
             stand_in: self.stand_in,
             flaws: self.flaws.clone(),
             scripts: [script].into(),
-            rules: Some(rules::NEWEST),
+            rules: self.rules.filter(|it| *it == rules::REDRAW).or(Some(rules::NEWEST)),
             dice_key: DiceKeySource::Chain,
             snapshot_blocks: self.snapshot_blocks,
             private: self.private,

@@ -1,7 +1,8 @@
 //! Mutation tests of the simulator itself. Each canary is a core with one deliberate flaw, run
 //! under conditions that expose it. A canary that survives shows a gap in the checks.
 
-use bitcraps_protocol::simulation::Flaw;
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::simulation::{Flaw, Flaws, LaterFlaw};
 use serde::Serialize;
 
 use crate::Runner;
@@ -26,6 +27,18 @@ pub struct Canary {
     setting: Setting,
 }
 
+/// A canary with any kind of flaw. [`Canary`] and [`CANARIES`] are stable and cannot grow.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct AnyCanary {
+    /// Name of the flaw, as in [`RunConfig::flaws`].
+    pub name: &'static str,
+    within: u64,
+    setting: Setting,
+    /// Whether only the checks of the dice count as catching it.
+    is_about_dice: bool,
+}
+
 /// Conditions under which a flaw shows.
 #[derive(Clone, Copy, Debug)]
 struct Setting {
@@ -43,6 +56,7 @@ struct Setting {
     /// Whether the votes are aggregated.
     gathers: bool,
     dice_key: DiceKeySource,
+    rules: Option<u32>,
 }
 
 const CALM: Setting = Setting {
@@ -56,6 +70,7 @@ const CALM: Setting = Setting {
     changes: 0,
     gathers: false,
     dice_key: DiceKeySource::Dealer,
+    rules: None,
 };
 const ROUGH: Setting = Setting { late: true, cuts: 3, ..CALM };
 const CRASHES: Setting = Setting { crashes: 12, ..ROUGH };
@@ -73,7 +88,7 @@ const fn canary(flaw: Flaw, name: &'static str, within: u64, setting: Setting) -
 #[cfg(test)]
 const TOO_RARE: Flaw = Flaw::ClosingForgives;
 
-/// All canaries.
+/// The canaries of the [`Flaw`]s.
 pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
     canary(Flaw::QuorumTwoFPlusOne, "quorum-2f+1", 10, Setting { nodes: 5, ..CALM }),
     canary(Flaw::QuorumTwoF, "quorum-2f", 10, CALM),
@@ -174,6 +189,22 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
     canary(Flaw::Unpaced, "unpaced", 10, Setting { strategies: &["payment-flood"], ..CALM }),
 ];
 
+/// The canaries of the [`LaterFlaw`]s.
+const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[(
+    LaterFlaw::TimerIgnoresRecords,
+    AnyCanary {
+        name: "timer-ignores-records",
+        within: 10,
+        setting: Setting {
+            strategies: &["no-deal"],
+            dice_key: DiceKeySource::Chain,
+            rules: Some(rules::TIMED_STAGES),
+            ..CALM
+        },
+        is_about_dice: false,
+    },
+)];
+
 /// Maximum number of decisions in a shrunk run that catches a canary.
 pub const DECISIONS: usize = 20;
 
@@ -219,34 +250,34 @@ pub fn flaw(name: &str) -> Option<Flaw> {
     CANARIES.iter().find(|canary| canary.name == name).map(|canary| canary.flaw)
 }
 
+/// Returns all canaries.
+#[doc(hidden)]
+pub fn all() -> impl Iterator<Item = AnyCanary> {
+    CANARIES.iter().map(Canary::to_any).chain(LATER_CANARIES.iter().map(|(_, canary)| *canary))
+}
+
+/// Adds the flaws with these names to `flaws`.
+pub(crate) fn inject(flaws: Flaws, names: &[String]) -> Flaws {
+    let flaws = names.iter().filter_map(|name| flaw(name)).fold(flaws, Flaws::and);
+    let later = LATER_CANARIES.iter().filter(|(_, it)| names.iter().any(|name| name == it.name));
+    later.map(|(flaw, _)| *flaw).fold(flaws, Flaws::and_later)
+}
+
 impl Canary {
     /// Returns the configuration that tests it with a seed.
     pub fn run_config(&self, seed: u64) -> RunConfig {
-        let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
-        let Setting { changes, gathers, dice_key, .. } = self.setting;
-        let base = RunConfig::default();
-        RunConfig {
-            seed,
-            nodes,
-            players: if changes > 0 { nodes } else { 0 },
-            changes,
-            gathers_from: gathers.then_some(nodes),
-            byzantine: u16::from(!strategies.is_empty()),
-            strategies: strategies.iter().map(|name| (*name).to_owned()).collect(),
-            flaws: vec![self.name.to_owned()],
-            dice_key,
-            link: LinkConfig { datagram, ..base.link.clone() },
-            faults: Faults {
-                delay_ppm: if late { 100_000 } else { 0 },
-                delay_most_ms: if late { 1_500 } else { 0 },
-                cuts,
-                crashes,
-                wipes,
-                ..Faults::default()
-            },
-            workload: Workload { every_ms: 40, mix: [4, 4, 4, 3, 0], ..Workload::default() },
-            ..base
-        }
+        self.to_any().run_config(seed)
+    }
+
+    /// Tries seeds until one catches it. With `shrink`, tries further ones until the shrunk run is
+    /// small enough.
+    pub fn trial(&self, shrink: bool) -> Trial {
+        self.to_any().trial(shrink)
+    }
+
+    const fn to_any(&self) -> AnyCanary {
+        let Self { name, within, setting, .. } = *self;
+        AnyCanary { name, within, setting, is_about_dice: self.is_about_dice() }
     }
 
     /// Whether only the checks of the dice count as catching it.
@@ -291,9 +322,39 @@ impl Canary {
             | Flaw::Unpaced => false,
         }
     }
+}
 
-    /// Tries seeds until one catches it. With `shrink`, tries further ones until the shrunk run is
-    /// small enough.
+impl AnyCanary {
+    fn run_config(&self, seed: u64) -> RunConfig {
+        let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
+        let Setting { changes, gathers, dice_key, rules, .. } = self.setting;
+        let base = RunConfig::default();
+        RunConfig {
+            seed,
+            nodes,
+            players: if changes > 0 { nodes } else { 0 },
+            changes,
+            gathers_from: gathers.then_some(nodes),
+            byzantine: u16::from(!strategies.is_empty()),
+            strategies: strategies.iter().map(|name| (*name).to_owned()).collect(),
+            flaws: vec![self.name.to_owned()],
+            dice_key,
+            rules,
+            link: LinkConfig { datagram, ..base.link.clone() },
+            faults: Faults {
+                delay_ppm: if late { 100_000 } else { 0 },
+                delay_most_ms: if late { 1_500 } else { 0 },
+                cuts,
+                crashes,
+                wipes,
+                ..Faults::default()
+            },
+            workload: Workload { every_ms: 40, mix: [4, 4, 4, 3, 0], ..Workload::default() },
+            ..base
+        }
+    }
+
+    /// See [`Canary::trial`].
     pub fn trial(&self, shrink: bool) -> Trial {
         let mut caught: Option<Detection> = None;
         for seed in 1..=self.within {
@@ -318,7 +379,7 @@ impl Canary {
         let config = self.run_config(seed);
         let outcome = config.run();
         let failure = FailedRun::of(&outcome)?;
-        if self.is_about_dice() && failure.check != Check::Dice {
+        if self.is_about_dice && failure.check != Check::Dice {
             return None;
         }
         let sound = RunConfig { flaws: Vec::new(), ..config };
@@ -343,6 +404,6 @@ mod tests {
         for flaw in Flaw::ALL.into_iter().filter(|flaw| *flaw != TOO_RARE) {
             assert_eq!(CANARIES.iter().filter(|canary| canary.flaw == flaw).count(), 1, "{flaw:?}");
         }
-        assert!(CANARIES.iter().all(|canary| canary.run_config(1).check().is_ok()));
+        assert!(all().all(|canary| canary.run_config(1).check().is_ok()));
     }
 }

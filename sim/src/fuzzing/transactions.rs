@@ -29,6 +29,7 @@ thread_local! {
         vec![Start::playing()],
         vec![Start::governing(rules::RECONFIGURATION)],
         vec![Start::hosting(rules::HOSTED), Start::governing(rules::HOSTED)],
+        vec![Start::hosting(rules::REDRAW), Start::governing(rules::REDRAW)],
         vec![Start::hosting(rules::NEWEST), Start::governing(rules::NEWEST)],
     ];
 }

@@ -17,10 +17,14 @@ use super::model::Model;
 use super::{Illegal, require};
 
 const RECORD_BYTES: usize = 16 * 1024;
+const STAGE_MS: u64 = 5_000;
+
+/// The least deadline that holds a timer (`protocol/docs/formats.md`, "The chain").
+const FIRST_TIMER: u64 = 2_u64.pow(63);
 
 impl Model {
-    /// Applies a deal or an attestation.
-    pub(super) fn record(&mut self, signed: &SignedRecord) -> Result<(), Illegal> {
+    /// Applies a deal or an attestation. Returns the epoch of its key.
+    pub(super) fn record(&mut self, signed: &SignedRecord) -> Result<Epoch, Illegal> {
         let (bytes, _) = crypto::unwrap_signed(signed);
         let claimed: Record = decode(&bytes, RECORD_BYTES).map_err(|_| "is malformed")?;
         let (epoch, author) = (claimed.epoch, claimed.author);
@@ -55,7 +59,7 @@ impl Model {
                 guilty.into_iter().for_each(|peer| self.mark(peer, Offence::WrongShare));
             }
         }
-        Ok(())
+        Ok(epoch)
     }
 
     /// Decodes a record if `peer` signed it.
@@ -67,12 +71,18 @@ impl Model {
             .then_some(record)
     }
 
-    /// Ends a block: each generation takes at most one step.
-    pub(super) fn advance_generations(&mut self) {
+    /// Ends a block with records for these epochs: each generation takes at most one step.
+    pub(super) fn advance_generations(&mut self, recorded: &[Epoch]) {
         for epoch in [self.epoch, self.next_epoch()] {
             let Some(mut run) = self.generations.remove(&epoch) else { continue };
             let key = self.dice_key;
-            self.advance(&mut run);
+            let timer = take_timer(&mut run, self.slot.height);
+            let is_quiet = self.features.stage_timers && !recorded.contains(&epoch);
+            let now = self.slot.time.0;
+            self.advance(&mut run, is_quiet && timer.is_some_and(|end| now >= end));
+            if is_quiet {
+                store_timer(&mut run, timer.unwrap_or(now.saturating_add(STAGE_MS)));
+            }
             let waits = |version| {
                 self.pending.iter().any(|it| (it.epoch, it.key_version) == (epoch, version))
             };
@@ -94,9 +104,11 @@ impl Model {
         });
     }
 
-    fn advance(&mut self, run: &mut Generation) {
+    fn advance(&mut self, run: &mut Generation, has_timed_out: bool) {
         let (height, members) = (self.slot.height, run.members.len());
-        let is_over = |have, all, until| have >= all || height >= until && have >= quorum(members);
+        let is_over = |have, all, until| {
+            have >= all || (has_timed_out || height >= until) && have >= quorum(members)
+        };
         let qualified = || run.deals.keys().copied().filter(|it| !run.excluded.contains(it));
         let key = (run.epoch, run.version);
         match run.stage {
@@ -152,6 +164,28 @@ pub(super) fn begin(
         attested: BTreeSet::new(),
         counted: BTreeSet::new(),
         retired: BTreeMap::new(),
+    }
+}
+
+/// Turns a stage's deadline back into a height. Returns the end of the timer that it held.
+fn take_timer(run: &mut Generation, height: Height) -> Option<u64> {
+    let (Stage::Dealing { until } | Stage::Attesting { until }) = &mut run.stage else {
+        return None;
+    };
+    let packed = until.0.checked_sub(FIRST_TIMER)?;
+    until.0 = (height.0..height.0 + 256).find(|it| it % 256 == packed % 256)?;
+    Some(packed / 256)
+}
+
+/// Stores a timer in a stage that has a quorum's records (D1).
+fn store_timer(run: &mut Generation, end: u64) {
+    let (until, records) = match &mut run.stage {
+        Stage::Dealing { until } => (until, run.deals.len()),
+        Stage::Attesting { until } => (until, run.attested.len()),
+        Stage::Active | Stage::Exhausted => return,
+    };
+    if records >= quorum(run.members.len()) {
+        until.0 = FIRST_TIMER + 256 * end.min(2_u64.pow(55) - 1) + until.0 % 256;
     }
 }
 

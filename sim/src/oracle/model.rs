@@ -178,9 +178,11 @@ impl Model {
             settled
                 .map_err(|why| (Check::Dice, format!("the coin of view {} {why}", proof.view)))?;
         }
+        let mut recorded = Vec::new();
         for record in body.key_generation.iter() {
             let applied = self.record(record);
-            applied.map_err(|why| (Check::Dice, format!("a key generation record {why}")))?;
+            let illegal = |why| (Check::Dice, format!("a key generation record {why}"));
+            recorded.push(applied.map_err(illegal)?);
         }
         for signed in body.transactions.iter() {
             self.signed_transaction(signed)?;
@@ -192,7 +194,7 @@ impl Model {
             })?;
         }
         self.keep_up_tables(upkeep_group);
-        self.advance_generations();
+        self.advance_generations(&recorded);
         self.lapse_preparation();
         self.remove_empty_accounts();
         self.check_commitments(header, bytes, &body).map_err(|why| (Check::StateRoot, why))?;

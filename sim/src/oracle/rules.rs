@@ -21,6 +21,8 @@ pub(super) struct Features {
     pub(super) bounds: bool,
     /// Whether frozen rolls are redrawn.
     pub(super) redraws: bool,
+    /// Whether a stage of key generation also ends by block time.
+    pub(super) stage_timers: bool,
 }
 
 /// The rules of epoch 0.
@@ -33,6 +35,7 @@ pub(super) const FIRST: Features = Features {
     games: false,
     bounds: false,
     redraws: false,
+    stage_timers: false,
 };
 
 /// The features of the rules with this number; `None` if the oracle does not model them.
@@ -40,7 +43,7 @@ pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
         2 => Some(Features { reconfiguration: true, names: true, ..FIRST }),
-        3 | 4 => Some(Features {
+        3..=5 => Some(Features {
             reconfiguration: true,
             names: true,
             hosted: true,
@@ -48,7 +51,8 @@ pub(super) const fn features(rules: u32) -> Option<Features> {
             fresh_approvals: true,
             games: true,
             bounds: true,
-            redraws: rules == 4,
+            redraws: rules >= 4,
+            stage_timers: rules >= 5,
         }),
         _ => None,
     }

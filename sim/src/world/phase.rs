@@ -30,7 +30,8 @@ impl World {
     #[doc(hidden)]
     pub fn phase(&self) -> String {
         let is_faulty = self.now.as_micros() <= self.run_config.faulty_ms * 1_000;
-        match (&self.phase.recovery, self.dice_wait()) {
+        let wait = crate::workload::strategies::wait(self).or_else(|| self.dice_wait());
+        match (&self.phase.recovery, wait) {
             (Some(missing), _) => format!("recovery: {missing}"),
             (None, Some(wait)) => wait,
             (None, None) => if is_faulty { "faults" } else { "play" }.to_owned(),
@@ -63,6 +64,9 @@ impl World {
             }
             Stage::Active | Stage::Exhausted => return None,
         };
-        Some(format!("dice key: {received}, waits until height {until}"))
+        Some(match key.stage.ends_at() {
+            Some(_) => format!("dice key: {received}, waits 5 s for the rest"),
+            None => format!("dice key: {received}, waits until height {until}"),
+        })
     }
 }

@@ -14,6 +14,7 @@ use crate::wire::{decode, encode, limits};
 
 mod changes;
 mod governance;
+mod stages;
 mod tables;
 
 /// The number of identities. The first four are the validators of epoch 0.

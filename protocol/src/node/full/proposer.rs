@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Header, Height, View};
-use crate::chain::{BlockError, Body, Chain};
+use crate::chain::{BlockError, Body, Chain, rules};
 use crate::consensus::{Consensus, Demand, Input};
 use crate::time::{BlockTime, Time};
 use crate::wire::Hash;
@@ -83,10 +83,12 @@ impl Proposer {
                 let counts_blocks = || is_brisk && chain.unrecorded(&hash).is_empty();
                 content =
                     content || tip.has_content && (consensus.wants_successor() || counts_blocks());
-                // A stage of a large DKG waits for a silent member for about a hundred blocks,
-                // which is long enough even without pauses between them.
-                content = content || is_brisk && consensus.gathers() && awaits_dkg_deadline(chain);
-                content = content || is_brisk && dice_await_absentee(chain);
+                if is_brisk && chain.state().rules() < rules::TIMED_STAGES {
+                    // A stage of a large DKG waits for a silent member for about a hundred blocks,
+                    // which is long enough even without pauses between them.
+                    content = content || consensus.gathers() && awaits_dkg_deadline(chain);
+                    content = content || dice_await_absentee(chain);
+                }
                 let is_moderate = MODERATE_BYTES.contains(&tip.bytes) && !chain.is_congested();
                 let until = consensus.batch_until();
                 if content && is_moderate && !has_coin && now < until {

@@ -2,6 +2,7 @@
 
 use super::epochs::{await_epoch, pass};
 use super::*;
+use crate::chain::rules;
 
 /// The seated player, whose host comes after the validators.
 fn player(net: &Network) -> usize {
@@ -204,15 +205,44 @@ fn a_needed_voter_of_an_older_release_delays_only_the_dice() {
 }
 
 #[test]
+fn a_silent_founder_delays_the_key_by_two_timers_and_few_blocks() {
+    for silent in 0..4 {
+        let mut net = Network::validators(4).build();
+        // The genesis is old, and so is the time of the first block.
+        net.run_for(60 * MINUTE);
+        let start = net.now;
+        let present = (silent + 1) % 4;
+        net.start_all((0..4).filter(|index| *index != silent));
+        let expected = alloc::format!(
+            "the dice wait for validator {silent} to help generate the dice key (this step ends \
+             in 5 s)"
+        );
+        net.wait_until(5 * SECOND, |net| {
+            net.node(present)
+                .dice_wait(net.now)
+                .is_some_and(|it| alloc::format!("{it}") == expected)
+        });
+        net.await_dice_key();
+        let took = net.now.since(start);
+        let height = net.node(present).status().height;
+        assert!((10 * SECOND..15 * SECOND).contains(&took), "{silent} is silent: {took:?}");
+        assert!(height.0 <= 30, "{silent} is silent: {height} blocks");
+    }
+}
+
+#[test]
 fn a_new_network_waits_one_minute_for_a_silent_validator() {
-    let mut net = Network::validators(4).players(1).build();
-    net.start_all([0, 1, 2, 4]);
-    net.await_dice_key();
-    assert!(net.now.since(Time::ZERO) < 5 * SECOND, "{:?}", net.now);
-    seat_player(&mut net);
-    bet(&mut net);
-    let due = net.now + net.node(4).dice_wait(net.now).unwrap().remaining.unwrap();
-    roll(&mut net);
-    assert!((due..due + SECOND).contains(&net.now), "{:?}, not {due:?}", net.now);
-    assert!((MINUTE..63 * SECOND).contains(&net.now.since(Time::ZERO)), "{:?}", net.now);
+    // Under rules 5, its absence may show only after the first stage's timer.
+    for (version, key_by, roll_by) in [(rules::REDRAW, 5, 63), (rules::TIMED_STAGES, 15, 68)] {
+        let mut net = Network::validators(4).players(1).rules(version).build();
+        net.start_all([0, 1, 2, 4]);
+        net.await_dice_key();
+        assert!(net.now.since(Time::ZERO) < key_by * SECOND, "{:?}", net.now);
+        seat_player(&mut net);
+        bet(&mut net);
+        let due = net.now + net.node(4).dice_wait(net.now).unwrap().remaining.unwrap();
+        roll(&mut net);
+        assert!((due..due + SECOND).contains(&net.now), "{:?}, not {due:?}", net.now);
+        assert!((MINUTE..roll_by * SECOND).contains(&net.now.since(Time::ZERO)), "{:?}", net.now);
+    }
 }

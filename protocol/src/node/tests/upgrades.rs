@@ -56,7 +56,7 @@ fn new_network_falls_back_to_rules_2() {
 
 #[test]
 fn the_newest_rules_wait_for_an_outdated_validator() {
-    for supported in [rules::RECONFIGURATION, rules::HOSTED] {
+    for supported in [rules::RECONFIGURATION, rules::HOSTED, rules::REDRAW] {
         let mut net = Network::validators(4).rules(rules::FIRST).start();
         net.run_for(SECOND);
         greet(&mut net, 3, supported);
@@ -89,6 +89,21 @@ fn quorum_upgrades_from_rules_2_in_any_order() {
         assert_rules(&net, rules::NEWEST, 2);
         keep_playing(&mut net);
     }
+}
+
+#[test]
+fn the_upgrade_to_rules_5_is_prepared_under_rules_4() {
+    let mut net = Network::validators(4).rules(rules::REDRAW).start();
+    net.crash(3);
+    (0..3).for_each(|index| _ = net.command(index, Command::Upgrade).unwrap());
+    net.wait_until(MINUTE, |net| {
+        let state = net.node(0).state();
+        assert_eq!(state.next_generation().and_then(|it| it.stage.ends_at()), None);
+        state.rules() > rules::REDRAW
+    });
+    net.start(3);
+    await_epoch(&mut net, 2);
+    assert_rules(&net, rules::NEWEST, 2);
 }
 
 #[test]

@@ -173,7 +173,8 @@ fn automatic_removal(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
 
 /// The owners free the roll: they have turned the automatic removal off, or race it with a change.
 fn removal_by_owners(drawn: &RunConfig, rng: &mut Rng) -> RunConfig {
-    let mut config = stranded_roll(drawn, rules::NEWEST, rng);
+    let first_rules = if drawn.seed / SLOTS % 3 == 2 { rules::REDRAW } else { rules::NEWEST };
+    let mut config = stranded_roll(drawn, first_rules, rng);
     if config.changes == 0 || (drawn.seed / SLOTS).is_multiple_of(2) {
         config.changes = 0;
         config.scripts.insert(Script::ManualRemoval);

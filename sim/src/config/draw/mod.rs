@@ -142,6 +142,8 @@ impl RunConfig {
             13 | 14 => (rules::FIRST, false),
             15 => (rules::RECONFIGURATION, false),
             16 | 17 => (rules::HOSTED, false),
+            18 => (rules::REDRAW, false),
+            19 => (rules::REDRAW, true),
             _ => (rules::NEWEST, false),
         };
         self.rules = Some(start);
@@ -325,7 +327,9 @@ mod tests {
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
         assert!(count(|it| it.is_scaled(Scaled::Budgets)) >= 30);
         assert!(count(|it| it.exclusions > 0) >= 20);
-        assert!(count(|it| it.rules == Some(4)) >= 300 && count(|it| it.rules == Some(3)) >= 60);
+        assert!(count(|it| it.rules == Some(4) && it.upgrade_ms.is_some()) >= 5);
+        assert!(count(|it| it.final_rules() == 4) >= 5);
+        assert!(count(|it| it.rules == Some(5)) >= 300 && count(|it| it.rules == Some(3)) >= 60);
         assert!(count(|it| it.rules == Some(1) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.rules == Some(2) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.final_rules() == 1) >= 30 && count(|it| it.final_rules() == 2) >= 30);

@@ -33,7 +33,7 @@ pub(super) fn is_usual_game(seed: u64) -> bool {
         // These two kinds of attack are in about half of all draws.
         let is_common = !drawn.strategies.is_empty()
             && drawn.strategies.iter().all(|name| is_generic(name) || name == "misplaced-body");
-        let has_old_rules = drawn.rules != Some(rules::NEWEST);
+        let has_old_rules = drawn.rules < Some(rules::REDRAW);
         (is_aimed, *seed != 1, is_quiet, !is_sole, !is_common, has_old_rules)
     };
     let first = seed - seed % 10;

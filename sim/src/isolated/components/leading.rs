@@ -146,7 +146,7 @@ pub(super) fn first_rules(rng: &mut Rng) -> Result<()> {
     let mut lowest = u32::MAX;
     for _ in 0..12 {
         let at = rng.below(3) as usize;
-        announced[at] = pick(rng, &[2, 3, 4, 4]);
+        announced[at] = pick(rng, &[2, 3, 4, 5]);
         let at_least = View(u64::MAX - u64::from(announced[at] - 1));
         rig.unicast(
             links[at],

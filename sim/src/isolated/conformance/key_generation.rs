@@ -8,6 +8,7 @@ use bitcraps_protocol::beacon::{DiceKey, SealingSecret};
 use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::identity::{Epoch, Keypair};
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Hash;
 
 use super::peers::list;
@@ -16,6 +17,7 @@ use crate::oracle::quorum;
 use crate::plan::shuffle;
 
 const CASES: usize = 40;
+const TIMER_CASES: usize = 8;
 const DEADLINE: Height = Height(100);
 
 pub(super) fn stages(rng: &mut Rng) -> Outcome {
@@ -35,6 +37,36 @@ pub(super) fn stages(rng: &mut Rng) -> Outcome {
         let what =
             format!("{:?} among {members} at height {height} becomes", summary(before.clone()));
         expect(&what, summary(after), summary(predict(before, height)))?;
+    }
+    (0..TIMER_CASES).try_for_each(|_| timer(member, rng))
+}
+
+/// Follows a dealing stage under rules 5 to its end (D1 to D3). One member stays silent.
+fn timer(member: Member, rng: &mut Rng) -> Outcome {
+    let all = pick(&[4, 7, 10], rng);
+    let opened = rng.below(1_000);
+    let last = opened + 32 + all as u64;
+    let mut run = Generation::open(Epoch(1), list(vec![member; all]), Height(opened));
+    let gaps: &[u64] = if rng.below(3) == 0 { &[1] } else { &[1, 1, 4_998, 4_999, 5_000, 60_000] };
+    let mut time = rng.below(1 << 42);
+    let mut quiet_since = None;
+    for height in opened + 1..=last {
+        time += pick(gaps, rng);
+        let has_record = run.deals.len() < all - 1 && rng.below(2) == 0;
+        if has_record {
+            run.deals.insert(ValidatorIndex(run.deals.len() as u16), Hash::default());
+        }
+        let has_enough = run.deals.len() >= quorum(all);
+        quiet_since = (has_enough && !has_record).then(|| quiet_since.unwrap_or(time));
+        let is_over =
+            has_enough && height == last || quiet_since.is_some_and(|since| time - since >= 5_000);
+        run.update_timer(Height(height), BlockTime(time), has_record);
+        run.advance(Height(height), |_| None);
+        let what = format!("dealing ends at {time} ms, quiet since {quiet_since:?}");
+        expect(&what, matches!(run.stage, Stage::Attesting { .. }), is_over)?;
+        if is_over {
+            break;
+        }
     }
     Ok(())
 }

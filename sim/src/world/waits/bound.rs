@@ -25,6 +25,7 @@ pub(super) const VOTE_RETRY: Timer = timer("retransmission of votes", 500);
 pub(super) const OFFER: Timer = timer("offer of pending transactions", 1_000);
 pub(super) const BLOCK_REQUEST: Timer = timer("request for a missed block", 250);
 pub(super) const KEY_STEP: Timer = timer("step of key generation", 1);
+pub(super) const KEY_STAGE: Timer = timer("timer of a stage of key generation", 5_000);
 // `protocol/docs/epochs.md`
 pub(super) const KEY_WAIT: Timer = timer("wait for attestations", 60_000);
 // `protocol/docs/mempool.md`

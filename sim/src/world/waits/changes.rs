@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::chain::{Operation, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::time::Time;
 
-use super::bound::{BATCH, BRISK, Bound, GOSSIP_REPAIR, HANDSHAKE, KEY_STEP, KEY_WAIT, timer};
+use super::bound::{
+    BATCH, BRISK, Bound, GOSSIP_REPAIR, HANDSHAKE, KEY_STAGE, KEY_STEP, KEY_WAIT, timer,
+};
 use super::play::Seat;
 use super::{Calm, HOST, Outcome, full_nodes, host};
 use crate::owners::empty_change;
@@ -15,6 +17,9 @@ use crate::world::World;
 
 /// The blocks for which a stage of key generation waits for a silent member, besides one per member.
 const STAGE_BLOCKS: u32 = 32;
+
+/// The same under rules 5: three for its timer, and the views that the silent member leads.
+const TIMED_STAGE_BLOCKS: u32 = 5;
 
 /// The final blocks in one response, at the size that they have in a calm run.
 const FETCHED_BLOCKS: u64 = 32;
@@ -36,7 +41,7 @@ impl Calm<'_> {
         if self.down() > 0 {
             // Once in each of the two epochs.
             bound = self.with_first_timeouts(self.with_first_timeouts(bound));
-            bound = bound.blocks(self.deadline_blocks());
+            bound = bound.blocks(self.deadline_blocks()).times(self.stage_timers(), KEY_STAGE);
         }
         self.expect("wait for the first dice key", HOST, &bound, |world| {
             host(world).state().meta().dice_key.is_some()
@@ -53,7 +58,15 @@ impl Calm<'_> {
 
     /// The blocks by which a silent member prolongs a key generation.
     fn deadline_blocks(&self) -> u32 {
-        2 * (STAGE_BLOCKS + self.validators().len() as u32)
+        match self.stage_timers() {
+            0 => 2 * (STAGE_BLOCKS + self.validators().len() as u32),
+            timers => timers * TIMED_STAGE_BLOCKS,
+        }
+    }
+
+    /// The timers by which a silent member prolongs a key generation.
+    fn stage_timers(&self) -> u32 {
+        2 * u32::from(self.world.run_config.final_rules() >= rules::TIMED_STAGES)
     }
 
     /// The validators replace themselves three times, and play goes on at once.
@@ -125,6 +138,8 @@ impl Calm<'_> {
         let seat = self.sit(HOST)?;
         if is_new {
             let bound = self.with_first_timeouts(self.round_bound(HOST).and(KEY_WAIT));
+            // The minute begins with its first missed turn, and no view passes while a timer runs.
+            let bound = bound.times(self.stage_timers(), KEY_STAGE);
             let poll = seat.play_round(self.world);
             self.expect_since(Time::ZERO, "wait for an unconfirmed key", HOST, &bound, poll)?;
         } else {
@@ -137,6 +152,7 @@ impl Calm<'_> {
         let start = self.world.now;
         let blocks = self.deadline_blocks();
         let change = self.with_first_timeouts(self.key_bound().blocks(blocks).times(blocks, BRISK));
+        let change = change.times(self.stage_timers(), KEY_STAGE);
         while !is_recent && !has_left(self.world, epoch) && self.world.now < start + change.total()
         {
             self.round_near_change(seat, minute_ends)?;

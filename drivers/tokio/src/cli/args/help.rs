@@ -60,9 +60,9 @@ Example:
 pub(super) const UPGRADE_HELP: &str = "\
 A network keeps its protocol rules until its validators upgrade them. Rules 2 add names and changes
 of validators; rules 3 add hosted games and `join --validate`; rules 4 can free a roll that a
-cheating validator has stopped. The upgrade takes effect once the operators of enough validators
-have run this command; run it again if the node restarts before then. Update the program on all
-nodes first: older versions halt.";
+cheating validator has stopped; rules 5 make a dice key in fewer blocks while a validator is off.
+The upgrade takes effect once the operators of enough validators have run this command; run it
+again if the node restarts before then. Update the program on all nodes first: older versions halt.";
 
 pub(super) const SEAL_HELP: &str = "\
 Prompts for the passphrase unless it is set with --new-passphrase-file, BITCRAPS_PASSPHRASE_FILE or

@@ -6,7 +6,9 @@
 use bitcraps_protocol::beacon::SealingSecret;
 use bitcraps_protocol::beacon::generation::{Attest, Deal, Generation, Record, Stage, Statement};
 use bitcraps_protocol::block::{Closing, Height, ValidatorIndex};
-use bitcraps_protocol::chain::{Change, Nonce, Operation, State, Transaction, ValidatorCard};
+use bitcraps_protocol::chain::{
+    Change, Nonce, Operation, State, Transaction, ValidatorCard, rules,
+};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 
@@ -172,6 +174,15 @@ impl<'a> ChainPair<'a> {
 
     /// Makes the next block the last one that changes nothing before the next deadline.
     pub(super) fn skip_to_deadline(&mut self, run: &Generation) {
+        if let Some(end) = run.stage.ends_at() {
+            self.slot.time.0 = self.slot.time.0.max(end.0 - 1);
+            return;
+        }
+        // Half of the stages that have a timer end by it, which the next block starts.
+        let has_timer = self.chain.state().rules() >= rules::TIMED_STAGES && run.is_running();
+        if has_timer && self.chain.finalized().0.0[0].is_multiple_of(2) {
+            return;
+        }
         let preparing = self.model.reconfiguration.as_ref().and_then(|it| it.preparing.as_ref());
         let expiry = preparing.map(|it| it.since.0 + 8 * (32 + it.cards.len() as u64) + 1);
         let deadline = match run.stage {

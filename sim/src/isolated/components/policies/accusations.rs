@@ -51,7 +51,7 @@ pub(crate) fn timing(rng: &mut Rng) -> Result<()> {
 /// grows and shrinks.
 pub(crate) fn excuses(rng: &mut Rng) -> Result<()> {
     let mut sizes = vec![pick(rng, &[1, 3, 4]); 2];
-    let mut stage = Stage::new(sizes[0], pick(rng, &[2, 4, 4]), Simulation::default(), rng)?;
+    let mut stage = Stage::new(sizes[0], pick(rng, &[2, 4, 5]), Simulation::default(), rng)?;
     let guilty = stage.others()[0];
     let accuser = stage.players()[0];
     loop {

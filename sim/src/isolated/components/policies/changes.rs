@@ -71,12 +71,12 @@ pub(crate) fn first_change(rng: &mut Rng) -> Result<()> {
     for _ in 0..40 {
         match rng.below(12) {
             0 => {
-                let version = pick(rng, &[2, 3, 4, 4]);
+                let version = pick(rng, &[2, 3, 4, 5]);
                 stage.rig.call(|node, now| node.upgrade_to(now, version))??;
                 stage.requested = Some(version);
                 earliest = BlockTime(0);
             }
-            1..4 => stage.greet(pick(rng, &stage.others()), pick(rng, &[2, 3, 4, 4, 4]))?,
+            1..4 => stage.greet(pick(rng, &stage.others()), pick(rng, &[2, 3, 4, 5, 5]))?,
             4 => stage.greet(stage.players()[0], rules::RECONFIGURATION)?,
             5 | 6 => stage.wait_until(BlockTime(earliest.0.saturating_sub(8)))?,
             _ => {}
@@ -89,7 +89,7 @@ pub(crate) fn first_change(rng: &mut Rng) -> Result<()> {
         }
         let wanted = stage.requested.unwrap_or(rules::FIRST).min(announced);
         stage.await_turn()?;
-        let version = pick(rng, &[2, 3, 4]);
+        let version = pick(rng, &[2, 3, 4, 5]);
         let (hash, tip) = stage.chain.finalized();
         let closing = Closing {
             last: Parent { view: tip.view, hash },

@@ -40,7 +40,7 @@ pub(crate) fn test(rng: &mut Rng) -> Result<()> {
     // The certificates need a quorum without the node and the absent validators.
     let (size, missing) = pick(rng, &[(7, 1), (7, 1), (10, 2)]);
     let simulation = Simulation { makes_no_key: true, ..stand_in() };
-    let stage = Stage::new(size, pick(rng, &[3, 4, 4]), simulation, rng)?;
+    let stage = Stage::new(size, pick(rng, &[3, 4, 5]), simulation, rng)?;
     let mut cast = stage.others();
     shuffle(&mut cast, rng);
     let mut test = Test {

@@ -17,7 +17,7 @@ use crate::plan::shuffle;
 /// Dealers strand rolls under one or two keys, in one or two epochs.
 pub(crate) fn removal(rng: &mut Rng) -> Result<()> {
     let size = pick(rng, &[4, 4, 5, 7]);
-    let mut stage = Stage::new(size, pick(rng, &[2, 3, 4, 4, 4, 4]), stand_in(), rng)?;
+    let mut stage = Stage::new(size, pick(rng, &[2, 3, 4, 5, 5, 5]), stand_in(), rng)?;
     let mut cast = stage.others();
     shuffle(&mut cast, rng);
     let victim = cast[0];
@@ -50,13 +50,13 @@ pub(crate) fn removal(rng: &mut Rng) -> Result<()> {
 
 /// The operator requests upgrades before, during and after other changes.
 pub(crate) fn upgrade(rng: &mut Rng) -> Result<()> {
-    let mut stage = Stage::new(pick(rng, &[4, 5]), pick(rng, &[2, 2, 3]), stand_in(), rng)?;
+    let mut stage = Stage::new(pick(rng, &[4, 5]), pick(rng, &[2, 2, 3, 4]), stand_in(), rng)?;
     stage.generate(&Deviations::default())?;
     for _ in 0..2 {
         walk(&mut stage, 24, rng)?;
         let leaver = pick(rng, &stage.others());
         stage.pass(leaver, &stage.change(&[], &[], Some(rules::NEWEST + 1)))?;
-        stage.greet(pick(rng, &stage.others()), pick(rng, &[2, 3, 4]))?;
+        stage.greet(pick(rng, &stage.others()), pick(rng, &[2, 3, 4, 5]))?;
         request_upgrade(&mut stage, rng)?;
         walk(&mut stage, 6, rng)?;
         let version =
@@ -135,7 +135,7 @@ fn step(stage: &mut Stage, rng: &mut Rng) -> Result<()> {
         (8 | 9, _) if is_old => request_upgrade(stage, rng),
         (10 | 11, _) if is_old => {
             let member = if one_in(rng, 4) { stage.players()[0] } else { other };
-            stage.greet(member, pick(rng, &[2, 3, 4, 4]))
+            stage.greet(member, pick(rng, &[2, 3, 4, 5, 5]))
         }
         (8..11, _) => {
             stage.removes_dealers = !stage.removes_dealers || one_in(rng, 2);
