@@ -37,3 +37,7 @@ pub use self::workload::owners;
 pub use self::world::{air, clock, decision, digest, disk, network, process, queue};
 #[doc(hidden)]
 pub use self::{explore::aims, report::tested};
+
+/// The version of the simulator. A seed draws another run in another version, so reports and saved
+/// runs name it.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -41,6 +41,7 @@ export function showHeader(run) {
   ];
   byId('totals').append(...totals.map(([value, label]) => element('li', '', element('b', '', value), ' ', label)));
   const warnings = header.vacuous.map((fault) => `Enabled, but never happened: ${fault}.`);
+  warnings.push(...header.ineffective.map((fault) => `Warning: ${fault}.`));
   if (header.settled === 0) {
     warnings.unshift('No roll was settled: this run says nothing about dice or payouts.');
     byId('totals').firstElementChild?.classList.add('zero');
@@ -55,7 +56,7 @@ export function showHeader(run) {
 function showRepeat({ header }) {
   const { command, file } = header.repeat;
   byId('command').textContent = command;
-  byId('digest').textContent = header.digest && `digest ${header.digest}`;
+  byId('digest').textContent = `version ${header.version}${header.digest && `, digest ${header.digest}`}`;
   if (command.endsWith('FILE')) byId('command').after('with the file from which this page was made');
   if (!file) return;
   const link = element('a', '', `Download ${file[0]}`);

@@ -36,6 +36,8 @@
  * @property {'passed' | 'incomplete' | 'violated'} verdict
  * @property {string | null} pause The longest pause with its cause.
  * @property {string[]} vacuous Requested events that never happened.
+ * @property {string[]} ineffective Requested faults that had no effect.
+ * @property {string} version The version of the simulator.
  * @property {{ command: string, file: [name: string, text: string] | null }} repeat
  */
 

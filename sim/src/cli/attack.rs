@@ -81,6 +81,7 @@ pub(super) fn bare_twins(
             cases.push(Case::passed(format!("scenario {nth}")));
         }
     }
+    super::print_version()?;
     print_line(&format!(
         "{total} scenarios of {rounds} views among {nodes} consensus machines: {failed} failed"
     ))?;

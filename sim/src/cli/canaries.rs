@@ -6,11 +6,18 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::ensure;
-use bitcraps_sim::canary::{CANARIES, Canary, DECISIONS, Trial};
+use bitcraps_sim::canary::{self, AnyCanary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
 
 use super::junit::{Case, Junit};
 use super::print_line;
+
+#[derive(serde::Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    trial: &'a Trial,
+    version: &'a str,
+}
 
 /// Tries all canaries, or the one with this name. Returns the exit code.
 pub(super) fn hunt(
@@ -21,8 +28,8 @@ pub(super) fn hunt(
     json: bool,
     junit: &Junit,
 ) -> anyhow::Result<u8> {
-    let chosen: Vec<&Canary> =
-        CANARIES.iter().filter(|it| name.is_none_or(|name| it.name == name)).collect();
+    let chosen: Vec<AnyCanary> =
+        canary::all().filter(|it| name.is_none_or(|name| it.name == name)).collect();
     ensure!(!chosen.is_empty(), "there is no canary {:?}", name.unwrap_or_default());
     junit.begin("canary")?;
     if !json {
@@ -54,6 +61,7 @@ pub(super) fn hunt(
     junit.write_cases("canary", cases.into_values().collect())?;
     let failed = failed.into_inner();
     if !json {
+        super::print_version()?;
         let well = chosen.len() - failed;
         print_line(&match shrink {
             true => format!(
@@ -77,7 +85,8 @@ fn print_trial(trial: &Trial, shrink: bool, keep: Option<&Path>, json: bool) -> 
     if let (Some(keep), Some(caught)) = (keep, &trial.caught) {
         caught.failure.write(&keep.join(format!("canary-{}.sim", trial.name)))?;
     }
-    print_line(&if json { serde_json::to_string(trial)? } else { line(trial, shrink) })
+    let versioned = Json { trial, version: bitcraps_sim::VERSION };
+    print_line(&if json { serde_json::to_string(&versioned)? } else { line(trial, shrink) })
 }
 
 fn header(shrink: bool) -> String {

@@ -1,11 +1,13 @@
 //! Results as JUnit XML, for CI systems. The file has a failure unless the verdict is
 //! `PASSED`.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::tested::Tested;
 use bitcraps_sim::verdict::{Requested, Verdict};
 use clap::Args;
 use xml::EmitterConfig;
@@ -25,6 +27,8 @@ pub(super) struct Junit {
 pub(super) struct Suite {
     pub(super) name: String,
     pub(super) cases: Vec<Case>,
+    /// The versions that made the runs, which `merge` takes from their reports.
+    versions: BTreeSet<String>,
 }
 
 /// One test case, usually a run.
@@ -32,6 +36,7 @@ pub(super) struct Case {
     name: String,
     real_us: u64,
     status: Status,
+    warnings: Vec<String>,
 }
 
 enum Status {
@@ -56,7 +61,7 @@ impl Junit {
     }
 
     pub(super) fn write_cases(&self, command: &str, cases: Vec<Case>) -> anyhow::Result<()> {
-        self.write(|| vec![Suite { name: command.to_owned(), cases }])
+        self.write(|| vec![Suite::new(command, cases)])
     }
 
     /// Writes the file, if one was requested.
@@ -66,6 +71,10 @@ impl Junit {
 }
 
 impl Suite {
+    fn new(name: &str, cases: Vec<Case>) -> Self {
+        Self { name: name.to_owned(), cases, versions: [bitcraps_sim::VERSION.to_owned()].into() }
+    }
+
     /// Returns a case for each run, and one for each finding about the runs as a whole. `kept`
     /// returns the file of a failed seed.
     pub(super) fn of_runs(
@@ -91,13 +100,17 @@ impl Suite {
                 "no run had a bet and a settled roll",
             ));
         }
-        Self { name: name.to_owned(), cases }
+        let mut suite = Self::new(name, cases);
+        if !reports.is_empty() {
+            suite.versions = Tested::of(reports).versions;
+        }
+        suite
     }
 }
 
 impl Case {
     pub(super) fn passed(name: impl ToString) -> Self {
-        Self { name: name.to_string(), real_us: 0, status: Status::Passed }
+        Self { name: name.to_string(), real_us: 0, status: Status::Passed, warnings: Vec::new() }
     }
 
     /// Returns a failure. The first line of `text` is its message.
@@ -126,7 +139,12 @@ impl Case {
                 false => Status::Skipped(format!("INCOMPLETE: missing {}", missing.join(", "))),
             }
         };
-        Self { name: format!("seed {seed}"), real_us: report.real_us, status }
+        Self {
+            name: format!("seed {seed}"),
+            real_us: report.real_us,
+            status,
+            warnings: report.warnings(),
+        }
     }
 }
 
@@ -136,6 +154,13 @@ fn document(suites: &[Suite]) -> xml::writer::Result<Vec<u8>> {
     start(&mut writer, "testsuites", &totals("bitcraps-sim", all))?;
     for suite in suites {
         start(&mut writer, "testsuite", &totals(&suite.name, suite.cases.iter()))?;
+        start(&mut writer, "properties", &[])?;
+        for version in &suite.versions {
+            let attributes = [("name", "version".to_owned()), ("value", version.clone())];
+            start(&mut writer, "property", &attributes)?;
+            writer.write(XmlEvent::end_element())?;
+        }
+        writer.write(XmlEvent::end_element())?;
         suite.cases.iter().try_for_each(|case| write_case(&mut writer, &suite.name, case))?;
         writer.write(XmlEvent::end_element())?;
     }
@@ -184,6 +209,11 @@ fn write_case(
             writer.write(XmlEvent::end_element())?;
         }
     }
+    if !case.warnings.is_empty() {
+        start(writer, "system-err", &[])?;
+        writer.write(XmlEvent::characters(&legal(&case.warnings.join("\n"))))?;
+        writer.write(XmlEvent::end_element())?;
+    }
     writer.write(XmlEvent::end_element())
 }
 
@@ -216,7 +246,7 @@ mod tests {
     #[test]
     fn markup_and_control_characters_give_valid_xml() {
         let text = "<a b=\"c\"> & 'é' ]]> \u{1b}[0m\0\u{ffff}\nsecond line";
-        let suite = Suite { name: "\"&\u{8}".into(), cases: vec![Case::failed("<", "&", text)] };
+        let suite = Suite::new("\"&\u{8}", vec![Case::failed("<", "&", text)]);
         let bytes = document(&[suite]).unwrap();
         let mut strings = Vec::new();
         for event in xml::EventReader::new(&bytes[..]) {

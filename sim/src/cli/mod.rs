@@ -5,6 +5,7 @@ mod canaries;
 mod determinism;
 mod files;
 mod flags;
+mod help;
 mod junit;
 mod merge;
 mod print;
@@ -20,6 +21,7 @@ mod signals;
 mod summary;
 mod swarm;
 mod sweep;
+mod threads;
 #[cfg(windows)]
 mod windows;
 
@@ -30,19 +32,12 @@ use std::path::PathBuf;
 use anyhow::{Context as _, anyhow};
 use bitcraps_api::parse_error::describe;
 use clap::error::ContextKind;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use flags::seeds;
 use junit::Junit;
 
-/// Simulates networks of real BitCraps nodes with faulty links, disks and clocks and with hostile
-/// validators. One seed always gives the same run.
-///
-/// Exit codes: 0 all checks passed, 2 usage error, 10 a safety check failed, 11 no progress by the
-/// deadline, 12 a panic, 13 runs of one seed differ, 14 the test proved nothing: a fault,
-/// strategy, change or roll that was requested never happened, a rare state was not reached, a
-/// canary survived, or runs are missing (see `merge --partial`). After SIGINT or SIGTERM, shells
-/// report 130 or 143.
+/// The command line.
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps-sim", version)]
 pub(crate) struct Cli {
@@ -79,6 +74,10 @@ enum Command {
         /// Another build of this program, such as a debug build, that also runs each seed twice
         #[arg(long, value_name = "PROGRAM")]
         other: Option<PathBuf>,
+        /// Instead, run each seed with `--scheduler windows` on each of these numbers of threads,
+        /// such as 1,2,8
+        #[arg(long, value_name = "N,N", value_delimiter = ',', conflicts_with = "other")]
+        threads: Vec<std::num::NonZeroU8>,
         #[command(flatten)]
         junit: Junit,
         /// Additional options for `run`; --draw and --seed are already set
@@ -150,7 +149,8 @@ fn print_warning(text: &str) {
 impl Cli {
     /// Parses the arguments. Exits after printing the help, or an error that needs no rewording.
     pub(crate) fn read() -> anyhow::Result<Self> {
-        Self::try_parse().map_err(|error| {
+        let matches = help::arrange(Self::command()).try_get_matches();
+        matches.and_then(|matches| Self::from_arg_matches(&matches)).map_err(|error| {
             let context = |kind| error.get(kind).map(ToString::to_string);
             match (
                 context(ContextKind::InvalidArg),
@@ -177,9 +177,9 @@ impl Cli {
             Command::Shrink(command) => command.run(),
             Command::Show(command) => command.run(),
             Command::Diff { one, other } => determinism::diff(&one, &other),
-            Command::CheckDeterminism { seeds, other, junit, flags } => {
+            Command::CheckDeterminism { seeds, other, threads, junit, flags } => {
                 files::check(other.as_deref(), &[junit.path()])?;
-                determinism::check(seeds, other.as_deref(), &flags, &junit)
+                determinism::check(seeds, other.as_deref(), &threads, &flags, &junit)
             }
             Command::Canary { name, shrink, keep, jobs, json, junit } => {
                 files::check(None, &[junit.path()])?;
@@ -200,6 +200,10 @@ impl Cli {
     }
 }
 
+fn print_version() -> anyhow::Result<()> {
+    print_line(&format!("version: {}", bitcraps_sim::VERSION))
+}
+
 fn print_line(text: &str) -> anyhow::Result<()> {
     match writeln!(io::stdout().lock(), "{}", text.trim_end()) {
         // The reader, such as `head`, has closed the pipe.
@@ -214,6 +218,6 @@ mod tests {
 
     #[test]
     fn the_options_are_consistent() {
-        super::Cli::command().debug_assert();
+        super::help::arrange(super::Cli::command()).debug_assert();
     }
 }

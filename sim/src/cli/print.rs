@@ -153,15 +153,28 @@ pub(super) fn vacuous(summary: &Summary) -> String {
     text
 }
 
-/// Formats a summary of several runs as JSON, with the added key `tested`.
+/// Returns a warning with the first example, if requested faults had no effect in some runs.
+pub(super) fn ineffective_faults(reports: &[RunReport]) -> Option<String> {
+    let mut affected =
+        reports.iter().filter_map(|it| Some((it.config.seed, it.ineffective_faults.first()?)));
+    let (seed, example) = affected.next()?;
+    Some(format!(
+        "a fault did not act as requested in {} of {}; seed {seed}: {example}",
+        1 + affected.count(),
+        summary::counted(reports.len() as u64, "run")
+    ))
+}
+
+/// Formats a summary of several runs as JSON, with the added keys `version` and `tested`.
 pub(super) fn json(summary: &impl Serialize, tested: &Tested) -> serde_json::Result<String> {
     #[derive(Serialize)]
     struct Json<'a, T> {
         #[serde(flatten)]
         summary: &'a T,
+        version: &'a str,
         tested: &'a Tested,
     }
-    serde_json::to_string(&Json { summary, tested })
+    serde_json::to_string(&Json { summary, version: bitcraps_sim::VERSION, tested })
 }
 
 /// Formats the summary of a swarm. `kept` returns the file of a failed seed.

@@ -55,6 +55,7 @@ impl Results {
         if !self.reports.is_empty() {
             text += &print::summary(&self.summary, &Tested::of(&self.reports), kept);
         }
+        text.extend(print::ineffective_faults(&self.reports).map(|it| format!("WARNING: {it}\n")));
         text.extend(self.missing.iter().map(|missing| format!("MISSING: {missing}\n")));
         let verdict = self.verified().verdict();
         format!("{text}{verdict}: {}\n", self.reason(verdict))

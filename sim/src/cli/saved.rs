@@ -17,6 +17,7 @@ use super::print::Printed;
 use super::progress::{self, Progress};
 use super::resources::Resources;
 use super::run::watch;
+use super::threads::Threads;
 use super::{files, print, print_line, rounding};
 
 #[derive(Debug, Args)]
@@ -32,6 +33,8 @@ pub(super) struct Replay {
     /// Also print the traffic, and how often each fault and attack happened
     #[arg(long)]
     details: bool,
+    #[command(flatten)]
+    threads: Threads,
     #[command(flatten)]
     junit: Junit,
 }
@@ -69,7 +72,8 @@ impl Replay {
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
         files::check(Some(&self.file), &[trace, html, self.junit.path()])?;
         self.junit.begin("replay")?;
-        let outcome = saved.replay(watch(trace, html));
+        let runner = Runner::new().threads(self.threads.count(&saved.config));
+        let outcome = runner.watch(watch(trace, html)).replay_saved(&saved);
         let reports = std::slice::from_ref(&outcome.report);
         let requested = requested_of(&saved, &outcome.report);
         let verified =
@@ -87,6 +91,10 @@ impl Replay {
         let is_same = outcome.report.digest == saved.digest;
         rounding::check(&self.file, &saved.config, || is_same)?;
         print_line(&comparison(saved.check, check, is_same, summary.verdict()))?;
+        let version = saved.version.as_deref().unwrap_or("an unrecorded version");
+        if version != bitcraps_sim::VERSION {
+            print_line(&format!("It was saved by {}.", bitcraps_api::user_text::line(version)))?;
+        }
         if summary.exit_code() != verified.exit_code() {
             print_line(
                 "The file does not record which of these events were requested, so they do not \

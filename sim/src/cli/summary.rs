@@ -51,6 +51,9 @@ pub(super) fn attacks(report: &RunReport, caught: &Caught) -> String {
             listed(strategies.iter().map(|(name, _)| name), strategies.len() as u64)
         ),
     };
+    let idle = report.idle_strategies().into_iter();
+    let idle: Vec<_> = idle.map(|(name, why)| format!("\n  {name} never acted: {why}")).collect();
+    let tried = tried + &idle.concat();
     let distinct = caught.accused.union(&caught.penalised).count();
     let mut text =
         format!("tried: {tried}\ncaught: {distinct} of {}\n", counted(hostile, "hostile node"));

@@ -129,7 +129,8 @@ impl Sweep {
         let mut text = String::new();
         for ((point, reports), summary) in sweep.points.iter().zip(reports).zip(summaries) {
             let at = format!("{} {}", self.parameter.column(), point.value);
-            if let Some(warning) = reports.iter().find_map(|it| it.config.beyond_tolerance()) {
+            let too_many = reports.iter().find_map(|it| it.config.beyond_tolerance());
+            for warning in too_many.into_iter().chain(print::ineffective_faults(reports)) {
                 let _ = writeln!(text, "WARNING: {at}: {warning}");
             }
             if point.without_workload > 0 {

@@ -14,7 +14,7 @@ use crate::run::Watch;
 #[doc(hidden)]
 #[deprecated(since = "0.6.0", note = "use `FailedRun`")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+// Unknown fields are allowed, because newer files have a `version`.
 pub struct Failure {
     pub format: u32,
     pub commit: String,
@@ -28,7 +28,8 @@ pub struct Failure {
 
 conversions! {
     Failure, FailedRun, config;
-    format, commit, protocol, check, message, digest, decisions
+    format, commit, protocol, check, message, digest, decisions;
+    version: None
 }
 
 #[doc(hidden)]
@@ -49,7 +50,7 @@ pub struct SavedRun {
 conversions! {
     SavedRun, RecordedRun, config;
     format, commit, protocol, check, message, digest, decisions;
-    requested: None
+    version: None, requested: None
 }
 
 /// See the methods of [`FailedRun`] with the same names.

@@ -44,7 +44,7 @@ conversions! {
     Report, RunReport, config;
     digest, violation, events, simulated_us, real_us, traffic, views, gossip, tally,
     counters, followed, liveness, changed, timing;
-    diagnosis: Default::default()
+    version: None, ineffective_faults: Vec::new(), diagnosis: Default::default()
 }
 
 #[doc(hidden)]
@@ -87,14 +87,14 @@ pub fn run_with(
     watch: Watch<'_>,
     extensions: &Extensions,
 ) -> Outcome {
-    execute(&config.upgraded(), listed, watch, extensions, true).into()
+    execute(&config.upgraded(), listed, watch, extensions, true, 1).into()
 }
 
 /// Like [`run`], without the isolated tests. The digest is the same.
 #[doc(hidden)]
 #[deprecated(since = "0.5.0", note = "use `Runner::isolated_tests`")]
 pub fn run_network(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
-    execute(&config.upgraded(), listed, watch, &Extensions::default(), false).into()
+    execute(&config.upgraded(), listed, watch, &Extensions::default(), false, 1).into()
 }
 
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 //! saved failures contain it as JSON.
 
 mod calm;
+mod capacity;
 mod check;
 pub(crate) mod draw;
 mod json;
@@ -11,7 +12,9 @@ pub mod plan;
 pub(crate) mod rounding;
 mod scaled;
 pub mod scenario;
+mod scheduler;
 mod scripts;
+pub(crate) mod size;
 pub mod topology;
 
 use std::collections::BTreeSet;
@@ -28,6 +31,7 @@ use crate::decision::TimedFault;
 
 pub use partial::PartialConfig;
 pub use scaled::Scaled;
+pub use scheduler::Scheduler;
 pub use scripts::Script;
 
 #[doc(hidden)]
@@ -72,6 +76,8 @@ pub struct RunConfig {
     pub byzantine: u16,
     /// Names of the strategies that the hostile validators share. If empty, they send nothing.
     pub strategies: Vec<String>,
+    /// Whether the fault phase goes on, within a bound, until each of those strategies has acted.
+    pub awaits_strategies: bool,
     /// The scheme by which an omniscient adversary delays frames until `stabilises_ms`.
     pub scheme: Option<adversary::Scheme>,
     /// If the hostile validators are twins: the peers that each twin reaches, from view 1 on.
@@ -108,6 +114,8 @@ pub struct RunConfig {
     pub low_account_limits: bool,
     /// Whether most full nodes hand out signature checks and snapshots as jobs.
     pub offloading: bool,
+    /// The order in which events are handled.
+    pub scheduler: Scheduler,
     /// Minimum number of validators at which the next leader gathers the votes; `None` for never.
     pub gathers_from: Option<u16>,
     /// Which nodes can have links.
@@ -297,6 +305,7 @@ impl Default for RunConfig {
             timeline: Vec::new(),
             byzantine: 0,
             strategies: Vec::new(),
+            awaits_strategies: false,
             scheme: None,
             twins: None,
             stand_in: false,
@@ -312,6 +321,7 @@ impl Default for RunConfig {
             upgrade_ms: None,
             low_account_limits: false,
             offloading: false,
+            scheduler: Scheduler::Sequential,
             gathers_from: None,
             topology: Topology::Full,
             views: None,

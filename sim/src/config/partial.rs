@@ -12,6 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use super::RunConfig;
+use super::size::JsonSize;
 use crate::verdict::Requested;
 
 /// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
@@ -139,10 +140,10 @@ fn may_be_drawn(file: &Value) -> bool {
 
 /// The parts of a report or saved run that matter here.
 #[derive(Serialize, Deserialize)]
-struct Envelope<C> {
+struct Envelope<C, D = C> {
     config: C,
     #[serde(default)]
-    digest: Value,
+    digest: D,
     #[serde(default)]
     requested: Option<Requested>,
     #[serde(default)]
@@ -161,14 +162,15 @@ fn parse(text: &str) -> anyhow::Result<(Value, Option<String>)> {
 }
 
 /// Parses JSON that a program wrote. A [`Value`] takes dozens of times the size of its text, so
-/// only the configuration is kept, and only after its field names are checked.
+/// only the configuration is kept, and only after its size and field names are checked.
 fn parse_large(text: &str) -> anyhow::Result<Value> {
     type Fields = BTreeMap<String, IgnoredAny>;
     let wrong = "this is not a configuration, report or saved run: check the file name";
     let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
     let is_nested = fields.contains_key("config");
     if is_nested {
-        fields = serde_json::from_str::<Envelope<Fields>>(text).context(wrong)?.config;
+        serde_json::from_str::<Envelope<JsonSize>>(text)?;
+        fields = serde_json::from_str::<Envelope<Fields, IgnoredAny>>(text).context(wrong)?.config;
     }
     if let Some(name) = fields.keys().find(|name| !field_names().contains(&name.as_str())) {
         return Err(anyhow!("unknown field `{name}`").context(wrong));
@@ -177,6 +179,7 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
         let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
         return Ok(serde_json::to_value(envelope)?);
     }
+    serde_json::from_str::<JsonSize>(text)?;
     serde_json::from_str(text).context("this is not JSON")
 }
 
@@ -240,6 +243,15 @@ mod tests {
         let other = format!(r#"{{"items": {items}}}"#);
         for wrong in [format!(r#"{{"config": {other}}}"#), other, items] {
             assert!(parse(&wrong).unwrap_err().to_string().ends_with("check the file name"));
+        }
+    }
+
+    #[test]
+    fn a_configuration_that_would_exhaust_the_memory_is_refused() {
+        let config = format!(r#"{{"timeline": [{}0]}}"#, "{},".repeat(1 << 19));
+        for text in [format!(r#"{{"config": {config}}}"#), config] {
+            let error = parse(&text).unwrap_err().to_string();
+            assert!(error.starts_with("it is too large for a configuration"), "{error}");
         }
     }
 

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Runner;
 use crate::checks::Check;
+use crate::config::size::JsonSize;
 use crate::config::{RunConfig, rounding};
 use crate::decision::Decision;
 use crate::extension;
@@ -34,6 +35,9 @@ const FORMAT_WITH_EXTENSIONS: u32 = 2;
 pub struct FailedRun {
     /// Version of the file format.
     pub format: u32,
+    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
     pub commit: String,
     /// Version of the wire protocol.
@@ -57,6 +61,9 @@ pub struct FailedRun {
 pub struct RecordedRun {
     /// Version of the file format.
     pub format: u32,
+    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
     /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
     pub commit: String,
     /// Version of the wire protocol.
@@ -79,8 +86,8 @@ pub struct RecordedRun {
 
 /// The unparsed configuration of a saved run, for explaining an error.
 #[derive(Deserialize)]
-struct ConfigOnly {
-    config: serde_json::Value,
+struct ConfigOnly<C> {
+    config: C,
 }
 
 /// The result of a replay.
@@ -134,6 +141,7 @@ impl RecordedRun {
         let needs_extensions = extension::are_required(&outcome.report);
         Self {
             format: if needs_extensions { FORMAT_WITH_EXTENSIONS } else { FORMAT },
+            version: Some(crate::VERSION.to_owned()),
             commit: option_env!("BITCRAPS_COMMIT").unwrap_or("unknown").to_owned(),
             protocol: bitcraps_protocol::wire::VERSION,
             config: outcome.report.config.clone(),
@@ -153,7 +161,9 @@ impl RecordedRun {
             Err(error) if error.cause.kind() == ErrorKind::InvalidData => {
                 // A pipe cannot be read twice.
                 if path.is_file()
-                    && let Ok([ConfigOnly { config }]) = read_values(path, MAX_BYTES).as_deref()
+                    && let Ok([_]) = read_values::<ConfigOnly<JsonSize>>(path, MAX_BYTES).as_deref()
+                    && let Ok([ConfigOnly::<serde_json::Value> { config }]) =
+                        read_values(path, MAX_BYTES).as_deref()
                 {
                     rounding::check_integers(config).with_context(|| path.display().to_string())?;
                 }
@@ -194,9 +204,30 @@ impl RecordedRun {
 
     /// Returns the failure, or `None` if the run passed.
     pub fn into_failure(self) -> Option<FailedRun> {
-        let Self { format, commit, protocol, config, check, message, digest, decisions, .. } = self;
+        let Self {
+            format,
+            version,
+            commit,
+            protocol,
+            config,
+            check,
+            message,
+            digest,
+            decisions,
+            ..
+        } = self;
         let check = check?;
-        Some(FailedRun { format, commit, protocol, config, check, message, digest, decisions })
+        Some(FailedRun {
+            format,
+            version,
+            commit,
+            protocol,
+            config,
+            check,
+            message,
+            digest,
+            decisions,
+        })
     }
 }
 

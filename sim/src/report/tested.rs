@@ -15,8 +15,13 @@ use crate::run::RunReport;
 use crate::scenario::dealer_flaw;
 
 /// The counters of final blocks under each version of the rules, from the first on.
-const RULES_COUNTERS: [&str; rules::NEWEST as usize] =
-    ["block under rules 1", "block under rules 2", "block under rules 3", "block under rules 4"];
+const RULES_COUNTERS: [&str; rules::NEWEST as usize] = [
+    "block under rules 1",
+    "block under rules 2",
+    "block under rules 3",
+    "block under rules 4",
+    "block under rules 5",
+];
 
 /// The counter of final blocks with the dice key of epoch 0, whose source is configured.
 const FIRST_KEY_COUNTER: &str = "block with a dice key of epoch 0";
@@ -38,6 +43,8 @@ const SKIPPABLE: [&str; 6] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Tested {
+    /// The versions of the simulator that made the runs.
+    pub versions: BTreeSet<String>,
     /// Number of final blocks under each version of the rules.
     pub blocks_by_rules: BTreeMap<u32, u64>,
     /// Number of final blocks with a dealt dice key.
@@ -51,6 +58,8 @@ pub struct Tested {
     pub reasons: BTreeSet<String>,
     /// Number of times that each check was skipped, if it was.
     pub skipped_checks: BTreeMap<String, u64>,
+    /// Number of runs with [ineffective faults](RunReport::ineffective_faults).
+    pub runs_with_ineffective_faults: u64,
 }
 
 impl Tested {
@@ -63,6 +72,7 @@ impl Tested {
 
     /// Adds the report of another run.
     pub fn add(&mut self, report: &RunReport) {
+        self.versions.insert(report.version.as_deref().unwrap_or("before 0.6.0").to_owned());
         let count = |name: &str| report.counters.get(name).copied().unwrap_or(0);
         let counts = (rules::FIRST..).zip(RULES_COUNTERS.map(count));
         let counts: Vec<_> = counts.filter(|(_, blocks)| *blocks > 0).collect();
@@ -83,6 +93,7 @@ impl Tested {
                 *self.skipped_checks.entry(check.to_owned()).or_default() += times;
             }
         }
+        self.runs_with_ineffective_faults += u64::from(!report.ineffective_faults.is_empty());
         self.reasons.extend(reason(&report.config, first_rules));
     }
 
@@ -100,9 +111,10 @@ impl Tested {
     }
 }
 
-/// One line for the rules and the dice keys, and one for each reason and skipped check.
+/// One line for the rules and the dice keys, and one for each version, reason and skipped check.
 impl fmt::Display for Tested {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.versions.iter().try_for_each(|it| writeln!(formatter, "version: {it}"))?;
         writeln!(formatter, "tested: {}", self.phrases().join("; "))?;
         self.reasons
             .iter()

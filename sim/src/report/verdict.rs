@@ -24,7 +24,8 @@ const EXPECTED: u64 = 50;
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Verdict {
-    /// No check failed, the game was played, and everything that was requested happened.
+    /// No check failed, the game was played, and the [`Requested`] events happened. Single faults
+    /// without effect are among the [warnings](RunReport::warnings).
     Passed,
     /// No check failed, but something was not tested.
     Incomplete,
@@ -205,7 +206,8 @@ impl RunReport {
                 self.settled_rolls()
             )
         });
-        self.config.beyond_tolerance().into_iter().chain(idle).collect()
+        let faults = self.ineffective_faults.iter().cloned();
+        self.config.beyond_tolerance().into_iter().chain(idle).chain(faults).collect()
     }
 
     /// Whether the configuration is the one that its seed draws.

@@ -99,6 +99,7 @@ fn a_failure_is_found_shrunk_saved_and_replayed() {
     assert_eq!(Failure::read(&path).unwrap(), shrunk);
     assert_eq!(FailedRun::read(&path).unwrap().config.scaled, [Scaled::Timers].into());
     shell.expect(0, "shrink fail.sim --attempts 1").says("scaled limits: short-timers");
+    serde_json::from_str::<Failure>(&shell.read("fail.sim")).unwrap();
     let saved = SavedRun::read(&path).unwrap().into_failure().unwrap();
     assert_eq!(saved.replay(Watch::default()).0, Replayed::Same);
 }

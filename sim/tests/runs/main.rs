@@ -9,6 +9,7 @@ mod extensions;
 mod isolated;
 mod networks;
 mod regressions;
+mod reports;
 mod restores;
 mod shell;
 mod verdicts;

@@ -16,8 +16,10 @@ pub mod units;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use bitcraps_api::user_file::TEXT_BYTES;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use toml_parser::lexer::TokenKind;
 
 pub(crate) use newest::dealer_flaw;
 pub use options::NetworkOptions;
@@ -26,6 +28,14 @@ pub use timeline::Timeline;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
+
+/// Maximum number of lines, and of TOML tokens.
+const MAX_TOKENS: usize = 1 << 21;
+
+/// Maximum number of the tokens that make tables and arrays, which take the most memory.
+const MAX_STRUCTURE_TOKENS: usize = 1 << 16;
+
+const TOO_LARGE: &str = "it is too large for a scenario: check the file name";
 
 /// A parsed scenario file.
 #[derive(Clone, Debug, Default)]
@@ -64,6 +74,7 @@ impl Scenario {
             let items = items(value).iter().map(|item| scalar(item.get_ref()));
             let items: anyhow::Result<Vec<_>> = items.collect();
             let value = items.with_context(|| format!("line {line}: {key}"))?.join(",");
+            ensure!(value.len() <= TEXT_BYTES, TOO_LARGE);
             NetworkOptions::default()
                 .fill(&key, &value)
                 .with_context(|| format!("line {line}: {key}"))?;
@@ -119,16 +130,20 @@ pub fn read_text(path: &Path) -> anyhow::Result<String> {
 /// Refuses a large file that is not a scenario: the TOML parser needs about a hundred times its
 /// size in memory. Only a timeline or comments can make a scenario large.
 fn check_size(text: &str) -> anyhow::Result<()> {
-    let is_timeline = |line: &str| {
-        let key = line.split_once('=').map(|(key, _)| key.trim_matches([' ', '\t', '"', '\'']));
-        key.is_some_and(|key| key.eq_ignore_ascii_case("timeline"))
-    };
-    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-    let bytes: usize = lines.take_while(|line| !is_timeline(line)).map(str::len).sum();
-    ensure!(
-        bytes <= bitcraps_api::user_file::TEXT_BYTES,
-        "it is too large for a scenario: check the file name"
-    );
+    use TokenKind::{Atom, Dot, Equals, LeftCurlyBracket, LeftSquareBracket};
+
+    ensure!(text.lines().nth(MAX_TOKENS).is_none(), TOO_LARGE);
+    let mut structure = 0;
+    for (index, token) in toml_parser::Source::new(text).lex().enumerate() {
+        if matches!(token.kind(), Atom | Dot | Equals | LeftCurlyBracket | LeftSquareBracket) {
+            structure += 1;
+            ensure!(
+                structure <= MAX_STRUCTURE_TOKENS && token.span().len() <= TEXT_BYTES,
+                TOO_LARGE
+            );
+        }
+        ensure!(index < MAX_TOKENS, TOO_LARGE);
+    }
     Ok(())
 }
 
@@ -195,9 +210,12 @@ fn scalar(value: &DeValue<'_>) -> anyhow::Result<String> {
 /// Parses a timeline: one string, which may have several lines, or an array of strings.
 fn timeline(text: &str, value: &Spanned<DeValue<'_>>) -> anyhow::Result<Timeline> {
     let mut timeline = Timeline::default();
+    let breaks: Vec<usize> = text.match_indices('\n').map(|(offset, _)| offset).collect();
+    let line_of = |offset| 1 + breaks.partition_point(|it| *it < offset);
     for item in items(value) {
         let span = item.span();
-        let (first, last) = (line_at(text, span.start), line_at(text, span.end));
+        let first = line_of(span.start);
+        let last = line_of(span.end);
         let Some(lines) = item.get_ref().as_str() else {
             bail!("line {first}: write the timeline as text, such as \"at 2s crash 1\"");
         };
@@ -275,6 +293,13 @@ mod tests {
         let large = |line: &str| line.repeat(1 << 18);
         let error = "it is too large for a scenario: check the file name";
         assert_eq!(config(&large("pass 10\n")), Err(error.to_owned()));
+        for rest in [format!("samples = [{}]", large("1,")), format!("flaw = '{}'", large("a, b,"))]
+        {
+            assert_eq!(
+                config(&format!("timeline = 'at 1s crash 1'\n{rest}")),
+                Err(error.to_owned())
+            );
+        }
         assert!(check_size(&large("# pass 10\n")).is_ok());
         assert!(check_size(&format!("Timeline = '''\n{}'''", large("at 1s heal\n"))).is_ok());
     }

@@ -13,7 +13,7 @@ use super::units::{self, Amount, number};
 use crate::adversary::{self, How};
 use crate::config::{
     DiceKeySource, Faults, LinkConfig, PartialConfig, Profile, RADIO_VIEWS, RunConfig, Scaled,
-    Script, parse_topology,
+    Scheduler, Script, parse_topology,
 };
 use crate::latency::Latency;
 use crate::topology::Topology;
@@ -22,6 +22,10 @@ use crate::verdict::Requested;
 /// Largest network whose links are encrypted by default. Every pair of nodes pays for a handshake,
 /// and a message must be encrypted again for each link.
 const SEALED_NODES: usize = 64;
+
+/// Largest network that runs sequentially by default. Its windows would have too few events to share
+/// among threads.
+const SEQUENTIAL_NODES: usize = 64;
 
 /// Smallest network whose votes are aggregated by default. A real one of this size aggregates them
 /// from its first seconds on, whereas a simulated one may stay in epoch 0.
@@ -43,7 +47,7 @@ const AGAINST_CHANGES: [&str; 2] = ["misplaced-body", "early-deal"];
 
 /// The keys of a scenario file.
 const KEYS: &str = "seed profile nodes players light relays hostile-players byzantine strategy \
-    flaw scale script topology views latency datagram clear sealed stand-in private exclusions \
+    flaw scale script topology views latency datagram clear sealed stand-in scheduler private exclusions \
     changes gathers-from until rolls blocks crashes absent cuts loss loss-ppm rotten dice-key \
     tables every timeline rules upgrade";
 
@@ -54,6 +58,9 @@ pub struct NetworkOptions {
     /// The seed, if one was chosen
     #[arg(skip)]
     pub seed: Option<u64>,
+    /// Whether to play until every strategy has acted
+    #[arg(skip)]
+    pub(crate) awaits_strategies: bool,
     /// A configuration to start from
     #[arg(skip)]
     pub base: Option<PartialConfig>,
@@ -118,6 +125,10 @@ pub struct NetworkOptions {
     /// Use keyed hashes instead of signatures for votes and transactions, to save CPU time
     #[arg(long)]
     pub stand_in: bool,
+    /// Order in which events are handled [default: windows with more than 64 nodes, unless the
+    /// configuration is drawn or read from JSON]
+    #[arg(long, value_enum, hide_short_help = true)]
+    pub scheduler: Option<Scheduler>,
     /// Make the network private: messages are encrypted with a network key, which validators
     /// rotate occasionally
     #[arg(long)]
@@ -132,7 +143,7 @@ pub struct NetworkOptions {
     /// dealt dice key or more than 128 validators]
     #[arg(long, value_name = "VERSION")]
     pub rules: Option<u32>,
-    /// Upgrade to the newest rules at this time, such as 2s
+    /// Upgrade to the newest rules at this time, such as 2s; the faults last at least as long
     #[arg(long, value_name = "TIME", value_parser = units::duration)]
     pub upgrade: Option<Duration>,
     /// Minimum number of validators at which the next leader gathers the votes [default: 64]
@@ -202,8 +213,10 @@ impl NetworkOptions {
         self.set_rules(&mut config)?;
         self.set_players(&mut config);
         self.set_strategies(&mut config);
+        config.awaits_strategies |= self.awaits_strategies;
         self.set_links(&mut config)?;
         self.set_faults(&mut config)?;
+        self.set_scheduler(&mut config);
         config.check()?;
         Ok(config)
     }
@@ -253,6 +266,7 @@ impl NetworkOptions {
             "clear" => self.clear |= switch(value)? && !self.sealed,
             "sealed" => self.sealed |= switch(value)? && !self.clear,
             "stand-in" => self.stand_in |= switch(value)?,
+            "scheduler" => fill(&mut self.scheduler, choice(value)?),
             "private" => self.private |= switch(value)?,
             "exclusions" => fill(&mut self.exclusions, number(value)?),
             "changes" => fill(&mut self.changes, number(value)?),
@@ -289,6 +303,13 @@ impl NetworkOptions {
     /// Whether the base configuration sets the field at a JSON pointer.
     fn base_sets(&self, pointer: &str) -> bool {
         self.base.as_ref().is_some_and(|base| base.sets(pointer))
+    }
+
+    fn set_scheduler(&self, config: &mut RunConfig) {
+        if config.node_count() > SEQUENTIAL_NODES && !self.draw && self.base.is_none() {
+            config.scheduler = Scheduler::Windows;
+        }
+        set(&mut config.scheduler, self.scheduler);
     }
 
     fn set_validators(&self, config: &mut RunConfig) -> anyhow::Result<()> {
@@ -453,6 +474,9 @@ impl NetworkOptions {
         if self.absent.is_some_and(|time| !time.is_zero()) {
             config.cover(config.absent_ms);
         }
+        if let Some(time) = self.upgrade {
+            config.cover(millis(time)?);
+        }
         Ok(())
     }
 }
@@ -594,7 +618,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_fault_phase_covers_an_absence() {
+    fn the_fault_phase_covers_an_absence_and_an_upgrade() {
+        assert_eq!(config("--upgrade 10m").faulty_ms, 601_000);
+        assert_eq!(config("--upgrade 2s").faulty_ms, 5_000);
         assert_eq!(config("--absent 30s").faulty_ms, 31_000);
     }
 
@@ -613,7 +639,7 @@ pub(super) mod tests {
             assert!(drawn("--strategy censor").byzantine > 0);
             assert_eq!(drawn("--players 0").players, 0);
             assert_eq!(drawn("--rules 2").final_rules(), 2);
-            assert_eq!(drawn("--upgrade 1s").final_rules(), 4);
+            assert_eq!(drawn("--upgrade 1s").final_rules(), 5);
             assert_eq!(drawn("--light 5").light, 5);
             assert_eq!(drawn("--nodes 200").nodes, 200);
         }

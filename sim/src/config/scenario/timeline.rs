@@ -1,9 +1,10 @@
 //! Scripted faults, such as `at 2s partition 0,1 from 2,3; at 5s heal`. A timeline is parsed
 //! without knowing the network, and compiled once the number of nodes is known.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use bitcraps_api::user_file::TEXT_BYTES;
 
 use super::units;
 use crate::config::LONGEST_MS;
@@ -11,6 +12,14 @@ use crate::decision::TimedFault;
 
 /// The events, for error messages.
 const EVENTS: &str = "partition, disconnect, heal, crash, restart, wipe, disk full or clock jump";
+
+/// Maximum number of statements, and of the faults that they compile to.
+const MAX_EVENTS: usize = 1_000_000;
+
+/// Maximum number of nodes on the sides of all partitions together.
+const MAX_PARTITIONED: usize = 32 * MAX_EVENTS;
+
+const TOO_LONG: &str = "the timeline is too long: divide it among several runs";
 
 /// A list of scripted faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -42,7 +51,8 @@ enum Event {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Nodes {
     All,
-    Listed(BTreeSet<u16>),
+    /// Sorted inclusive ranges, with gaps between them.
+    Listed(Vec<(u16, u16)>),
 }
 
 impl Timeline {
@@ -57,6 +67,7 @@ impl Timeline {
     pub(super) fn push_line(&mut self, line: &str, number: Option<usize>) -> anyhow::Result<()> {
         let line = line.split_once('#').map_or(line, |(code, _comment)| code);
         for text in line.split(';').map(str::trim).filter(|text| !text.is_empty()) {
+            ensure!(self.statements.len() < MAX_EVENTS && text.len() <= TEXT_BYTES, TOO_LONG);
             let source = match number {
                 Some(number) => format!("line {number}: {text:?}"),
                 None => format!("{text:?}"),
@@ -76,9 +87,12 @@ impl Timeline {
         let mut compiler = Compiler { nodes, next_id: u16::MAX, ..Compiler::default() };
         for statement in statements {
             compiler.add(statement).with_context(|| statement.source.clone())?;
+            let Compiler { faults, partitioned, .. } = &compiler;
+            ensure!(faults.len() <= MAX_EVENTS && *partitioned <= MAX_PARTITIONED, TOO_LONG);
         }
-        compiler.faults.sort_by_key(|(at, _)| *at);
-        Ok(compiler.faults)
+        let mut faults: Vec<_> = compiler.faults.into_iter().flatten().collect();
+        faults.sort_by_key(|(at, _)| *at);
+        Ok(faults)
     }
 }
 
@@ -143,22 +157,31 @@ impl Nodes {
         }
         let wrong = || anyhow!("{text:?} is not a list of nodes such as 1, 0,2, 0-3 or all");
         let number = |text: &str| text.trim().parse::<u16>().map_err(|_| wrong());
-        let mut nodes = BTreeSet::new();
+        let mut ranges = Vec::new();
         for part in text.split(',') {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
             let (first, last) = (number(first)?, number(last)?);
             ensure!(first <= last, "the range {first}-{last} is empty: write {last}-{first}");
-            nodes.extend(first..=last);
+            ranges.push((first, last));
         }
-        Ok(Self::Listed(nodes))
+        ranges.sort_unstable();
+        ranges.dedup_by(|(first, last), (_, end)| {
+            let is_joined = *first <= end.saturating_add(1);
+            if is_joined {
+                *end = (*end).max(*last);
+            }
+            is_joined
+        });
+        Ok(Self::Listed(ranges))
     }
 
     fn among(&self, indexes: u16) -> anyhow::Result<Vec<u16>> {
-        let Self::Listed(nodes) = self else { return Ok((0..indexes).collect()) };
-        if let Some(node) = nodes.range(indexes..).next() {
+        let Self::Listed(ranges) = self else { return Ok((0..indexes).collect()) };
+        let nodes: Vec<u16> = ranges.iter().flat_map(|(first, last)| *first..=*last).collect();
+        if let Some(node) = nodes.iter().find(|node| **node >= indexes) {
             bail!("there is no node {node}: the nodes are 0 to {}", indexes.saturating_sub(1));
         }
-        Ok(nodes.iter().copied().collect())
+        Ok(nodes)
     }
 }
 
@@ -181,49 +204,68 @@ fn micros(words: &[&str]) -> anyhow::Result<u64> {
 struct Compiler {
     nodes: u16,
     next_id: u16,
-    /// Faults that have begun, each as the fault that ends it and the time of that, if it has one.
-    open: Vec<(Option<u64>, TimedFault)>,
-    faults: Vec<(u64, TimedFault)>,
+    /// Number of nodes on the sides of all partitions.
+    partitioned: usize,
+    /// The partitions since the last `heal`.
+    cuts: Vec<Span>,
+    /// The latest outage of each node.
+    outages: BTreeMap<u16, Span>,
+    /// The result. An end that was moved leaves a gap.
+    faults: Vec<Option<(u64, TimedFault)>>,
+}
+
+/// A fault that has begun.
+struct Span {
+    /// Its index among the faults. If it ends by itself, its end has the next one.
+    index: usize,
+    /// The time at which it ends by itself.
+    until_us: Option<u64>,
+    end: TimedFault,
 }
 
 impl Compiler {
     fn add(&mut self, statement: &Statement) -> anyhow::Result<()> {
         let at = statement.at_us;
-        self.open.retain(|(ends, _)| ends.is_none_or(|ends| ends > at));
+        let until_us = statement.for_us.map(|lasts| at + lasts);
         match &statement.event {
             Event::Partition { left, right, one_way, breaks } => {
                 let (left, right) = self.sides(left, right.as_ref())?;
                 let (id, one_way, breaks) = (self.next_id, *one_way, *breaks);
                 self.next_id = id.checked_sub(1).context("there are too many partitions")?;
+                self.partitioned += left.len() + right.len();
                 let cut = TimedFault::Cut { id, left, right, one_way, breaks };
-                self.begin(statement, cut, TimedFault::Heal { id });
+                let span = self.begin((at, cut), until_us, TimedFault::Heal { id });
+                self.cuts.push(span);
             }
             Event::Heal => {
-                let healed = self.end(at, |end| matches!(end, TimedFault::Heal { .. }));
+                let cuts = std::mem::take(&mut self.cuts);
+                let healed = self.end(at, cuts);
                 ensure!(healed, "there is no partition at that time; \"restart\" starts nodes");
             }
             Event::Crash(nodes) => {
                 let crash = |node| TimedFault::Crash { place: node, kept_permille: 0, lied: 0 };
-                self.stop(statement, nodes, crash)?;
+                self.stop(at, until_us, nodes, crash)?;
             }
             Event::Wipe(nodes) => {
-                self.stop(statement, nodes, |node| TimedFault::Wipe { place: node })?
+                self.stop(at, until_us, nodes, |node| TimedFault::Wipe { place: node })?
             }
             Event::DiskFull(nodes) => {
-                self.stop(statement, nodes, |node| TimedFault::Full { place: node })?;
+                self.stop(at, until_us, nodes, |node| TimedFault::Full { place: node })?;
             }
             Event::Restart(Nodes::All) => {
-                let restarted = self.end(at, |end| matches!(end, TimedFault::Restart { .. }));
+                let outages = std::mem::take(&mut self.outages);
+                let restarted = self.end(at, outages.into_values());
                 ensure!(restarted, "no node is down at that time: crash one first");
             }
             Event::Restart(nodes) => {
                 for node in nodes.among(self.nodes)? {
-                    let restarted = self.end(at, |end| *end == TimedFault::Restart { place: node });
+                    let outage = self.outages.remove(&node);
+                    let restarted = self.end(at, outage);
                     ensure!(restarted, "node {node} is not down at that time: crash it first");
                 }
             }
             Event::ClockJump { nodes, by_ms } => {
-                let jump = |node| (at, TimedFault::Jump { place: node, by_ms: *by_ms });
+                let jump = |node| Some((at, TimedFault::Jump { place: node, by_ms: *by_ms }));
                 self.faults.extend(nodes.among(self.nodes)?.into_iter().map(jump));
             }
         }
@@ -234,43 +276,59 @@ impl Compiler {
         let left = left.among(self.nodes)?;
         let right: Vec<u16> = match right {
             Some(right @ Nodes::Listed(_)) => right.among(self.nodes)?,
-            Some(Nodes::All) | None => (0..self.nodes).filter(|it| !left.contains(it)).collect(),
+            Some(Nodes::All) | None => {
+                (0..self.nodes).filter(|it| left.binary_search(it).is_err()).collect()
+            }
         };
         ensure!(!right.is_empty(), "no node is left for the other side");
-        if let Some(node) = left.iter().find(|node| right.contains(node)) {
+        if let Some(node) = left.iter().find(|node| right.binary_search(node).is_ok()) {
             bail!("node {node} is on both sides");
         }
         Ok((left, right))
     }
 
+    /// Stops nodes. One whose outages overlap restarts when all of them have ended.
     fn stop(
         &mut self,
-        statement: &Statement,
+        at: u64,
+        until_us: Option<u64>,
         nodes: &Nodes,
         fault: fn(u16) -> TimedFault,
     ) -> anyhow::Result<()> {
         for node in nodes.among(self.nodes)? {
-            self.begin(statement, fault(node), TimedFault::Restart { place: node });
+            let until_us = match self.outages.remove(&node).filter(|it| self.cancel_end(at, it)) {
+                Some(open) => open.until_us.zip(until_us).map(|(one, other)| one.max(other)),
+                None => until_us,
+            };
+            let span = self.begin((at, fault(node)), until_us, TimedFault::Restart { place: node });
+            self.outages.insert(node, span);
         }
         Ok(())
     }
 
-    fn begin(&mut self, statement: &Statement, fault: TimedFault, end: TimedFault) {
-        let ends = statement.for_us.map(|lasts| statement.at_us + lasts);
-        self.faults.push((statement.at_us, fault));
-        self.faults.extend(ends.map(|at| (at, end.clone())));
-        self.open.push((ends, end));
+    fn begin(&mut self, fault: (u64, TimedFault), until_us: Option<u64>, end: TimedFault) -> Span {
+        let index = self.faults.len();
+        self.faults.push(Some(fault));
+        self.faults.extend(until_us.map(|at| Some((at, end.clone()))));
+        Span { index, until_us, end }
     }
 
-    /// Ends the open faults that `matches` selects, also those that would end later by themselves.
-    /// Returns whether there were any.
-    fn end(&mut self, at: u64, matches: impl Fn(&TimedFault) -> bool) -> bool {
-        let ended: Vec<_> = self.open.extract_if(.., |(_, end)| matches(end)).collect();
-        for (_, end) in &ended {
-            self.faults.retain(|(time, fault)| *time <= at || fault != end);
-            self.faults.push((at, end.clone()));
+    /// Ends those of `spans` that are open, also if they would end later by themselves. Returns
+    /// whether there were any.
+    fn end(&mut self, at: u64, spans: impl IntoIterator<Item = Span>) -> bool {
+        let mut open: Vec<_> = spans.into_iter().filter(|span| self.cancel_end(at, span)).collect();
+        open.sort_by_key(|span| span.index);
+        self.faults.extend(open.iter().map(|span| Some((at, span.end.clone()))));
+        !open.is_empty()
+    }
+
+    /// Removes the scheduled end of a fault that is open at this time. Returns whether it is open.
+    fn cancel_end(&mut self, at: u64, span: &Span) -> bool {
+        let Some(until_us) = span.until_us else { return true };
+        if until_us > at {
+            self.faults[span.index + 1] = None;
         }
-        !ended.is_empty()
+        until_us > at
     }
 }
 
@@ -318,6 +376,33 @@ mod tests {
             (4_000, Jump { place: 3, by_ms: -60_000 }),
         ];
         assert_eq!(compile(text), Ok(expected));
+    }
+
+    #[test]
+    fn a_node_restarts_when_all_its_outages_have_ended() {
+        for (text, expected) in [
+            ("at 1s crash 0-1 for 4s; at 1500ms crash 1 for 100ms", &[5_000][..]),
+            ("at 1s disk full 1 for 2s; at 2s wipe 1 for 2s", &[4_000]),
+            ("at 1s crash 1; at 2s wipe 1 for 1s", &[]),
+            ("at 1s crash 1 for 2s; at 2s crash 1; at 9s restart 1", &[9_000]),
+            ("at 1s crash 1 for 8s; at 2s wipe 1 for 8s; at 3s restart all", &[3_000]),
+            ("at 1s crash 1 for 1s; at 2s crash 1 for 1s", &[2_000, 3_000]),
+        ] {
+            let faults = compile(text).unwrap();
+            let restarts = faults.iter().filter(|(_, fault)| *fault == Restart { place: 1 });
+            assert_eq!(restarts.map(|(at, _)| *at).collect::<Vec<_>>(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn overlapping_ranges_name_each_node_once() {
+        assert_eq!(Nodes::parse(&["7,1-4,0-2,3"]).unwrap().among(8).unwrap(), [0, 1, 2, 3, 4, 7]);
+    }
+
+    #[test]
+    fn a_timeline_that_expands_to_too_many_faults_is_refused() {
+        let timeline = Timeline::parse(&"at 1s clock jump all by 1s;".repeat(101)).unwrap();
+        assert_eq!(timeline.compile(10_000).unwrap_err().to_string(), TOO_LONG);
     }
 
     #[test]

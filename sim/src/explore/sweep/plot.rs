@@ -58,7 +58,8 @@ pub(super) fn svg(sweep: &Sweep) -> String {
          <title>Sweep of {label}</title>\n<rect width='100%' height='100%' fill='white'/>\n\
          <text x='20' y='26' font-size='16' font-weight='bold'>Sweep of {label}</text>\n\
          <text x='20' y='45' fill='#555'>Seeds per value: {seeds}. Line: their median. \
-         Band: lowest to highest. Times are simulated.{failures}</text>\n"
+         Band: lowest to highest. Times are simulated by version {}.{failures}</text>\n",
+        crate::VERSION
     );
     for (index, panel) in PANELS.iter().enumerate() {
         let _ = writeln!(svg, "<g transform='translate({})'>", PANEL_WIDTH * index as f64);

@@ -22,6 +22,7 @@ pub(super) struct Header {
     /// As text, since JavaScript's numbers have only 53 bits.
     seed: String,
     digest: String,
+    version: String,
     /// The configuration in short phrases.
     setup: Vec<String>,
     /// The configuration as JSON.
@@ -39,6 +40,8 @@ pub(super) struct Header {
     verdict: Verdict,
     /// Requested events that never happened.
     vacuous: Vec<String>,
+    /// Requested faults that had no effect.
+    ineffective: Vec<String>,
     repeat: Repeat,
 }
 
@@ -64,6 +67,8 @@ impl Header {
         Self {
             seed: config.seed.to_string(),
             digest: report.digest.clone(),
+            version: report.version.as_deref().unwrap_or(crate::VERSION).to_owned(),
+            ineffective: report.ineffective_faults.clone(),
             setup: setup(config, &Tested::of([report])),
             config: json(config),
             recorded: timeline.is_some(),

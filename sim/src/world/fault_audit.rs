@@ -1,0 +1,240 @@
+//! Finds the requested faults that had no effect, or less than was asked. It never changes the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::World;
+use crate::config::RunConfig;
+use crate::decision::TimedFault;
+
+/// Maximum number of timed faults that a report describes. The others are counted.
+const MAX_DESCRIBED: usize = 5;
+
+/// The effects of the timed faults so far. Faults are identified by their index in the plan.
+#[derive(Debug, Default)]
+pub(super) struct FaultAudit {
+    /// For each node, a disk fault that has yet to stop its process, and the number of that process.
+    disks: BTreeMap<u16, (usize, u32)>,
+    /// The partitions that have yet to separate two running nodes, by id.
+    cuts: BTreeMap<u16, usize>,
+    /// The ineffective faults, each with the end of a sentence that explains it.
+    findings: BTreeMap<usize, &'static str>,
+    /// The end of the fault phase, in microseconds.
+    end_us: u64,
+}
+
+impl World {
+    /// Examines a timed fault just before it is applied.
+    pub(super) fn audit_fault(&mut self, index: usize) {
+        self.audit_cuts();
+        let finding = match self.timed[index].1 {
+            TimedFault::Crash { place: node, .. } => {
+                self.audit_disk(node);
+                self.running_life(node).is_none().then_some("found the node already down")
+            }
+            TimedFault::Wipe { place: node } => {
+                self.audit_disk(node);
+                None
+            }
+            TimedFault::Full { place: node } | TimedFault::Unreadable { place: node } => {
+                match self.running_life(node) {
+                    None => Some("had no effect: the node was down"),
+                    Some(_) if self.has_failing_disk(node) => {
+                        Some("overlaps another fault of that disk")
+                    }
+                    Some(life) => {
+                        self.audit_disk(node);
+                        self.fault_audit.disks.insert(node, (index, life));
+                        None
+                    }
+                }
+            }
+            TimedFault::Restart { place: node } => {
+                self.audit_disk(node);
+                (self.running_life(node).is_some() && !self.has_failing_disk(node)).then_some(
+                    "found the node running: of overlapping faults, the first to end restarts it",
+                )
+            }
+            TimedFault::Cut { id, .. } => {
+                self.fault_audit.cuts.insert(id, index);
+                None
+            }
+            TimedFault::Heal { id } => {
+                self.audit_healed(id);
+                None
+            }
+            TimedFault::Jump { by_ms, .. } => {
+                (by_ms == 0).then_some("had no effect: it is less than a millisecond")
+            }
+            TimedFault::Rot { .. } => None,
+        };
+        self.fault_audit.findings.extend(finding.map(|finding| (index, finding)));
+    }
+
+    /// Examines the faults that are open or have not begun when the fault phase ends.
+    pub(crate) fn audit_remaining_faults(&mut self) {
+        self.fault_audit.end_us = self.now.as_micros();
+        self.audit_cuts();
+        while let Some(&id) = self.fault_audit.cuts.keys().next() {
+            self.audit_healed(id);
+        }
+        while let Some(&node) = self.fault_audit.disks.keys().next() {
+            self.audit_disk(node);
+        }
+        let lasting = lasting_outages(&self.run_config);
+        for (index, (at, fault)) in self.timed.iter().enumerate() {
+            let is_end = matches!(fault, TimedFault::Restart { .. } | TimedFault::Heal { .. });
+            if *at > self.fault_audit.end_us && !is_end {
+                self.fault_audit.findings.insert(index, "lies after the fault phase");
+            } else if let TimedFault::Crash { place: node, .. } | TimedFault::Wipe { place: node } =
+                *fault
+                && lasting.get(&node) == Some(at)
+                && self.running_life(node).is_some()
+            {
+                self.fault_audit.findings.insert(index, "ended early, with an overlapping fault");
+            }
+        }
+    }
+
+    /// Describes the ineffective faults of a complete run. Those that the seed draws were not
+    /// requested, and are left out.
+    pub(crate) fn ineffective_faults(&self) -> Vec<String> {
+        let config = &self.run_config;
+        if let Some(script) = config.calm_script() {
+            let is_timed = config.faulty_ms != RunConfig::default().faulty_ms;
+            let finding = format!("--until had no effect: the script {script} has no fault phase");
+            return Vec::from_iter(is_timed.then_some(finding));
+        }
+        let drawn = RunConfig::drawn(config.seed);
+        if (config.faults, &config.timeline, config.absent_ms, config.upgrade_ms)
+            == (drawn.faults, &drawn.timeline, drawn.absent_ms, drawn.upgrade_ms)
+        {
+            return Vec::new();
+        }
+        let findings = &self.fault_audit.findings;
+        let described = findings.iter().take(MAX_DESCRIBED).map(|(index, finding)| {
+            let (at, fault) = &self.timed[*index];
+            format!("{} at {:.3} s {finding}", subject(fault), *at as f64 / 1e6)
+        });
+        let others = findings.len().saturating_sub(MAX_DESCRIBED);
+        let others = (others > 0).then(|| format!("further faults without effect: {others}"));
+        described.chain(others).chain(self.ineffective_options().map(str::to_owned)).collect()
+    }
+
+    fn ineffective_options(&self) -> impl Iterator<Item = &'static str> {
+        let RunConfig { faults, absent_ms, upgrade_ms, .. } = self.run_config;
+        let traffic = self.network.traffic;
+        let end_ms = self.fault_audit.end_us / 1_000;
+        let never = |counter: &str| !self.counters.contains_key(counter);
+        let plans = |is: fn(&TimedFault) -> bool| self.timed.iter().any(|(_, fault)| is(fault));
+        let findings = [
+            (
+                upgrade_ms.is_some_and(|ms| ms >= end_ms),
+                "the upgrade lies after the fault phase, so it was made without faults: raise --until",
+            ),
+            (absent_ms > end_ms, "the absence ended early, with the fault phase: raise --until"),
+            (
+                faults.loss_ppm.max(faults.burst_ppm) > 0 && traffic.lost + traffic.resent == 0,
+                "no frame was lost: raise the rate or --until",
+            ),
+            (
+                faults.duplicate_ppm > 0 && traffic.duplicated == 0,
+                "no frame was duplicated: use --datagram, and raise the rate or --until",
+            ),
+            (
+                faults.delay_ppm > 0 && (traffic.delayed == 0 || faults.delay_most_ms == 0),
+                "no frame was delayed: raise the rate, faults.delay_most_ms or --until",
+            ),
+            (
+                faults.restarts_at_milestones && never("restarted at a milestone"),
+                "no node restarted at a milestone: raise --until",
+            ),
+            (
+                plans(|it| matches!(it, TimedFault::Crash { lied: 1.., .. })) && never("disk lied"),
+                "no disk lost a durable record",
+            ),
+            (
+                plans(|it| matches!(it, TimedFault::Rot { .. }))
+                    && never("damaged journal refused")
+                    && never("read error"),
+                "no node read a corrupted record",
+            ),
+        ];
+        findings.into_iter().filter_map(|(applies, finding)| applies.then_some(finding))
+    }
+
+    /// Concludes a node's disk fault, which has acted if it stopped the process that it began in.
+    fn audit_disk(&mut self, node: u16) {
+        let Some((index, life)) = self.fault_audit.disks.remove(&node) else { return };
+        if self.running_life(node).is_some() || self.places[usize::from(node)].life != life {
+            let finding = "had no effect: no disk operation failed before it ended";
+            self.fault_audit.findings.insert(index, finding);
+        }
+    }
+
+    fn audit_cuts(&mut self) {
+        let mut cuts = std::mem::take(&mut self.fault_audit.cuts);
+        cuts.retain(|_, index| !self.separates_neighbours(&self.timed[*index]));
+        self.fault_audit.cuts = cuts;
+    }
+
+    fn audit_healed(&mut self, id: u16) {
+        if let Some(index) = self.fault_audit.cuts.remove(&id) {
+            let finding = "had no effect: it never separated two running neighbours";
+            self.fault_audit.findings.insert(index, finding);
+        }
+    }
+
+    fn separates_neighbours(&self, (at, fault): &(u64, TimedFault)) -> bool {
+        let TimedFault::Cut { left, right, breaks, .. } = fault else { return false };
+        if !breaks && *at == self.now.as_micros() {
+            return false;
+        }
+        let running = |side: &[u16]| -> BTreeSet<usize> {
+            let nodes = side.iter().copied();
+            nodes.filter(|node| self.running_life(*node).is_some()).map(usize::from).collect()
+        };
+        let right = running(right);
+        let mut pairs = running(left).into_iter().flat_map(|node| self.network.pairs_of(node));
+        pairs.any(|pair| self.network.pair(*pair).ends.iter().any(|end| right.contains(end)))
+    }
+
+    /// Returns the number of a node's process, if one is running.
+    fn running_life(&self, node: u16) -> Option<u32> {
+        let node = self.places.get(usize::from(node))?;
+        node.process.is_some().then_some(node.life)
+    }
+
+    fn has_failing_disk(&self, node: u16) -> bool {
+        let disk = &self.places[usize::from(node)].disk;
+        disk.full || disk.unreadable
+    }
+}
+
+/// Returns the nodes that the timeline stops and does not restart, each with the time.
+fn lasting_outages(config: &RunConfig) -> BTreeMap<u16, u64> {
+    let mut timeline = Vec::from_iter(&config.timeline);
+    timeline.sort_by_key(|(at, _)| *at);
+    let mut outages = BTreeMap::new();
+    for (at, fault) in timeline {
+        if let TimedFault::Crash { place: node, .. } | TimedFault::Wipe { place: node } = fault {
+            outages.insert(*node, *at);
+        } else if let TimedFault::Restart { place: node } = fault {
+            outages.remove(node);
+        }
+    }
+    outages
+}
+
+fn subject(fault: &TimedFault) -> String {
+    let (noun, node) = match fault {
+        TimedFault::Crash { place, .. } => ("crash", place),
+        TimedFault::Wipe { place } => ("wipe", place),
+        TimedFault::Full { place } => ("full disk", place),
+        TimedFault::Unreadable { place } => ("unreadable disk", place),
+        TimedFault::Rot { place, .. } => ("corrupted record", place),
+        TimedFault::Restart { place } => ("restart", place),
+        TimedFault::Jump { place, .. } => ("clock jump", place),
+        TimedFault::Cut { .. } | TimedFault::Heal { .. } => return "the partition".to_owned(),
+    };
+    format!("the {noun} of node {node}")
+}
