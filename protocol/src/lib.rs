@@ -154,7 +154,7 @@
 //! chain      observation
 //! consensus  ledger
 //! beacon     craps        keyring  mesh  record
-//! block      hooks        session
+//! block      hooks        link_map session
 //! identity   link
 //! choices    multiples    outputs  rng  time  wire
 //! ```
@@ -189,6 +189,7 @@ pub mod keyring;
 pub mod ledger;
 pub mod light;
 mod link;
+mod link_map;
 pub mod mesh;
 mod multiples;
 pub mod node;

@@ -137,10 +137,9 @@ impl SealingSecret {
         context: &ShareContext,
         share: &Scalar,
     ) -> SealedShare {
-        let receiver = receiver.element();
-        let shared = Zeroizing::new(receiver.times(&self.secret));
+        let shared = Zeroizing::new(receiver.element().times(&self.secret));
         let mut ciphertext = Zeroizing::new(share.to_bytes());
-        let tag = cipher(context, &self.public, &receiver, &shared)
+        let tag = cipher(context, self.public(), receiver, &shared)
             .encrypt_inout_detached(&Nonce::from(NONCE), &[], ciphertext.as_mut_slice().into())
             .expect("32 bytes are not too long for the cipher");
         SealedShare { ciphertext: *ciphertext, tag: tag.into() }
@@ -168,7 +167,7 @@ impl SealedShare {
         context: &ShareContext,
     ) -> Result<Zeroizing<Scalar>, UnsealError> {
         let mut share = Zeroizing::new(self.ciphertext);
-        cipher(context, &dealer.element(), &receiver.element(), shared)
+        cipher(context, dealer, receiver, shared)
             .decrypt_inout_detached(
                 &Nonce::from(NONCE),
                 &[],
@@ -255,12 +254,12 @@ const NONCE: [u8; 12] = *b"sealed share";
 
 fn cipher(
     context: &ShareContext,
-    dealer: &Element,
-    receiver: &Element,
+    dealer: SealingKey,
+    receiver: SealingKey,
     shared: &Element,
 ) -> ChaCha20Poly1305 {
     let mut hasher = Hash::hasher("bitcraps 2026 sealed share");
-    hasher.update(dealer.bytes()).update(receiver.bytes()).update(shared.bytes());
+    hasher.update(&dealer.0).update(&receiver.0).update(shared.bytes());
     hasher.update(&encode(context));
     let key = Zeroizing::new(*hasher.finalize().as_bytes());
     ChaCha20Poly1305::new(Key::cast_from_core(&key))

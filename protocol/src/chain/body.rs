@@ -2,6 +2,7 @@
 //! this order. When the records complete or retire a dice key, the change takes effect in the next
 //! block.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -13,6 +14,7 @@ use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
 use crate::block::Header;
 use crate::consensus::Decided;
+use crate::hooks::Hooks;
 use crate::wire::{DecodeError, Hash, List, decode, decode_prefix, encode, limits};
 
 /// Maximum number of coins in a block.
@@ -125,6 +127,14 @@ impl Body {
     pub fn of(header: &Header, bytes: &[u8]) -> Option<Self> {
         let body = Self::decode(bytes).ok()?;
         (body.root() == header.commitments.transactions).then_some(body)
+    }
+
+    /// Like [`of`](Self::of), with a simulation's hooks.
+    pub(crate) fn of_by(hooks: &Hooks, header: &Header, bytes: &Bytes) -> Option<Arc<Self>> {
+        let (root, body) = hooks.once_per_bytes(bytes, |bytes| {
+            Self::decode(bytes).ok().map(|body| (body.root(), Arc::new(body)))
+        })?;
+        (root == header.commitments.transactions).then_some(body)
     }
 
     /// Iterates over the entries: coins, DKG records, transactions, then rolls.

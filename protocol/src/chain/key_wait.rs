@@ -173,14 +173,18 @@ impl Chain {
         let state = self.blocks.overlay(parent)?;
         let generation = state.generation()?;
         let members = (0..).map(ValidatorIndex).zip(generation.members.iter());
-        let missing = members.filter(|(index, _)| !generation.attested.contains(index));
+        // This runs after every event, so it walks both sorted lists instead of searching.
+        let mut attested = generation.attested.iter().peekable();
+        let mut missing =
+            members.filter(|(index, _)| attested.next_if(|it| *it == index).is_none());
         // A member that has dealt was there a moment ago, even if its votes do not arrive.
         let left_at = |index, peer| {
             self.key_wait.absences.get(&peer).filter(|_| !generation.deals.contains_key(&index))
         };
-        let latest =
-            missing.map(|(index, it)| *left_at(index, it.peer).unwrap_or(&key.since)).max();
-        Some(latest.map_or(key.since, |latest| latest.min(key.since)))
+        let latest = missing.try_fold(None, |latest: Option<BlockTime>, (index, it)| {
+            left_at(index, it.peer).map(|left| latest.max(Some(*left)))
+        });
+        Some(latest.flatten().map_or(key.since, |latest| latest.min(key.since)))
     }
 
     /// The local clock counts as well as the block's time: refused blocks do not advance block

@@ -470,6 +470,13 @@ impl State {
         &self.content.tree
     }
 
+    /// Whether both states are the same memory, as those of simulated nodes usually are.
+    #[cfg(feature = "simulation")]
+    #[doc(hidden)]
+    pub fn ptr_eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.content, &other.content)
+    }
+
     /// Applies the changes of the next block. In a simulation, nodes share the result.
     pub(super) fn apply(&mut self, delta: Delta, hooks: &Hooks) {
         let Some(root) = delta.tree.root() else { return };

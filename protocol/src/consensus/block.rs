@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Finalization, Notarization, Nullification, Vote};
 use crate::block::{BlockHash, Header, Parent, View};
+use crate::hooks::{Hint, Hooks};
 use crate::identity::Context;
 use crate::time::BlockTime;
 use crate::wire::{Hash, limits};
@@ -69,6 +70,16 @@ impl Justification {
         Hash::of("bitcraps 2026 justification", self)
     }
 
+    /// Whether a header commits to this justification.
+    pub(super) fn is_of(&self, header: &Header, hooks: &Hooks) -> bool {
+        hooks.once(self, Self::hint, Self::hash) == header.justification
+    }
+
+    fn hint(&self) -> Hint {
+        let parent = self.parent.as_ref().map(Notarization::hint).unwrap_or_default();
+        parent.and(self.skipped.as_ref().map(Nullification::hint))
+    }
+
     /// Whether these certificates, if they verify, allow a block of `view` on `parent`
     /// (`docs/consensus.md`, S4).
     pub fn allows(&self, view: View, parent: &Parent) -> bool {
@@ -109,8 +120,17 @@ impl Block {
 
     /// Whether the header commits to this body and this justification.
     pub fn is_intact(&self) -> bool {
-        is_body_of(&self.header, &self.body)
-            && self.justification.hash() == self.header.justification
+        self.is_intact_by(&Hooks::default())
+    }
+
+    /// Like [`is_intact`](Self::is_intact), with a simulation's hooks.
+    pub(crate) fn is_intact_by(&self, hooks: &Hooks) -> bool {
+        is_body_of(&self.header, &self.body, hooks) && self.justification.is_of(&self.header, hooks)
+    }
+
+    pub(super) fn hint(&self) -> Hint {
+        let body = Hint { bytes: self.body.len(), ..Hint::of(&self.header.body.0) };
+        self.justification.hint().and(Some(body))
     }
 
     /// Whether the header follows from its parent's and from the justification, whose certificates
@@ -136,6 +156,7 @@ impl Block {
 }
 
 /// Whether a header commits to this body.
-pub(super) fn is_body_of(header: &Header, body: &Bytes) -> bool {
-    body.len() <= limits::BODY_BYTES && Header::body_hash(body) == header.body
+pub(super) fn is_body_of(header: &Header, body: &Bytes, hooks: &Hooks) -> bool {
+    body.len() <= limits::BODY_BYTES
+        && hooks.once_per_bytes(body, |body| Header::body_hash(body)) == header.body
 }

@@ -9,10 +9,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{Statement, ValidatorSet, Vote};
 use crate::block::{BlockHash, ValidatorIndex, View};
-use crate::hooks::{Flaw, Hooks};
+use crate::hooks::{Flaw, Hint, Hooks};
 use crate::identity::{Context, Signature};
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, limits};
+
+/// The smallest quorum for which looking up a verdict is cheaper than checking the unknown votes.
+#[cfg(feature = "simulation")]
+const MIN_SHARED_VOTES: usize = 8;
 
 /// A node holds each certificate in several places, which share its signatures.
 type Signatures<T> = Arc<List<T, { limits::VALIDATORS }>>;
@@ -115,11 +119,15 @@ impl Notarization {
         context: &Context,
         known: impl Fn(&Vote) -> bool,
     ) -> Result<(), CertificateError> {
-        verify(self.votes(), validators, context, known)
+        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+    }
+
+    pub(crate) fn hint(&self) -> Hint {
+        hint(&self.votes, |vote| &vote.signature)
     }
 
     pub(super) fn interned(self, hooks: &Hooks) -> Self {
-        Self { votes: intern(self.votes, hooks), ..self }
+        Self { votes: intern(&self.votes, || self.hint(), hooks), ..self }
     }
 
     /// Implements [`Flaw::EndNotFinal`]: treats the notarize votes as finalize votes.
@@ -186,7 +194,11 @@ impl Nullification {
         if self.highest() >= self.view {
             return Err(CertificateError);
         }
-        verify(self.votes(), validators, context, known)
+        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+    }
+
+    pub(crate) fn hint(&self) -> Hint {
+        hint(&self.votes, |vote| &vote.signature)
     }
 
     /// The highest notarized view that any of its voters stated. Only a parent of that view or a
@@ -241,20 +253,30 @@ impl Finalization {
         context: &Context,
         known: impl Fn(&Vote) -> bool,
     ) -> Result<(), CertificateError> {
-        verify(self.votes(), validators, context, known)
+        verify(self, Self::hint, |it| it.votes().collect(), validators, context, known)
+    }
+
+    pub(crate) fn hint(&self) -> Hint {
+        hint(&self.votes, |vote| &vote.signature)
     }
 
     pub(super) fn interned(self, hooks: &Hooks) -> Self {
-        Self { votes: intern(self.votes, hooks), ..self }
+        Self { votes: intern(&self.votes, || self.hint(), hooks), ..self }
     }
 }
 
 /// Lets simulated nodes share the memory of equal certificates.
-fn intern<T>(votes: Signatures<T>, hooks: &Hooks) -> Signatures<T>
+fn intern<T>(votes: &Signatures<T>, hint: impl FnOnce() -> Hint, hooks: &Hooks) -> Signatures<T>
 where
     T: Eq + Serialize + Send + Sync + 'static,
 {
-    hooks.intern(|| Hash::of("bitcraps 2026 shared certificate", &votes), votes.clone())
+    let name = |votes: &Signatures<T>| Hash::of("bitcraps 2026 shared certificate", votes);
+    hooks.intern(|| hooks.once(votes, |_| hint(), name), votes.clone())
+}
+
+fn hint<T>(votes: &[T], signature: impl Fn(&T) -> &Signature) -> Hint {
+    let add = |sum: u64, vote| sum ^ Hint::of(&signature(vote).0[..8]).checksum;
+    Hint { checksum: votes.iter().fold(0, add), bytes: size_of_val(votes) }
 }
 
 /// The first `quorum` votes, or `None` if there are fewer.
@@ -264,13 +286,37 @@ fn exactly<T>(quorum: usize, votes: impl Iterator<Item = T>) -> Option<Signature
     if first.len() == quorum { List::new(first).ok().map(Arc::new) } else { None }
 }
 
-fn verify(
-    votes: impl Iterator<Item = Vote>,
+/// Verifies the `votes` of a certificate. Simulated nodes share the verdict on a large valid one.
+#[cfg_attr(not(feature = "simulation"), expect(unused_variables, reason = "there is no cache"))]
+fn verify<C: Clone + PartialEq + Send + Sync + 'static>(
+    certificate: &C,
+    hint: impl FnOnce(&C) -> Hint,
+    votes: impl Fn(&C) -> Vec<Vote> + Copy + 'static,
     validators: &ValidatorSet,
     context: &Context,
     known: impl Fn(&Vote) -> bool,
 ) -> Result<(), CertificateError> {
-    let mut votes: Vec<Vote> = votes.collect();
+    // The shared verdict ignores `known`, which differs between nodes and can only excuse a vote.
+    #[cfg(feature = "simulation")]
+    if validators.quorum() >= MIN_SHARED_VOTES
+        && let Some(verifier) = validators.verifier()
+        && validators.hooks().once(
+            &(certificate.clone(), verifier, *context),
+            |_| hint(certificate),
+            move |(it, set, context)| verify_votes(votes(it), &set.0, context, |_| false).is_ok(),
+        )
+    {
+        return Ok(());
+    }
+    verify_votes(votes(certificate), validators, context, known)
+}
+
+fn verify_votes(
+    mut votes: Vec<Vote>,
+    validators: &ValidatorSet,
+    context: &Context,
+    known: impl Fn(&Vote) -> bool,
+) -> Result<(), CertificateError> {
     // Strictly ascending voters are distinct, so one validator cannot fill a quorum alone.
     let ascending = votes.windows(2).all(|pair| pair[0].voter < pair[1].voter)
         || validators.hooks().has(Flaw::VotersRepeated);

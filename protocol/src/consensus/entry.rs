@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 
 use super::{Block, Certificate, Certified, Decided, Ended, Promises, Vote};
 use crate::block::{Header, View};
+use crate::hooks::Hint;
 use crate::record::Record;
 
 /// A consensus journal entry. It is encoded as a [`journal::Entry`](crate::journal::Entry).
@@ -51,4 +52,30 @@ pub enum Entry {
     },
     /// The rest of a checkpoint: all votes and promises for views above its block.
     Promises(Promises),
+}
+
+impl Entry {
+    /// Summarizes an entry that many nodes write alike. Others count as too small to cache.
+    pub(crate) fn hint(&self) -> Hint {
+        match self {
+            Self::Block(block) => block.hint(),
+            Self::Certificate(Certificate::Notarization(it)) => it.hint(),
+            Self::Certificate(Certificate::Nullification(it, highest)) => {
+                it.hint().and(highest.as_ref().map(|it| it.hint()))
+            }
+            Self::Decided(it) => {
+                let finalization = it.finalization.as_ref().map(|it| it.hint());
+                it.block.hint().and(Some(it.notarization.hint())).and(finalization)
+            }
+            Self::Vote(_)
+            | Self::Barred { .. }
+            | Self::Overridden
+            | Self::Part(_)
+            | Self::Snapshot(_)
+            | Self::Base { .. }
+            | Self::Promises(_)
+            | Self::Ended(_)
+            | Self::BaseInEpoch { .. } => Hint::default(),
+        }
+    }
 }

@@ -44,8 +44,9 @@ impl Consensus {
         };
         // The leader signs only the header. Without this check, a relay could replace the body or
         // the justification, and make an honest leader's block fail.
-        let is_intact = justification.hash() == header.justification
-            && body.as_ref().is_none_or(|body| is_body_of(&header, body));
+        let hooks = self.validators.hooks();
+        let is_intact = justification.is_of(&header, hooks)
+            && body.as_ref().is_none_or(|body| is_body_of(&header, body, hooks));
         if voted != hash || voted_view != view || !is_intact {
             return self.blame(link, Fault::BadBlock);
         }

@@ -4,7 +4,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::{Finalization, Notarization, Nullification, Statement, Verified, Vote};
+use super::{Finalization, Notarization, Nullification, Statement, Verified, Vote, evidence};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::link::{LinkId, Suspicion};
 
@@ -90,6 +90,14 @@ impl Round {
         [&self.notarize, &self.nullify, &self.finalize][kind as usize]
     }
 
+    const fn verified_mut(&mut self, kind: Kind) -> &mut Vec<Vote> {
+        match kind {
+            Kind::Notarize => &mut self.notarize,
+            Kind::Nullify => &mut self.nullify,
+            Kind::Finalize => &mut self.finalize,
+        }
+    }
+
     /// Whether this is its author's first vote of its kind, and within the author's budget.
     pub(super) fn has_room_for(&self, vote: &Vote) -> bool {
         self.kept(vote).is_none()
@@ -151,6 +159,26 @@ impl Round {
         }
     }
 
+    /// Marks the voters with a stored vote that may contradict their vote in a certificate. Of the
+    /// certificate's votes, `widest` must state the lowest notarized view.
+    pub(super) fn mark_suspects(&self, widest: &Vote, suspects: &mut [bool]) {
+        for kind in Kind::ALL {
+            let deferred = self.deferred[kind as usize].iter().map(|(_, vote)| vote);
+            for held in self.verified(kind).iter().chain(deferred) {
+                let has_same_slot = kind == Kind::of(widest) && held.view() == widest.view();
+                if has_same_slot || evidence::contradicts(&held.statement, &widest.statement) {
+                    suspects[usize::from(held.voter.0)] = true;
+                }
+            }
+        }
+    }
+
+    /// Makes room for `total` votes of a kind.
+    pub(super) fn reserve(&mut self, kind: Kind, total: usize) {
+        let votes = self.verified_mut(kind);
+        votes.reserve_exact(total.saturating_sub(votes.len()));
+    }
+
     /// All votes of this validator.
     pub(super) fn votes_of(&self, voter: ValidatorIndex) -> impl Iterator<Item = &Vote> {
         [&self.notarize, &self.nullify, &self.finalize]
@@ -180,11 +208,12 @@ impl Round {
     pub(super) fn keep(&mut self, vote: Verified<Vote>) -> bool {
         let vote = vote.into_inner();
         self.remove_deferred(&vote);
-        let votes = match vote.statement {
-            Statement::Notarize { .. } => &mut self.notarize,
-            Statement::Nullify { .. } => &mut self.nullify,
-            Statement::Finalize { .. } => &mut self.finalize,
-        };
+        let votes = self.verified_mut(Kind::of(&vote));
+        // A certificate's votes come in order.
+        if votes.last().is_none_or(|last| last.voter < vote.voter) {
+            votes.push(vote);
+            return true;
+        }
         let Err(position) = votes.binary_search_by_key(&vote.voter, |it| it.voter) else {
             return false;
         };

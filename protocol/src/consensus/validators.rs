@@ -1,15 +1,16 @@
 //! The validator set of an epoch: membership, quorum size and leader rotation.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use curve25519_dalek::EdwardsPoint;
 
 use super::Vote;
 use crate::block::{ValidatorIndex, View};
-#[cfg(feature = "simulation")]
-use crate::hooks::Signatures;
 use crate::hooks::{Flaw, Hooks};
+#[cfg(feature = "simulation")]
+use crate::hooks::{Shared, Signatures};
 use crate::identity::{Context, Domain, Epoch, PeerId, SignatureError, VoteChecks};
 use crate::multiples::KnownKeys;
 use crate::rng::Rng;
@@ -21,11 +22,32 @@ pub(super) const VOTES_AT_ONCE: usize = 16;
 /// The validators of one epoch, in index order.
 #[derive(Clone, Debug)]
 pub struct ValidatorSet {
+    roster: Arc<Roster>,
+    keys: KnownKeys<EdwardsPoint>,
+    hooks: Hooks,
+}
+
+/// The members and their order as leaders. Simulated nodes share it.
+#[derive(Debug, PartialEq, Eq)]
+struct Roster {
     members: Vec<PeerId>,
     indexes: BTreeMap<PeerId, ValidatorIndex>,
     leaders: Vec<ValidatorIndex>,
-    keys: KnownKeys<EdwardsPoint>,
-    hooks: Hooks,
+}
+
+/// A validator set as part of a cache key. Equal ones give the same verdict on every vote.
+#[cfg(feature = "simulation")]
+#[derive(Clone)]
+pub(super) struct Verifier(pub(super) ValidatorSet);
+
+#[cfg(feature = "simulation")]
+impl PartialEq for Verifier {
+    fn eq(&self, Self(other): &Self) -> bool {
+        let ValidatorSet { roster, keys: _, hooks } = &self.0;
+        *roster == other.roster
+            && hooks.flaws == other.hooks.flaws
+            && hooks.signatures.secret() == other.hooks.signatures.secret()
+    }
 }
 
 impl ValidatorSet {
@@ -48,11 +70,17 @@ impl ValidatorSet {
             leaders.swap(last, rng.below(last as u64 + 1) as usize);
         }
         let keys = KnownKeys::new(members.len());
-        Self { members, indexes, leaders, keys, hooks: Hooks::default() }
+        Self {
+            roster: Arc::new(Roster { members, indexes, leaders }),
+            keys,
+            hooks: Hooks::default(),
+        }
     }
 
     pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
-        Self { hooks, ..self }
+        let Roster { members, leaders, .. } = &*self.roster;
+        let name = || Hash::of("bitcraps 2026 shared validators", &(members, leaders));
+        Self { roster: hooks.same(name, || self.roster.clone()), hooks, ..self }
     }
 
     /// Makes the set verify votes with a simulation's signature scheme.
@@ -62,18 +90,35 @@ impl ValidatorSet {
         self.with_hooks(Hooks { signatures, ..Hooks::default() })
     }
 
+    /// Returns the set as a cache key, if there is a cache and signature checks may be shared.
+    #[cfg(feature = "simulation")]
+    pub(super) fn verifier(&self) -> Option<Verifier> {
+        let Hooks { flaws, signatures, shared, coverage, account_limits } = &self.hooks;
+        (shared.is_enabled() && !self.hooks.is_strict()).then(|| {
+            let hooks = Hooks {
+                flaws: *flaws,
+                signatures: signatures.clone(),
+                // A key that held its own cache would leak it.
+                shared: Shared::default(),
+                coverage: coverage.clone(),
+                account_limits: *account_limits,
+            };
+            Verifier(Self { roster: self.roster.clone(), keys: self.keys.clone(), hooks })
+        })
+    }
+
     pub(crate) const fn hooks(&self) -> &Hooks {
         &self.hooks
     }
 
     /// n, the number of validators.
     pub fn len(&self) -> usize {
-        self.members.len()
+        self.roster.members.len()
     }
 
     /// Whether the set is empty; always false.
     pub fn is_empty(&self) -> bool {
-        self.members.is_empty()
+        self.roster.members.is_empty()
     }
 
     /// f, the number of validators that may be Byzantine: ⌊(n−1)/3⌋.
@@ -94,12 +139,12 @@ impl ValidatorSet {
 
     /// The leader of `view`.
     pub fn leader(&self, view: View) -> ValidatorIndex {
-        self.leaders[(view.0 % self.leaders.len() as u64) as usize]
+        self.roster.leaders[(view.0 % self.roster.leaders.len() as u64) as usize]
     }
 
     /// The key of the validator with this index.
     pub fn peer(&self, index: ValidatorIndex) -> Option<PeerId> {
-        self.members.get(usize::from(index.0)).copied()
+        self.roster.members.get(usize::from(index.0)).copied()
     }
 
     /// Checks that validators signed all these votes in `context`.
@@ -133,12 +178,12 @@ impl ValidatorSet {
 
     /// The index of `peer`, if it is a validator.
     pub fn index(&self, peer: &PeerId) -> Option<ValidatorIndex> {
-        self.indexes.get(peer).copied()
+        self.roster.indexes.get(peer).copied()
     }
 
     /// All indexes, ascending.
     pub fn indexes(&self) -> impl Iterator<Item = ValidatorIndex> + use<> {
-        (0..self.members.len()).map(|position| ValidatorIndex(position as u16))
+        (0..self.roster.members.len()).map(|position| ValidatorIndex(position as u16))
     }
 }
 

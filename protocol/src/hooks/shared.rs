@@ -7,8 +7,9 @@ use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt;
 use core::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
+use super::results::Results;
 use super::signatures::{Fingerprint, Verdicts};
 use crate::wire::Hash;
 
@@ -21,8 +22,11 @@ struct Findings {
     /// A lock-free table in which a new entry replaces the old one. An entry is a tag, a coin and
     /// their checksum, so that one torn by concurrent writes counts as a miss.
     coins: Vec<[AtomicU64; 6]>,
-    /// Larger values by name, kept while any node holds them.
-    values: Mutex<Values>,
+    /// Larger values by name, kept while any node holds them. Sharded, so that threads rarely wait.
+    values: [Mutex<Values>; 32],
+    /// The newest values of [`Shared::cached`], which are kept even if no node holds them.
+    cached: Mutex<VecDeque<Arc<dyn Any + Send + Sync>>>,
+    results: Results,
 }
 
 #[derive(Default)]
@@ -30,22 +34,33 @@ struct Values {
     by_name: BTreeMap<Hash, Weak<dyn Any + Send + Sync>>,
     /// The number that remained when the unused ones were last removed.
     live: usize,
-    /// The newest values, which are kept even if no node holds them.
-    cached: VecDeque<Arc<dyn Any + Send + Sync>>,
 }
 
-/// The number of those: the records and the decoded deals of two key generations.
+/// The number of cached values: the records and the decoded deals of two key generations.
 const CACHED: usize = 1024;
 
-/// The minimum number of names at which those of unused values are removed.
-const VALUES: usize = 1024;
+/// The minimum number of names in a shard at which those of unused values are removed.
+const VALUES: usize = 32;
 
 impl Shared {
-    /// With room for 2^16 verdicts and 2^10 coins, half a megabyte.
+    /// Creates a cache for 2^16 verdicts, 2^10 coins and about a thousand other results.
     pub fn new() -> Self {
         let coins = (0..1 << 10).map(|_| [const { AtomicU64::new(0) }; 6]).collect();
-        let (verdicts, values) = (Verdicts::with_room_for(16), Mutex::default());
-        Self(Some(Arc::new(Findings { verdicts, coins, values })))
+        Self(Some(Arc::new(Findings {
+            verdicts: Verdicts::with_room_for(16),
+            coins,
+            values: Default::default(),
+            cached: Mutex::default(),
+            results: Results::new(),
+        })))
+    }
+
+    pub(crate) const fn is_enabled(&self) -> bool {
+        self.0.is_some()
+    }
+
+    pub(super) fn results(&self) -> Option<&Results> {
+        Some(&self.0.as_ref()?.results)
     }
 
     /// The verdict on what `digest` names.
@@ -68,13 +83,18 @@ impl Shared {
     ) -> Arc<T> {
         let Some(known) = &self.0 else { return make() };
         let name = name();
-        let values = || known.values.lock().unwrap_or_else(PoisonError::into_inner);
-        let value = values().by_name.get(&name).and_then(Weak::upgrade);
-        if let Some(value) = value.and_then(|value| value.downcast().ok()) {
+        let shard = &known.values[usize::from(name.0[0]) % known.values.len()];
+        let values = || shard.lock().unwrap_or_else(PoisonError::into_inner);
+        let find = |values: &Values| values.by_name.get(&name)?.upgrade()?.downcast().ok();
+        if let Some(value) = find(&values()) {
             return value;
         }
         let value = make();
         let mut values = values();
+        // Another thread may have made it meanwhile.
+        if let Some(first) = find(&values) {
+            return first;
+        }
         if values.by_name.len() >= VALUES.max(2 * values.live) {
             values.by_name.retain(|_, value| value.strong_count() > 0);
             values.live = values.by_name.len();
@@ -90,17 +110,19 @@ impl Shared {
         name: impl FnOnce() -> Hash,
         make: impl FnOnce() -> T,
     ) -> Arc<T> {
-        self.same(name, || {
+        let Some(known) = &self.0 else { return Arc::new(make()) };
+        // Threads agree on the empty cell first, so that only one computes the value.
+        let cell = self.same(name, || Arc::new(OnceLock::new()));
+        let value = cell.get_or_init(|| {
             let value = Arc::new(make());
-            if let Some(known) = &self.0 {
-                let mut values = known.values.lock().unwrap_or_else(PoisonError::into_inner);
-                if values.cached.len() == CACHED {
-                    values.cached.pop_front();
-                }
-                values.cached.push_back(value.clone());
+            let mut cached = known.cached.lock().unwrap_or_else(PoisonError::into_inner);
+            if cached.len() == CACHED {
+                cached.pop_front();
             }
+            cached.push_back(cell.clone());
             value
-        })
+        });
+        value.clone()
     }
 
     /// The bytes of the one coin that `name` stands for.
@@ -165,5 +187,16 @@ mod tests {
             }
             assert_eq!(made.get(), expected, "{shared:?}");
         }
+    }
+
+    #[test]
+    fn threads_compute_a_cached_value_once() {
+        let shared = Shared::new();
+        let made = AtomicU64::new(0);
+        let call = || *shared.cached(Hash::default, || made.fetch_add(1, Ordering::Relaxed));
+        let all = std::thread::scope(|scope| {
+            [(); 8].map(|()| scope.spawn(call)).map(|thread| thread.join().unwrap())
+        });
+        assert_eq!((all, made.into_inner()), ([0; 8], 1));
     }
 }

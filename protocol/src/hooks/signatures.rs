@@ -78,6 +78,14 @@ impl Signatures {
         }
     }
 
+    /// The secret of the stand-in; `None` for Ed25519.
+    pub(crate) const fn secret(&self) -> Option<&[u8; 32]> {
+        match self {
+            Self::Strict | Self::Remembered(_) => None,
+            Self::StandIn(secret) => Some(secret),
+        }
+    }
+
     pub(crate) fn verify(
         &self,
         peer: &PeerId,

@@ -10,6 +10,7 @@ use super::packet::{self, Packet, Shorthand};
 use super::relays::Traffic;
 use super::reputation::Host;
 use super::{Mesh, Output, membership};
+use crate::hooks::Hint;
 use crate::link::{CloseReason, Fault, LinkId};
 use crate::session::Outcome;
 use crate::time::Time;
@@ -48,7 +49,8 @@ impl Mesh {
     }
 
     pub(super) fn packet(&mut self, now: Time, link: LinkId, bytes: &Bytes) {
-        let packet = match Packet::decode(bytes) {
+        let decode = || self.plumtree.hooks.once_per_bytes(bytes, |bytes| Packet::decode(bytes));
+        let packet = match Packet::slice(bytes).map_or_else(decode, Ok) {
             Ok(packet) => packet,
             Err(malformed) => return self.fail(now, link, malformed.into()),
         };
@@ -69,8 +71,13 @@ impl Mesh {
                 return self.fail(now, link, Fault::Flooding);
             }
             Packet::Neighbours(neighbours) => {
-                let itself = Shorthand::of(peer);
-                let hears = Neighbourhood::of(neighbours.into_vec().into_iter().chain([itself]));
+                let mut peers = neighbours.into_vec();
+                peers.push(Shorthand::of(peer));
+                let hears = self.plumtree.hooks.once(
+                    &peers,
+                    |_| Hint::of(bytes),
+                    |peers| Neighbourhood::of(peers.iter().copied()),
+                );
                 broadcast::Input::Neighbours { link, hears }
             }
             Packet::Payload(message) => {

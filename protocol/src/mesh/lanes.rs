@@ -127,6 +127,11 @@ impl Lanes {
         self.queued_bytes(lane) > 0
     }
 
+    /// Whether queueing a message and removing it again would change nothing.
+    pub(super) fn is_unused(&self) -> bool {
+        self.lanes.is_none() && self.broadcasts.is_empty() && self.overtakes == 0
+    }
+
     pub(super) fn has_broadcasts(&self) -> bool {
         !self.broadcasts.is_empty()
     }

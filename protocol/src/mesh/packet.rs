@@ -10,7 +10,7 @@ use super::membership::MembershipMessage;
 use super::{Attempt, PAYLOAD_BYTES};
 use crate::identity::PeerId;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
-use crate::wire::{DecodeError, List, decode, encode_exact};
+use crate::wire::{DecodeError, List, decode, decode_slice, encode_exact};
 
 /// Packet overhead for a message, in bytes: the variant, an attempt and a length.
 pub(super) const OVERHEAD_BYTES: usize = 8;
@@ -32,7 +32,7 @@ pub(super) struct Shorthand([u8; 8]);
 impl Ord for Shorthand {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        u64::from_be_bytes(self.0).cmp(&u64::from_be_bytes(other.0))
+        self.number().cmp(&other.number())
     }
 }
 
@@ -60,6 +60,11 @@ impl Shorthand {
     /// sorts first, so it is never truncated, and older releases ignore it.
     pub(super) const fn of_role(role: CircuitRole) -> Self {
         Self([0, 0, 0, 0, 0, 0, 0, role as u8])
+    }
+
+    #[inline]
+    pub(super) const fn number(self) -> u64 {
+        u64::from_be_bytes(self.0)
     }
 
     pub(super) fn of(peer: PeerId) -> Self {
@@ -145,6 +150,24 @@ impl Packet {
         encode_exact(self)
     }
 
+    /// Decodes a valid `Payload` or `Gossip` without copying its message; `None` for other bytes.
+    pub(super) fn slice(bytes: &Bytes) -> Option<Self> {
+        let message = |field: &[u8]| {
+            let message = decode_slice(field).filter(|it| it.len() <= PAYLOAD_BYTES)?;
+            Some(bytes.slice(bytes.len() - message.len()..))
+        };
+        match bytes[..] {
+            [2, ref field @ ..] => message(field).map(Self::Payload),
+            [3, attempt, hops, tree, ref field @ ..] => Some(Self::Gossip {
+                attempt: Attempt(attempt),
+                hops: Hops(hops),
+                tree: Tree(tree),
+                body: message(field)?,
+            }),
+            _ => None,
+        }
+    }
+
     /// Decodes a packet, and checks that its message, if any, is short enough to be relayed.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let packet = decode(bytes, MESSAGE_BYTES)?;
@@ -185,5 +208,21 @@ mod tests {
         let everybody = List::new(vec![Shorthand([1; 8]); NEIGHBOURS]).unwrap();
         let bytes = Packet::Neighbours(everybody).encode();
         assert!(bytes.len() <= NEIGHBOURS * Shorthand::BYTES + LIST_OVERHEAD_BYTES);
+    }
+
+    #[test]
+    fn slicing_accepts_the_same_messages_as_decoding() {
+        for header in [&[2][..], &[3, 200, 7, 130]] {
+            for length in [0, 1, 127, 128, 16_383, 16_384, PAYLOAD_BYTES, PAYLOAD_BYTES + 1] {
+                let canonical = crate::wire::encode(&length);
+                let overlong = canonical.iter().map(|byte| byte | 0x80).chain([0]).collect();
+                for prefix in [canonical, overlong] {
+                    let longer = Bytes::from([header, &prefix, &vec![9; length + 1]].concat());
+                    for bytes in (0..3).map(|cut| longer.slice(..longer.len() - cut)) {
+                        assert_eq!(Packet::slice(&bytes), Packet::decode(&bytes).ok());
+                    }
+                }
+            }
+        }
     }
 }

@@ -105,6 +105,13 @@ pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Deco
     postcard::take_from_bytes(bytes).map(|(value, _)| value).map_err(|_| DecodeError::Undecodable)
 }
 
+/// Decodes the canonical encoding of a byte string without copying or reading its content.
+pub(crate) fn decode_slice(bytes: &[u8]) -> Option<&[u8]> {
+    let (length, content) = postcard::take_from_bytes::<u32>(bytes).ok()?;
+    let is_overlong = matches!(bytes[..bytes.len() - content.len()], [_, .., 0]);
+    (length as usize == content.len() && !is_overlong).then_some(content)
+}
+
 /// Whether `bytes` are the encoding of `value`; compares while it encodes.
 fn is_encoding<T: Serialize>(bytes: &[u8], value: &T) -> bool {
     postcard::serialize_with_flavor(value, Expected(bytes)) == Ok(true)

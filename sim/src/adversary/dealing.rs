@@ -62,7 +62,8 @@ impl Hostile {
             return;
         };
         let index = ValidatorIndex(index as u16);
-        let new = || Participant::new(self.forger.context.network, index, keypair);
+        let network = self.forger.context.network;
+        let new = || self.inner[0].share_cache(Participant::new(network, index, keypair));
         let participant = self.participants.entry(epoch).or_insert_with(new);
         if participant.index() != index {
             *participant = new();

@@ -12,17 +12,24 @@ use super::{Check, Known, Verdict};
 pub(super) struct Ledger {
     supply: u128,
     roots: Known<Height, Hash>,
+    /// The states that were checked last, by height modulo the length.
+    recent: [Option<State>; 4],
 }
 
 impl Ledger {
     pub(super) fn new(genesis: &Genesis) -> Self {
         let supply = genesis.accounts().map(|(_, chips)| u128::from(chips.0)).sum();
-        Self { supply, roots: Known::new() }
+        Self { supply, roots: Known::new(), recent: Default::default() }
     }
 
     /// Whether a state with this root was checked at this height.
     pub(super) fn knows(&self, height: Height, state: &State) -> bool {
         self.roots.get(&height) == Some(&state.root())
+    }
+
+    /// Whether this state shares its memory with one that was checked recently.
+    pub(super) fn has_checked(&self, state: &State) -> bool {
+        self.recent.iter().flatten().any(|checked| checked.ptr_eq(state))
     }
 
     /// Checks the state of a node after the block of this height.
@@ -33,6 +40,7 @@ impl Ledger {
         let escrows = invitations.map(|invitation| u128::from(invitation.escrow.0));
         self.money(height, accounts.chain(tables).chain(escrows).sum())?;
         super::games::state(state)?;
+        self.recent[height.0 as usize % self.recent.len()] = Some(state.clone());
         self.root(height, state.root())
     }
 
@@ -60,7 +68,7 @@ mod tests {
     use super::*;
 
     fn ledger() -> Ledger {
-        Ledger { supply: 100, roots: Known::new() }
+        Ledger { supply: 100, roots: Known::new(), recent: Default::default() }
     }
 
     fn check(verdict: Verdict) -> Option<Check> {

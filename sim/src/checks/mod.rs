@@ -168,6 +168,11 @@ impl Checks {
         self.violation.take()
     }
 
+    /// Whether a violation waits to be taken.
+    pub(crate) const fn is_violated(&self) -> bool {
+        self.violation.is_some()
+    }
+
     /// Reports a violation found elsewhere.
     pub fn violate(&mut self, now: Time, check: Check, node: usize, message: String) {
         let (at, node) = (now.as_micros(), Some(node as u16));
@@ -284,7 +289,9 @@ impl Checks {
         let is_new = !self.ledger.knows(height, state);
         if is_new {
             self.new_state(now, node, height, state);
-        } else if state.accounts().nth(AUDITED_ACCOUNTS).is_none() {
+        } else if !self.ledger.has_checked(state)
+            && state.accounts().nth(AUDITED_ACCOUNTS).is_none()
+        {
             // The root might be stale.
             let verdict = self.ledger.state(height, state);
             self.judge(now, node, verdict);

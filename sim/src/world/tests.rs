@@ -40,6 +40,20 @@ fn unreadable() -> Record {
 }
 
 #[test]
+fn shared_computation_changes_neither_the_digest_nor_the_counters() {
+    // Large enough for certificates and deals to be cached.
+    let config = RunConfig { nodes: 13, byzantine: 4, stand_in: true, ..RunConfig::default() };
+    let shared = World::create(config.clone(), None, Extensions::default());
+    let [shared, separate] =
+        [shared, World::with_separate_verification(config)].map(|mut world| {
+            assert_eq!(world.run_until(Time::from_micros(5_000_000)), Ok(()));
+            crate::coverage::collect(&mut world);
+            (world.digest, world.counters)
+        });
+    assert_eq!(shared, separate);
+}
+
+#[test]
 fn actions_per_event_are_bounded() {
     let mut world = world();
     let now = world.places[0].clock.local(world.now);

@@ -20,7 +20,7 @@ use crate::beacon::sealing::{
 };
 use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
-use crate::hooks::Hooks;
+use crate::hooks::{Hint, Hooks};
 use crate::identity::{Epoch, Keypair, NetworkId};
 use crate::wire::{Hash, List, encode};
 
@@ -177,6 +177,11 @@ impl Deal {
         Hash::of("bitcraps 2026 deal", self)
     }
 
+    /// Like [`hash`](Self::hash), with a simulation's hooks.
+    pub(super) fn hash_by(&self, hooks: &Hooks) -> Hash {
+        hooks.once(self, |it| Hint::of(it.commitments.as_flattened()), Self::hash)
+    }
+
     /// Performs all checks that need no receiver's secret.
     pub fn check(
         &self,
@@ -280,6 +285,20 @@ impl Complaint {
             .get(usize::from(receiver.0))
             .and_then(|sealed| sealed.open(&revealed, deal.one_time, key, &context).ok());
         !opened.is_some_and(|share| deal.fits(&Hooks::default(), receiver, &share))
+    }
+
+    /// Like [`holds`](Self::holds), with a simulation's hooks.
+    pub(super) fn holds_by(
+        &self,
+        hooks: &Hooks,
+        run: &RunId,
+        deal: &Deal,
+        receiver: ValidatorIndex,
+        key: SealingKey,
+    ) -> bool {
+        let inputs = || (self, run, deal.hash_by(hooks), receiver, key);
+        let name = || Hash::of("bitcraps 2026 shared complaint", &inputs());
+        *hooks.cached(name, || self.holds(run, deal, receiver, key))
     }
 
     /// Tries to decrypt another deal's share with this complaint, to test that it fails.

@@ -9,8 +9,8 @@
 //! under it are still settled with it.
 //!
 //! [`Generation`] is the state of a run: a pure function of the records in executed blocks and
-//! their heights. [`Participant`] is one validator's role, also pure apart from its secrets.
-//! Neither knows about blocks, links or other validators' state. Being offline excludes nobody.
+//! their heights and times. [`Participant`] is one validator's role, also pure apart from its
+//! secrets. Neither knows about links or other validators' state. Being offline excludes nobody.
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod ceremony;
@@ -20,6 +20,7 @@ mod record;
 mod sum;
 #[cfg(test)]
 mod tests;
+mod timer;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -29,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use super::key::{DiceKey, DiceKeyId};
 use super::sealing::SealingKey;
 use crate::block::{Height, ValidatorIndex};
+use crate::hooks::Hooks;
 use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::wire::{Hash, List};
 
@@ -93,12 +95,12 @@ pub struct Member {
 pub enum Stage {
     /// Waiting for deals: from all members until the deadline, then until there are enough.
     Dealing {
-        /// The deadline, as a block height.
+        /// The deadline, as a block height, unless [`Stage::ends_at`] returns a time.
         until: Height,
     },
     /// Waiting for attestations: from all members until the deadline, then until there are enough.
     Attesting {
-        /// The deadline, as a block height.
+        /// The deadline, as a block height, unless [`Stage::ends_at`] returns a time.
         until: Height,
     },
     /// The key is in force, and late attestations are accepted.
@@ -302,6 +304,17 @@ impl Generation {
         record: &VerifiedRecord,
         deals: &Deals<'_>,
     ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
+        self.judge_by(&Hooks::default(), network, record, deals)
+    }
+
+    /// Like [`judge`](Self::judge), with a simulation's hooks.
+    pub(crate) fn judge_by(
+        &self,
+        hooks: &Hooks,
+        network: NetworkId,
+        record: &VerifiedRecord,
+        deals: &Deals<'_>,
+    ) -> Result<BTreeSet<ValidatorIndex>, InclusionError> {
         self.expects(network, record)?;
         let Record { author, statement, .. } = record.record();
         let complaints = match statement {
@@ -317,7 +330,7 @@ impl Generation {
             }
             let deal = deals(self.version, dealer).expect("every deal of the run is stored");
             // Unproved complaints would let one faulty member exclude all honest dealers.
-            if !complaint.holds(&self.run(network), deal, *author, member.sealing) {
+            if !complaint.holds_by(hooks, &self.run(network), deal, *author, member.sealing) {
                 return Err(InclusionError::FalseComplaint(dealer));
             }
             held.insert(dealer);
@@ -333,10 +346,21 @@ impl Generation {
         record: &VerifiedRecord,
         deals: &Deals<'_>,
     ) -> Result<(), InclusionError> {
-        let held = self.judge(network, record, deals)?;
+        self.apply_by(&Hooks::default(), network, record, deals)
+    }
+
+    /// Like [`apply`](Self::apply), with a simulation's hooks.
+    pub(crate) fn apply_by(
+        &mut self,
+        hooks: &Hooks,
+        network: NetworkId,
+        record: &VerifiedRecord,
+        deals: &Deals<'_>,
+    ) -> Result<(), InclusionError> {
+        let held = self.judge_by(hooks, network, record, deals)?;
         let Record { author, statement, .. } = record.record();
         match statement {
-            Statement::Deal(deal) => _ = self.deals.insert(*author, deal.hash()),
+            Statement::Deal(deal) => _ = self.deals.insert(*author, deal.hash_by(hooks)),
             Statement::Attest(_) => {
                 self.attested.insert(*author);
                 self.excluded.extend(held);
@@ -358,7 +382,7 @@ impl Generation {
                 let able = self.members.len() - self.excluded.len();
                 let count = self.deals.len();
                 // The deadline alone is not enough: K deals include an honest one, which keeps the
-                // key secret. It counts blocks, so that all nodes end the stage together.
+                // key secret. It depends only on blocks, so all nodes end the stage together.
                 if count < able && (height < until || count < enough) {
                     return Advance::Nothing;
                 }

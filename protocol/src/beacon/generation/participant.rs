@@ -17,7 +17,7 @@ use crate::beacon::sealing::SealingSecret;
 use crate::block::ValidatorIndex;
 use crate::hooks::Hooks;
 use crate::identity::{Keypair, NetworkId};
-use crate::wire::List;
+use crate::wire::{Hash, List};
 
 /// A DKG member with its secrets.
 pub struct Participant {
@@ -125,8 +125,13 @@ impl Participant {
         let run = generation.run(self.network);
         let keys = generation.sealing_keys();
         let make = if self.binds_members { Deal::make_for_receivers } else { Deal::make };
-        let deal = make(&run, self.index, &keys, generation.threshold(), &self.keypair);
-        self.say(generation, Statement::Deal(Box::new(deal)))
+        let threshold = generation.threshold();
+        // Simulated attackers and restarted nodes make the same deal many times.
+        let inputs = (run, self.index, &keys, threshold, self.keypair.peer(), self.binds_members);
+        let name = || Hash::of("bitcraps 2026 shared deal", &inputs);
+        let deal =
+            self.hooks.cached(name, || make(&run, self.index, &keys, threshold, &self.keypair));
+        self.say(generation, Statement::Deal(Box::new(Deal::clone(&deal))))
     }
 
     fn attest(&self, generation: &Generation) -> SignedRecord {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::deal::{Complaint, Deal, DealError};
 use super::{Generation, MEMBERS};
 use crate::block::ValidatorIndex;
-use crate::hooks::{Flaw, Hooks};
+use crate::hooks::{Flaw, Hint, Hooks};
 use crate::identity::{Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature};
 use crate::wire::{DecodeError, Hash, List, decode, decode_prefix, encode};
 
@@ -122,6 +122,11 @@ impl SignedRecord {
     /// The hash of the bytes and the signature.
     pub fn id(&self) -> Hash {
         Hash::of("bitcraps 2026 key generation record", self)
+    }
+
+    /// Like [`id`](Self::id), with a simulation's hooks.
+    pub(crate) fn id_by(&self, hooks: &Hooks) -> Hash {
+        hooks.once(self, |it| Hint { bytes: it.size(), ..Hint::of(&it.signature.0) }, Self::id)
     }
 
     /// Its size in a block, in bytes, without framing.

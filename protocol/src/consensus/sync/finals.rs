@@ -195,7 +195,9 @@ impl Consensus {
     fn take_decided(&mut self, decided: Decided) -> bool {
         let Decided { block, notarization, finalization } = decided;
         let (view, hash) = (block.header.view, block.hash());
-        if !block.is_intact() || (notarization.view, notarization.block) != (view, hash) {
+        if !block.is_intact_by(self.validators.hooks())
+            || (notarization.view, notarization.block) != (view, hash)
+        {
             return false;
         }
         if view <= self.tree.root().view {
@@ -253,7 +255,7 @@ impl Consensus {
         let newest = self.tree.root().height;
         let size = decided.as_ref().map_or(0, |decided| encode(decided).len());
         let mut outputs = Vec::new();
-        for (id, link) in &mut self.sync.links {
+        for (id, link) in self.sync.links.iter_mut() {
             let Some(serving) = &mut link.serving else { continue };
             if serving.next != height {
                 continue;

@@ -107,7 +107,7 @@ impl Consensus {
         if !self.sync.wanted.contains_key(&hash) || !is_in_window {
             return;
         }
-        if !block.is_intact() {
+        if !block.is_intact_by(self.validators.hooks()) {
             return self.blame(link, Fault::BadBlock);
         }
         if !self.accept_as_proposal(&block) {

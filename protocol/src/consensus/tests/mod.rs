@@ -2,6 +2,7 @@
 //! model check of all votes about one view.
 
 mod catch_up;
+mod certificates;
 mod coin_lock;
 mod compact_proposals;
 mod deferred;

@@ -1,16 +1,34 @@
 //! Gossip messages, their ids, and the trees over which they spread.
 
+use core::cmp::Ordering;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::hooks::Hooks;
 use crate::identity::PeerId;
 use crate::mesh::{Attempt, Lane, Serial};
 use crate::wire::Hash;
 
 /// A message's hash, truncated to 128 bits. Second preimages are infeasible, and an author who
 /// finds a collision between their own messages harms only those messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::mesh) struct BodyDigest([u8; 16]);
+
+/// The order of the bytes, without a call of `memcmp`.
+impl Ord for BodyDigest {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for BodyDigest {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 /// The id of one attempt at a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -35,6 +53,11 @@ impl MessageId {
         let Hash(bytes) = Hash::from(&mut hasher);
         let half = bytes.first_chunk().expect("sixteen of thirty-two bytes");
         Self { body: BodyDigest(*half), attempt }
+    }
+
+    /// Like [`of`](Self::of), with a simulation's hooks.
+    pub(in crate::mesh) fn of_by(hooks: &Hooks, attempt: Attempt, body: &Bytes) -> Self {
+        Self { attempt, ..hooks.once_per_bytes(body, |body| Self::of(Attempt(0), body)) }
     }
 }
 
@@ -66,7 +89,7 @@ pub(in crate::mesh) struct Broadcast {
 /// One of the trees over which messages spread. All messages of an author use the same one. 32
 /// trees: a single one has long paths, and one for each author would take long to form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::mesh) struct Tree(u8);
+pub(in crate::mesh) struct Tree(pub(in crate::mesh) u8);
 
 impl Tree {
     pub(in crate::mesh) const COUNT: usize = 32;
@@ -132,6 +155,14 @@ mod tests {
             assert!(Trees::all().contains(Tree(tree)));
             trees.remove(Tree(tree));
             assert_eq!(trees, Trees::default());
+        }
+    }
+
+    #[test]
+    fn digests_are_ordered_like_their_bytes() {
+        let digests = (0..32).map(|byte| MessageId::of(Attempt(0), &[byte]).body);
+        for (left, right) in digests.clone().zip(digests.skip(1)) {
+            assert_eq!(left.cmp(&right), left.0.cmp(&right.0));
         }
     }
 }

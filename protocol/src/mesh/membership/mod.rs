@@ -29,6 +29,7 @@ use super::Config;
 use super::budget::{Bucket, Rate};
 use crate::identity::PeerId;
 use crate::link::{CloseReason, Direction, Endpoint, LinkId};
+use crate::link_map::LinkMap;
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::List;
@@ -139,7 +140,7 @@ pub(super) struct Membership {
     book: AddressBook,
     reachable: Vec<Endpoint>,
     absentees: Absentees,
-    neighbours: BTreeMap<LinkId, Neighbour>,
+    neighbours: LinkMap<Neighbour>,
     /// The links to light nodes, with their rate limits. They may only request contacts.
     clients: BTreeMap<LinkId, Bucket>,
     /// How many of the neighbours' links lead to each peer.
@@ -187,7 +188,7 @@ impl Membership {
             book: AddressBook::new(),
             reachable: Vec::new(),
             absentees: Absentees::new(own),
-            neighbours: BTreeMap::new(),
+            neighbours: LinkMap::new(),
             clients: BTreeMap::new(),
             linked: BTreeMap::new(),
             told_need: true,

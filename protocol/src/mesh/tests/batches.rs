@@ -66,6 +66,28 @@ fn a_vote_neither_waits_for_held_transactions_nor_overtakes_them() {
 }
 
 #[test]
+fn a_message_that_bypasses_the_lanes_is_sent_like_a_queued_one() {
+    for bytes in [1, 20_000, 100_000] {
+        let [bypassed, queued] = [true, false].map(|bypasses| {
+            let (mut cluster, (node, link)) = busy();
+            cluster.pass(SECOND);
+            let mesh = &mut cluster.meshes[node];
+            let packet = Packet::Payload(alloc::vec![7; bytes].into()).encode();
+            let known = mesh.links.get_mut(&link).unwrap();
+            assert!(known.may_bypass_lanes(&packet));
+            if bypasses {
+                mesh.push(mesh.now, link, Lane::Votes, packet.into());
+            } else {
+                known.push(Lane::Votes, packet.into()).unwrap();
+                mesh.flush(mesh.now, link);
+            }
+            alloc::format!("{:?}", (&mesh.outputs, &mesh.links, &mesh.timers))
+        });
+        assert_eq!(bypassed, queued);
+    }
+}
+
+#[test]
 fn a_vote_overtakes_a_backlog_of_batches() {
     let (mut cluster, near) = busy();
     cluster.stuck.insert(near, 0);

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::chain::{Body, Chain, Outline};
 use crate::consensus::{Block, CompactProposal, Message, Proposal};
+use crate::hooks::Hooks;
 use crate::node::common::packet::{Agreement, Packet};
 
 /// The first bytes of every encoded proposal in epoch 0.
@@ -36,11 +37,6 @@ pub struct Compact {
 /// Converts an encoded proposal to its compact form, which is always smaller, if it has
 /// transactions and they match its header. Returns any other message unchanged.
 pub(crate) fn shorten(message: Bytes) -> Bytes {
-    if !message.starts_with(&PROPOSAL)
-        && !in_epoch(&message).is_some_and(|it| it.starts_with(&PROPOSAL))
-    {
-        return message;
-    }
     let agreement = Packet::decode(&message).ok().and_then(|packet| packet.into_agreement().ok());
     let compact = match agreement {
         Some((epoch, Agreement::Consensus(Message::Proposal(proposal)))) => {
@@ -51,6 +47,14 @@ pub(crate) fn shorten(message: Bytes) -> Bytes {
     compact.map_or(message, |(epoch, compact)| Packet::of_agreement(epoch, compact).encode())
 }
 
+/// Like [`shorten`], but decodes only proposals, and simulated nodes share the result.
+pub(crate) fn shorten_by(hooks: &Hooks, message: Bytes) -> Bytes {
+    if !in_epoch(&message).unwrap_or(&message).starts_with(&PROPOSAL) {
+        return message;
+    }
+    hooks.once_per_bytes(&message, |message| shorten(message.clone()))
+}
+
 /// Restores the full proposal from a compact one. Returns `None` for any other message, if the
 /// mempool lacks a transaction, or if the result does not match the header.
 pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
@@ -59,17 +63,15 @@ pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
     {
         return None;
     }
-    let Ok((epoch, Agreement::Compact(compact))) = Packet::decode(message).ok()?.into_agreement()
-    else {
-        return None;
-    };
-    if !compact.is_consistent() {
-        return None;
-    }
+    let (epoch, compact) = chain.hooks().once_per_bytes(message, |message| {
+        let agreement = Packet::decode(message).ok()?.into_agreement();
+        let Ok((epoch, Agreement::Compact(compact))) = agreement else { return None };
+        compact.is_consistent().then_some((epoch, compact))
+    })?;
     let body = chain.fill(&compact.outline)?;
     let CompactProposal { header, justification, vote } = compact.headline;
     let block = Block { header, body, justification };
-    let is_intact = block.is_intact();
+    let is_intact = block.is_intact_by(chain.hooks());
     let proposal = || Message::Proposal(Proposal { block, vote });
     is_intact.then(|| Packet::of_agreement(epoch, Agreement::Consensus(proposal())))
 }

@@ -176,6 +176,7 @@ impl Node {
         let header = genesis_header(&genesis, &chain);
         let work = config.mesh.allowance.work;
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), config.mesh);
+        mesh.set_hooks(hooks.clone());
         mesh.accept_clients();
         mesh.handle(now, mesh::Input::Validators { peers: peers.iter().copied().collect() });
         let faults = validators.faults();

@@ -31,7 +31,9 @@ impl Node {
                 {
                     self.sync.writer().abandon();
                 }
-                self.actions.push(Action::Persist { position, record: entry.into() });
+                let record =
+                    self.hooks.once(&entry, consensus::Entry::hint, |it| it.clone().into());
+                self.actions.push(Action::Persist { position, record });
             }
             consensus::Output::Broadcast { message, attempt } => {
                 let packet = Packet::of_agreement(epoch, self.attach_share(message));

@@ -18,7 +18,7 @@ use crate::identity::{Epoch, PeerId};
 use crate::keyring::KeyId;
 use crate::light::PushMessage;
 use crate::mesh::{self, Attempt, Lane, Serial, Work, direct};
-use crate::node::common::compact::{expand, shorten};
+use crate::node::common::compact::{expand, shorten_by};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{Agreement, Author, Packet, Traits};
 #[cfg(feature = "simulation")]
@@ -120,11 +120,12 @@ impl Node {
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
             None => {}
         }
-        let packet =
-            match expand(&self.chain, &message).map_or_else(|| Packet::decode(&message), Ok) {
-                Ok(packet) => packet,
-                Err(malformed) => return self.penalise(link, malformed.into()),
-            };
+        let packet = match expand(&self.chain, &message)
+            .map_or_else(|| Packet::decode_by(&self.hooks, &message), Ok)
+        {
+            Ok(packet) => packet,
+            Err(malformed) => return self.penalise(link, malformed.into()),
+        };
         let (traits, epoch) = (packet.traits(), packet.epoch());
         if gossip.is_some() && !traits.is_gossip {
             return self.penalise(link, Fault::Unsolicited);
@@ -243,7 +244,7 @@ impl Node {
         if let Some(author) = author {
             self.messenger.handle(self.now, direct::Input::Heard { link, author });
         }
-        let message = self.seal_gossip(key, lane, shorten(message));
+        let message = self.seal_gossip(key, lane, shorten_by(&self.hooks, message));
         let from = Some(link);
         let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from };
         self.mesh.handle(self.now, input);

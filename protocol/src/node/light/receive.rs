@@ -81,7 +81,7 @@ impl LightNode {
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
             None => {}
         }
-        match Packet::decode(message) {
+        match Packet::decode_by(self.follower.validators().hooks(), message) {
             Ok(Packet::Light(answer)) => self.on_answer(link, answer),
             Ok(Packet::Consensus(Message::Status(status))) => {
                 if status.finalized > self.follower.height() {
