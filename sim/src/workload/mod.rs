@@ -122,7 +122,8 @@ impl Player {
         // Generating a key takes hundreds of blocks if a dealer is silent. Once the faults are over,
         // a large network's players wait for it, as people would.
         let is_calm = world.now.as_micros() >= world.run_config.faulty_ms * 1_000;
-        if is_large && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
+        let is_costly = is_large || self.newcomers.is_some();
+        if is_costly && workload.rolls > 0 && is_calm && world.dice_wait().is_some() {
             return DICE_POLL_US;
         }
         let node = rng.below(world.run_config.member_count() as u64) as usize;
