@@ -6,7 +6,7 @@ const ABOUT: &str = "\
 Simulates networks of real BitCraps nodes with faults and hostile validators.
 
 Examples:
-  bitcraps-sim run --byzantine 1 --crashes 1 --rolls 10  # four validators
+  bitcraps-sim run --strategy equivocate --crashes 1 --rolls 10
   bitcraps-sim run --draw --seed 42 --html run.html      # a random network
   bitcraps-sim run --nodes 100 --byzantine 33 --players 200 --light 100
   bitcraps-sim run --timeline \"at 2s partition 0,1 from 2,3; at 5s heal\"
