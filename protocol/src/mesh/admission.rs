@@ -114,7 +114,7 @@ impl Mesh {
         let (peer, is_extra) = (address.peer, self.neighbour_count() > self.config.links);
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra });
         self.tell_membership(now, membership::Input::Met { link, peer: address.peer });
-        if self.reputation.peers.get(&peer).is_some_and(|record| !record.is_over(now)) {
+        if self.reputation.has_record(now, peer) {
             let is_listed = self.links_to(peer).count() > 1;
             self.announcing.freeze(now, peer, is_listed, self.neighbour_count());
         }
@@ -223,12 +223,14 @@ impl Mesh {
         let response = if is_misdialled || is_busy_validator {
             Response::Disconnected
         } else {
-            if let Some(culprit) = culprit.filter(|_| !self.clients.contains(&link)) {
-                self.announcing.freeze(now, culprit, true, self.neighbour_count());
-            }
             let is_shared = self.is_shared(now, link, &host);
             self.reputation.blame(now, culprit, &host, is_shared, fault)
         };
+        if let Some(culprit) = culprit.filter(|it| self.reputation.has_record(now, *it))
+            && !self.clients.contains(&link)
+        {
+            self.announcing.freeze(now, culprit, true, self.neighbour_count());
+        }
         self.outputs.push_back(Output::Misbehaved { link, peer, fault, response });
         self.close(now, link, CloseReason::Fault(fault));
         let banned: Vec<LinkId> = match response {

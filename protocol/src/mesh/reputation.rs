@@ -153,6 +153,11 @@ impl Reputation {
         self.peers.get(&peer).map_or(0, |record| record.faded_by(now).points)
     }
 
+    /// Whether a peer has penalty points, or a ban that is not forgotten.
+    pub(super) fn has_record(&self, now: Time, peer: PeerId) -> bool {
+        self.peers.get(&peer).is_some_and(|record| !record.is_over(now))
+    }
+
     /// The active bans.
     pub(super) fn bans(&self, now: Time) -> impl Iterator<Item = Ban> + '_ {
         let peers = self.peers.iter().map(|(peer, record)| (Culprit::Peer(*peer), record));

@@ -159,7 +159,13 @@ impl Test {
         self.rig.wait_ms(100)?;
         ensure!(has_list(&mut self.rig), "a new link gets no list");
         same("lists after a ban has ended", self.lists(LIST_MS - 101)?, vec![])?;
-        same("lists with the former offender", self.lists(1)?, vec![PEERS - 2])
+        same("lists with the former offender", self.lists(1)?, vec![PEERS - 2])?;
+        // Flooding alone does not make a validator an offender.
+        for (link, expected) in [(link, vec![]), (self.links[4], vec![PEERS - 3])] {
+            self.rig.input(Input::Penalise { link, fault: Fault::Flooding })?;
+            same("lists after a validator's flood", self.lists(1_600)?, expected)?;
+        }
+        Ok(())
     }
 
     /// Relays a message whose author has no known neighbours.
