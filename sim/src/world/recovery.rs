@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::chain::StateKey;
 use bitcraps_protocol::craps::{Phase, Table};
 use bitcraps_protocol::event::CommandId;
+use bitcraps_protocol::light::Query;
 use bitcraps_protocol::node::Node;
 
 use super::deadline::{Deadline, LOOK_EVERY_US};
@@ -337,6 +339,13 @@ fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), 
         return Ok(());
     }
     let goal = world.checks.tally.height;
+    if world.run_config.exceeds_genesis() {
+        // Every player looks up its balance. By polling alone, the unluckiest of thousands catches
+        // up only after hundreds of further blocks.
+        for node in &lights {
+            world.query(*node, Query::Entry(StateKey::Account(world.address(*node).peer)));
+        }
+    }
     let pending = transfers(world, &lights);
     let ahead = world.beliefs.first_ahead();
     let deadline = Deadline::new(world, core, LIGHT_LINKS as u64 * LIGHT_POLL_US);

@@ -36,6 +36,19 @@ fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
 }
 
 #[test]
+fn light_players_beyond_the_accounts_of_a_genesis_are_paid_and_bet() {
+    let report = passed(|config| {
+        config.players = 1_030;
+        config.light = 1_030;
+        config.stand_in = true;
+        config.faulty_ms = 1_000;
+        // Half of all lively players would start without an account anyway.
+        config.workload = Workload { lively: false, rolls: 10, ..config.workload };
+    });
+    assert_reached(&report, &["newcomer joined", "light node's bet accepted"]);
+}
+
+#[test]
 fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
     let report = passed(|config| {
         (config.rules, config.players, config.hostile_players) = (Some(3), 2, 1);
