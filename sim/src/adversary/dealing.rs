@@ -1,8 +1,7 @@
 //! Forged key generation messages, signed with the hostile validator's own key.
 
 use bitcraps_protocol::beacon::generation::{
-    Attest, Deal, Generation, Kind, Participant, RECORD_BYTES, Record, SignedRecord, Statement,
-    Step,
+    Attest, Deal, Generation, Kind, Participant, Record, SignedRecord, Statement, Step,
 };
 use bitcraps_protocol::beacon::{SealedShare, SealingSecret};
 use bitcraps_protocol::block::ValidatorIndex;
@@ -29,9 +28,7 @@ struct Raw {
 
 /// Decodes a record without checking its signature.
 pub fn read(signed: &SignedRecord) -> Option<Record> {
-    let encoded = encode(signed);
-    let raw: Raw = decode(&encoded, encoded.len()).ok()?;
-    decode(&raw.bytes, RECORD_BYTES).ok()
+    signed.read().ok()
 }
 
 /// Returns the kind of statement about a dice key in a message, if it is one.

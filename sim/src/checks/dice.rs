@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::beacon::generation::{Member, Participant, Step};
+use bitcraps_protocol::beacon::generation::{Member, Participant};
 use bitcraps_protocol::beacon::{Coin, CoinId, CoinProof, DiceKey, SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, State, TableId, ValidatorCard};
@@ -77,7 +77,7 @@ impl DiceTable {
                 let message = format!("epochs {} and {} have the same dice key", of.0, epoch.0);
                 return Err((Check::Dice, message));
             }
-            let secrets = self.open(state, version, usize::from(key.threshold));
+            let secrets = self.open(state, key);
             self.keys.insert((epoch, version), Opened::new(key.clone(), secrets));
         }
         let retired = state.generation().into_iter().flat_map(|it| it.retired.keys());
@@ -88,24 +88,18 @@ impl DiceTable {
         Ok(())
     }
 
-    /// Opens `wanted` shares of a new dice key, if there are that many good ones. Starts with the
-    /// last members.
-    fn open(&self, state: &State, version: u32, wanted: usize) -> Vec<ShareSecret> {
+    /// Opens a threshold of shares of a new dice key, if there are that many good ones. Starts with
+    /// the last members.
+    fn open(&self, state: &State, key: &DiceKey) -> Vec<ShareSecret> {
         let Some(generation) = state.generation() else { return Vec::new() };
         let deals = |version, dealer| state.deal(version, dealer);
         let share = |(index, member): (u16, &Member)| {
             let keypair = self.keypairs.get(&member.peer)?;
-            let mut member = Participant::new(self.network, ValidatorIndex(index), keypair);
-            loop {
-                match member.step(generation, &deals, |_| true) {
-                    Step::Share(key, secret) if key.version == version => return Some(secret),
-                    Step::Share(..) | Step::Opened => {}
-                    Step::Idle | Step::Say(_) => return None,
-                }
-            }
+            let member = Participant::new(self.network, ValidatorIndex(index), keypair);
+            member.share_of(key, generation, &deals)
         };
         let members: Vec<_> = (0..).zip(generation.members.iter()).collect();
-        members.into_iter().rev().filter_map(share).take(wanted).collect()
+        members.into_iter().rev().filter_map(share).take(key.threshold.into()).collect()
     }
 
     fn ordered(&mut self, table: TableId, round: Round, view: View, key: KeyId) -> Verdict {

@@ -230,16 +230,25 @@ impl Deal {
         receiver: ValidatorIndex,
         secret: &SealingSecret,
     ) -> Result<Zeroizing<Scalar>, Complaint> {
-        let context = run.context(dealer, receiver);
-        let sealed = self.sealed.get(usize::from(receiver.0));
-        sealed
-            .and_then(|sealed| secret.open(self.one_time, &context, sealed).ok())
+        self.decrypt(run, dealer, receiver, secret)
             // A value off the committed polynomial would invalidate all this member's coin shares.
             .filter(|share| self.fits(hooks, receiver, share))
             .ok_or_else(|| {
                 let (revealed, proof) = secret.reveal(self.one_time);
                 Complaint { dealer, revealed: *revealed.bytes(), proof }
             })
+    }
+
+    /// Decrypts the share of `receiver`, without comparing it with the commitments.
+    pub(super) fn decrypt(
+        &self,
+        run: &RunId,
+        dealer: ValidatorIndex,
+        receiver: ValidatorIndex,
+        secret: &SealingSecret,
+    ) -> Option<Zeroizing<Scalar>> {
+        let sealed = self.sealed.get(usize::from(receiver.0))?;
+        secret.open(self.one_time, &run.context(dealer, receiver), sealed).ok()
     }
 
     /// Whether `share` is the polynomial's value at `receiver`.

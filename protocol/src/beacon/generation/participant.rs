@@ -121,6 +121,28 @@ impl Participant {
         Step::Idle
     }
 
+    /// Returns this member's share of `key`, the active key of `generation`, if it is valid.
+    ///
+    /// It verifies only the sum of the dealt shares, which is much faster than [`step`](Self::step)
+    /// but cannot name a cheating dealer.
+    #[cfg(any(test, feature = "simulation"))]
+    #[doc(hidden)]
+    pub fn share_of(
+        &self,
+        key: &crate::beacon::DiceKey,
+        generation: &Generation,
+        deals: &Deals<'_>,
+    ) -> Option<ShareSecret> {
+        let run = generation.run_of(self.network, key.version);
+        let mut sum = Zeroizing::new(Scalar::ZERO);
+        for &dealer in &generation.counted {
+            *sum +=
+                *deals(key.version, dealer)?.decrypt(&run, dealer, self.index, &self.sealing)?;
+        }
+        let share = ShareSecret::new(self.index, sum);
+        (key.member(self.index)? == *share.public()).then_some(share)
+    }
+
     fn deal(&self, generation: &Generation) -> SignedRecord {
         let run = generation.run(self.network);
         let keys = generation.sealing_keys();
