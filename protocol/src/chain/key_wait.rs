@@ -3,8 +3,9 @@
 
 use alloc::collections::BTreeMap;
 
-use super::Chain;
 use super::execute::Execution;
+use super::{Chain, rules};
+use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
 use crate::hooks::LimitGroup;
 use crate::identity::PeerId;
@@ -117,6 +118,9 @@ impl Chain {
 
     /// Returns the roll guard for this node's block on `parent`.
     pub(super) fn roll_guard(&self, parent: &BlockHash, block: &Execution<'_>) -> RollGuard {
+        if self.awaits_complaint(block) {
+            return RollGuard::Attestations;
+        }
         let is_recent = |since| self.is_younger(since, block, self.key_wait_ms());
         let Some(key) = self.key_of(parent, block).filter(|key| is_recent(key.since)) else {
             return RollGuard::Nothing;
@@ -132,10 +136,29 @@ impl Chain {
     pub(super) fn refuses_early_rolls(&self, parent: &BlockHash, block: &Execution<'_>) -> bool {
         let wait_ms = self.key_wait_ms();
         let is_recent = |since| self.is_younger(since, block, wait_ms - wait_ms / VOTER_MARGIN);
-        self.key_of(parent, block).is_some_and(|key| {
-            is_recent(key.since)
-                && (block.opens_epoch() || self.waits_from(parent, key).is_some_and(is_recent))
-        })
+        self.awaits_complaint(block)
+            || self.key_of(parent, block).is_some_and(|key| {
+                is_recent(key.since)
+                    && (block.opens_epoch() || self.waits_from(parent, key).is_some_and(is_recent))
+            })
+    }
+
+    /// The pending complaints that keep rolls out of blocks, however old the key is. Earlier rules
+    /// give every leader a turn before a key comes into force.
+    fn blocking_complaints(&self) -> impl Iterator<Item = &VerifiedRecord> {
+        let applies = self.has_policies && self.state().rules() >= rules::TIMED_STAGES;
+        self.records.complaints().filter(move |_| applies)
+    }
+
+    /// One such complaint, which is enough to keep a leader from proposing rolls.
+    pub(crate) fn blocking_complaint(&self) -> Option<&SignedRecord> {
+        self.blocking_complaints().next().map(VerifiedRecord::signed)
+    }
+
+    /// Whether a block that has not run yet could include such a complaint. Its rolls would be
+    /// stranded whether or not it does.
+    fn awaits_complaint(&self, block: &Execution<'_>) -> bool {
+        self.blocking_complaints().any(|record| block.expects(record).is_ok())
     }
 
     /// The key after `parent`, if it lacks attestations and is younger than the full wait.

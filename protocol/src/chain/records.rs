@@ -1,5 +1,5 @@
 //! Pending DKG records: at most one deal and one attestation per validator. The first is retained;
-//! a conflicting one is rejected and serves as evidence.
+//! a conflicting one is rejected and serves as evidence. A complaint outranks other attestations.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -143,6 +143,11 @@ impl Records {
         self.waiting.values().map(|(_, record)| &**record)
     }
 
+    /// The attestations with complaints.
+    pub(super) fn complaints(&self) -> impl Iterator<Item = &VerifiedRecord> {
+        self.iter().filter(|record| complains(record))
+    }
+
     pub(super) fn contains(&self, id: &Hash) -> bool {
         self.waiting.values().any(|(known, _)| known == id)
     }
@@ -161,7 +166,9 @@ impl Records {
         let said = record.record();
         let place = (said.author, said.statement.kind());
         if let Some((_, earlier)) = self.waiting.get(&place)
-            && earlier.record().version >= said.version
+            && (earlier.record().version >= said.version || complains(earlier))
+            // Otherwise its author could keep a complaint from leaders while voters insist on it.
+            && !(complains(&record) && verified.is_ok() && !complains(earlier))
         {
             return Err(contradiction(earlier, &record)
                 .map_or(RecordPoolError::Occupied, RecordPoolError::Evidence));

@@ -201,7 +201,7 @@ impl Consensus {
         u32::try_from(self.validators.len()).expect("validator indexes fit in 16 bits")
     }
 
-    pub(super) fn route_to_validator(&self, index: ValidatorIndex) -> Option<LinkId> {
+    pub(crate) fn route_to_validator(&self, index: ValidatorIndex) -> Option<LinkId> {
         self.sync.route_to(self.validators.peer(index)?)
     }
 

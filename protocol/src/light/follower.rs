@@ -337,7 +337,9 @@ impl Follower {
             if self.headers.len() == HEADERS {
                 self.headers.pop_front();
             }
-            self.headers.push_back(self.validators.hooks().same(|| hash, || Arc::new(*header)));
+            // The hash itself names the whole block.
+            let name = || Hash(hash.0.map(|byte| !byte));
+            self.headers.push_back(self.validators.hooks().same(name, || Arc::new(*header)));
         }
         self.finalization = Some(header_chain.finalization.clone());
     }

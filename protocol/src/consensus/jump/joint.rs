@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use super::Doubt;
 use super::offers::{Budget, LIFETIME, Offers, Received};
-use super::older::FALLBACK_WAIT;
+use super::older::{FALLBACK_WAIT, Fallback};
 use super::policy::{Offer, Stance, is_agreed};
 use crate::block::{ValidatorIndex, View};
 use crate::consensus::branches::is_jump;
@@ -40,7 +40,7 @@ const ADVICE_AFTER: Duration = Duration::from_secs(10);
 pub(super) struct Joint {
     pub(super) offers: Offers,
     /// This validator's target, and until when it stands by that.
-    target: Option<(View, Time)>,
+    pub(super) target: Option<(View, Time)>,
     /// The offer that it repeats: the view of its final block, and the target.
     announced: Option<(View, View)>,
     is_withheld: bool,
@@ -52,8 +52,8 @@ pub(super) struct Joint {
     pub(super) responses: BTreeMap<ValidatorIndex, View>,
     /// The last view in which it may have cast a lost vote, according to the responses.
     pub(super) last_used: View,
-    /// J7: when its doubt ends although at most f validators vouch for it.
-    fallback_at: Option<Time>,
+    /// J7: the wait after which its doubt ends although at most f validators vouch for it.
+    fallback: Option<Fallback>,
     /// J7: the end of the pause in which it echoes offers only if another validator has jumped.
     pub(super) echoes_from: Time,
     jumped_at: Time,
@@ -163,10 +163,15 @@ impl Consensus {
         self.jump.joint.jumped_at.max(self.jump.resumed_at)
     }
 
+    /// J3: the offers whose authors need not exchange blocks with this validator first.
+    pub(super) fn level_offers(&self) -> Vec<Offer> {
+        let level = self.jump.joint.offers.all().filter(|it| !self.has_other_blocks(it));
+        level.map(|it| it.offer).collect()
+    }
+
     /// J3.
     fn may_jump_to(&self, target: View) -> bool {
-        let level = self.jump.joint.offers.all().filter(|it| !self.has_other_blocks(it));
-        let offers: Vec<Offer> = level.map(|it| it.offer).collect();
+        let offers = self.level_offers();
         let tip = self.tip().hash;
         // Votes that are on their way could give the epoch a second end, unless a voter is gone.
         let may_end = self.tree.block(&tip).is_some_and(|tip| tip.is_closing())
@@ -274,15 +279,14 @@ impl Consensus {
     /// J1: more than f validators include a member of every quorum, so none has gone back. J7
     /// settles for fewer.
     fn try_to_end_doubt(&mut self) {
-        let pending = self.jump.joint.fallback_at.take();
+        let pending = self.jump.joint.fallback.take();
         if !self.is_in_doubt() {
             return;
         }
         let faults = self.validators.faults();
-        let fallback_at =
-            self.needs_fallback().then(|| pending.unwrap_or(self.now + FALLBACK_WAIT));
-        if self.vouchers().count() <= faults && fallback_at.is_none_or(|at| self.now < at) {
-            self.jump.joint.fallback_at = fallback_at;
+        let fallback = self.next_fallback(pending);
+        if self.vouchers().count() <= faults && fallback.is_none_or(|it| self.now < it.due_at()) {
+            self.jump.joint.fallback = fallback;
             return;
         }
         if faults > 0 {
@@ -308,7 +312,8 @@ impl Consensus {
             self.jump.wait_until(),
             self.jumped_at() + OVERDUE,
         ];
-        times.into_iter().chain(self.jump.joint.fallback_at).filter(|time| *time > self.now).min()
+        let fallback_at = self.jump.joint.fallback.map(Fallback::due_at);
+        times.into_iter().chain(fallback_at).filter(|time| *time > self.now).min()
     }
 
     /// Whether this validator has lost its journal, and the others are slow to respond.
@@ -331,7 +336,7 @@ impl Consensus {
         if self.fetches_lost_blocks() || self.tree.path(&self.tip().hash).is_err() {
             return Some(JumpWait::Blocks);
         }
-        if joint.fallback_at.is_some() {
+        if joint.fallback.is_some_and(|it| it.due_at() <= self.now + FALLBACK_WAIT) {
             return Some(JumpWait::Fallback);
         }
         let is_silent = |it: &_| {

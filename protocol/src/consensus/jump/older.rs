@@ -3,6 +3,7 @@
 
 use core::time::Duration;
 
+use super::policy::is_agreed;
 use crate::block::ValidatorIndex;
 use crate::consensus::{Consensus, Input};
 use crate::identity::Epoch;
@@ -11,8 +12,25 @@ use crate::time::Time;
 
 /// How long such a quorum waits for further validators, with which it needs no fallback.
 pub(crate) const FALLBACK_WAIT: Duration = Duration::from_secs(10);
+/// How long it waits if a quorum has made offers that disagree. Their authors may be exchanging
+/// blocks.
+const DISPUTED_WAIT: Duration = Duration::from_secs(60);
 /// The newest rules of release 0.5.0, the last one that does not echo offers.
 const LAST_OLDER_RULES: u32 = 4;
+
+/// The wait for the fallback.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Fallback {
+    since: Time,
+    /// Whether a quorum has made offers at any time since.
+    is_disputed: bool,
+}
+
+impl Fallback {
+    pub(super) fn due_at(self) -> Time {
+        self.since + if self.is_disputed { DISPUTED_WAIT } else { FALLBACK_WAIT }
+    }
+}
 
 impl Consensus {
     /// Notes the newest rules that a neighbour supports, according to its greeting.
@@ -38,8 +56,16 @@ impl Consensus {
         self.epoch() == Epoch(0) || closing.is_some_and(|it| it.rules <= LAST_OLDER_RULES)
     }
 
+    /// Starts or continues the wait for the fallback, if that is needed.
+    pub(super) fn next_fallback(&self, pending: Option<Fallback>) -> Option<Fallback> {
+        let mut fallback = pending.unwrap_or(Fallback { since: self.now, is_disputed: false });
+        fallback.is_disputed |=
+            self.jump.joint.offers.all().count() + 1 >= self.validators.quorum();
+        self.needs_fallback().then_some(fallback)
+    }
+
     /// Whether a quorum runs, but cannot jump because of an older release.
-    pub(super) fn needs_fallback(&self) -> bool {
+    fn needs_fallback(&self) -> bool {
         if !self.has_older_voucher() || self.withholds_offer() {
             return false;
         }
@@ -48,7 +74,10 @@ impl Consensus {
         let offering = offers.all().count() + 1;
         let vouching = self.vouchers().filter(|(voter, _)| has_no_offer(*voter)).count();
         let quorum = self.validators.quorum();
-        offering < quorum && offering + vouching >= quorum
+        // J2 and J3: this validator offers the highest target, and counts only offers that agree.
+        let own = self.jump.joint.target.map(|(target, _)| target);
+        let target = offers.all().map(|it| it.offer.target).chain(own).max().unwrap_or_default();
+        !is_agreed(target, &self.level_offers(), quorum) && offering + vouching >= quorum
     }
 
     /// Makes this validator echo no offers for `span`, like an older release.

@@ -32,7 +32,7 @@ use super::common::signer::{Signer, nonce_gap};
 #[cfg(feature = "simulation")]
 use super::simulated::{self, Variant as _};
 use crate::block::Header;
-use crate::chain::{Chain, Genesis, State, rules};
+use crate::chain::{Chain, Genesis, State};
 use crate::consensus::{Consensus, ValidatorSet};
 use crate::event::{
     Action, Command, CommandError, CommandId, Endpoint, Event, LinkId, Notice, Record,
@@ -269,7 +269,7 @@ impl Node {
             Command::Say { room, words } => self.send_chat(room, words)?,
             Command::Rotate { without, with } => self.rotate(&without, &with)?,
             Command::Endorse { rotation } => self.endorse(rotation)?,
-            Command::Upgrade => self.request_upgrade(rules::NEWEST)?,
+            Command::Upgrade => self.request_newest_rules()?,
         };
         self.run_until_idle();
         Ok(id)

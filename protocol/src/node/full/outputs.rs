@@ -132,6 +132,9 @@ impl Node {
                 self.proposer.record_failure(block.header.view, invalid);
             }
         } else if let Some(objection) = self.chain.objection(block) {
+            if matches!(objection, BlockFault::EarlyRoll) && self.consensus.is_candidate(&hash) {
+                self.spread_complaint();
+            }
             self.report_rejection(&block.header, objection);
             self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
         }

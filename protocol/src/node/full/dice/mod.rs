@@ -281,6 +281,18 @@ impl Node {
         self.dice.keygen.pending(&self.chain)
     }
 
+    /// Sends the complaint for which this validator refuses rolls to the others (`docs/epochs.md`,
+    /// F6). Gossip skips its author's neighbours, which a faulty author may not have told.
+    pub(super) fn spread_complaint(&mut self) {
+        let complaint = self.consensus.index().and(self.chain.blocking_complaint());
+        let Some(packet) = complaint.cloned().map(Packet::KeyGeneration) else { return };
+        let validators = self.consensus.validators().indexes();
+        let links: Vec<_> =
+            validators.filter_map(|it| self.consensus.route_to_validator(it)).collect();
+        links.into_iter().for_each(|link| self.unicast(link, &packet));
+        self.reoffer(&packet, Some(self.signer.peer()));
+    }
+
     pub(super) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
         // In signature checks: one signature, two proofs, and group elements in proportion to size.
         let cost = 3 + signed.size() as u64 / 512;

@@ -36,6 +36,8 @@ pub(crate) struct Epochs {
     outdated: BTreeMap<PeerId, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
+    /// Whether the operator has named no version, so that rules 4 are welcome too.
+    pub(super) accepts_older_upgrade: bool,
     /// Whether this node votes by itself to remove a dealer that has frozen a roll.
     removes_dealers: bool,
 }
@@ -50,6 +52,7 @@ impl Epochs {
             accusations: BTreeMap::new(),
             outdated: BTreeMap::new(),
             requested_rules: None,
+            accepts_older_upgrade: false,
             removes_dealers: true,
         }
     }

@@ -41,8 +41,19 @@ impl Node {
         Ok(id)
     }
 
+    /// Requests the newest rules, or rules 4 first if a validator is older: releases 0.4.0 and 0.5.0
+    /// approve no other upgrade.
+    pub(crate) fn request_newest_rules(&mut self) -> Result<CommandId, CommandError> {
+        let needs_step = (rules::RECONFIGURATION..rules::REDRAW)
+            .contains(&self.chain.state().rules())
+            && self.epochs.supported_rules() <= rules::REDRAW;
+        let id = self.request_upgrade(if needs_step { rules::REDRAW } else { rules::NEWEST })?;
+        self.epochs.accepts_older_upgrade = true;
+        Ok(id)
+    }
+
     /// Records the operator's request to upgrade, and acts on it.
-    pub(crate) fn request_upgrade(&mut self, version: u32) -> Result<CommandId, CommandError> {
+    fn request_upgrade(&mut self, version: u32) -> Result<CommandId, CommandError> {
         let refuse = |rejection| Err(CommandError::Rejected(rejection));
         if self.chain.state().rules() >= version {
             return refuse(Rejection::BadChange(ChangeError::OldRules(version)));
@@ -79,7 +90,11 @@ impl Node {
         let may_propose = (is_urgent || self.epochs.supported_rules() >= version)
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
-        let approval = self.approval(version, |it| !it.approvals.contains(&own));
+        let approve = |version| self.approval(version, |it| !it.approvals.contains(&own));
+        // Other validators may have seen an older greeting that this one has not.
+        let accepts_older = self.epochs.accepts_older_upgrade && state.rules() < rules::REDRAW;
+        let approval =
+            approve(version).or_else(|| approve(rules::REDRAW).filter(|_| accepts_older));
         if let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) {
             self.submit_unattended(operation);
         }

@@ -68,6 +68,25 @@ fn a_quorum_that_is_restored_during_the_wait_for_the_fallback_jumps() {
     assert_eq!(jumped(&net), [true; 4]);
 }
 
+#[test]
+fn an_offer_that_disagrees_delays_the_fallback_to_one_minute() {
+    for has_other_blocks in [false, true] {
+        let (mut net, _) = restore_beside_host(4, 2, REDRAW, REDRAW);
+        let author = net.node(HOST).consensus.validators().index(&net.peer(3)).unwrap();
+        let context = voter(&net, HOST).1;
+        let finalized = View(net.node(1).header().view.0 - u64::from(has_other_blocks));
+        let target = if has_other_blocks { TARGET } else { View(START_MS) };
+        let offer = ViewResponse::offer(author, &net.hosts[3].keypair, &context, finalized, target);
+        for round in 1..=8 {
+            send_message(&mut net, HOST, Message::Testimony(offer));
+            net.run_for(8 * SECOND);
+            let waits = [1, 2].map(|index| net.node(index).consensus.jump_wait().is_some());
+            assert_eq!(waits, [round < 8; 2], "{has_other_blocks}, {round}");
+        }
+        assert_eq!(jumped(&net), [false; 3]);
+    }
+}
+
 /// Restarts all four validators, each with these entries added to its journal.
 fn restart_with(net: &mut Network, added: [Vec<Entry>; 4]) {
     (0..4).for_each(|index| net.crash(index));
