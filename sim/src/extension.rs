@@ -146,13 +146,17 @@ impl Extensions {
         self
     }
 
+    /// Whether a run differs from one without these extensions.
+    pub(crate) const fn changes_run(&self) -> bool {
+        self.strategy.is_some() || self.sees_packets
+    }
+
     /// Adds the counters for [`are_required`] and [`failed_check`] to the report of their run.
     pub(crate) fn annotate(&self, report: &mut RunReport) {
         let check = report.violation.as_ref().map(|violation| violation.check);
         // A panic may come from a custom check.
         let is_built_in = check.is_some_and(|it| !matches!(it, Check::Custom | Check::Panic));
-        let changes_run = self.strategy.is_some() || self.sees_packets;
-        if changes_run || !(self.checks.is_empty() || is_built_in) {
+        if self.changes_run() || !(self.checks.is_empty() || is_built_in) {
             report.counters.insert(REQUIRED.to_owned(), 1);
         }
         if let Some(index) = self.failed_check.filter(|_| check == Some(Check::Custom)) {

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::time::Instant;
 
@@ -46,6 +46,9 @@ pub struct Watch<'a> {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunReport {
+    /// The [version](crate::VERSION) that made the run. Releases before 0.6.0 did not record it.
+    #[serde(default)]
+    pub version: Option<String>,
     /// The configuration.
     pub config: RunConfig,
     /// Digest of everything that happened, in hexadecimal.
@@ -84,6 +87,10 @@ pub struct RunReport {
     /// The longest pause, and the diagnostics of sound nodes.
     #[serde(default)]
     pub diagnosis: Diagnosis,
+    /// Descriptions of the requested faults that had no effect, or less than was asked. Empty after
+    /// a violation, which ends a run early.
+    #[serde(default)]
+    pub ineffective_faults: Vec<String>,
 }
 
 /// The duration of the recovery phase, and its deadline.
@@ -157,7 +164,7 @@ impl RunConfig {
     /// Runs the configuration, with decisions drawn from its seed. [`Runner`](crate::Runner) has
     /// further options.
     pub fn run(&self) -> RunOutcome {
-        execute(self, None, Watch::default(), &Extensions::default(), true)
+        execute(self, None, Watch::default(), &Extensions::default(), true, 1)
     }
 }
 
@@ -168,9 +175,10 @@ pub(crate) fn replay(
     watch: Watch<'_>,
     failed: Option<Check>,
     extensions: &Extensions,
+    threads: usize,
 ) -> RunOutcome {
     let with_isolated = matches!(failed, Some(Check::Differential | Check::Panic));
-    execute(config, Some(listed), watch, extensions, with_isolated)
+    execute(config, Some(listed), watch, extensions, with_isolated, threads)
 }
 
 /// Runs a configuration and, if it is a drawn one that passes, its calm run. If that fails, the
@@ -181,14 +189,15 @@ pub(crate) fn execute(
     watch: Watch<'_>,
     extensions: &Extensions,
     with_isolated: bool,
+    threads: usize,
 ) -> RunOutcome {
-    let mut outcome = execute_alone(config, listed, watch, extensions, with_isolated);
+    let mut outcome = execute_alone(config, listed, watch, extensions, with_isolated, threads);
     let report = &mut outcome.report;
     let is_due = with_isolated && listed.is_none() && report.violation.is_none();
     let Some(calm) = config.calm_run().filter(|_| is_due && report.is_drawn()) else {
         return outcome;
     };
-    let run = |watch| execute_alone(&calm, None, watch, &Extensions::default(), false);
+    let run = |watch| execute_alone(&calm, None, watch, &Extensions::default(), false, 1);
     let measured = run(Watch::default()).report;
     if measured.violation.is_some() {
         return run(watch);
@@ -206,6 +215,7 @@ fn execute_alone(
     watch: Watch<'_>,
     extensions: &Extensions,
     with_isolated: bool,
+    threads: usize,
 ) -> RunOutcome {
     let started = Instant::now();
     let mut config = config.clone();
@@ -215,6 +225,7 @@ fn execute_alone(
     let result = catch_unwind(AssertUnwindSafe(|| {
         let world = slot.insert(World::create(config.clone(), listed, extensions.clone()));
         world.told = watch.told;
+        world.set_threads(threads);
         if let Some(path) = watch.trace {
             let file = File::create(path).expect("the trace file can be created");
             world.recorder.trace_into(file).expect("the trace can be written");
@@ -247,6 +258,11 @@ fn execute_alone(
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
     let followed = world.followed.iter().map(|(name, count)| (name.to_string(), *count));
     let mut report = RunReport {
+        version: Some(crate::VERSION.to_owned()),
+        ineffective_faults: match violation {
+            Some(_) => Vec::new(),
+            None => world.ineffective_faults(),
+        },
         digest: format!("{:016x}", world.digest.value()),
         violation,
         events: world.events,
@@ -277,6 +293,8 @@ fn not_started(
 ) -> RunOutcome {
     let violation = panic.map(|panic| panicked(Time::ZERO, panic.as_ref()));
     let report = RunReport {
+        version: Some(crate::VERSION.to_owned()),
+        ineffective_faults: Vec::new(),
         config: config.clone(),
         digest: String::new(),
         violation,
@@ -311,6 +329,26 @@ pub fn quiet_panics() {
     }));
 }
 
+/// A panic on its way from a worker to the thread of its run.
+#[derive(Debug)]
+pub(crate) struct Panic {
+    payload: Box<dyn std::any::Any + Send>,
+    location: String,
+}
+
+impl Panic {
+    /// Wraps the panic that this thread has just caught.
+    pub(crate) fn caught(payload: Box<dyn std::any::Any + Send>) -> Self {
+        Self { payload, location: LOCATION.take() }
+    }
+
+    /// Continues the panic on this thread.
+    pub(crate) fn resume(self) -> ! {
+        LOCATION.set(self.location);
+        resume_unwind(self.payload)
+    }
+}
+
 fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
     let text = panic.downcast_ref::<String>().cloned();
     let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
@@ -328,6 +366,7 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     {
         return (None, Err(violation));
     }
+    world.audit_remaining_faults();
     let (liveness, result) = world::recover(world);
     (Some(liveness), result.and_then(|()| account(world)).and_then(|()| extension::ended(world)))
 }

@@ -38,6 +38,7 @@ pub struct Runner<'a> {
     pub(crate) watch: Watch<'a>,
     pub(crate) decisions: Option<&'a [Decision]>,
     pub(crate) has_isolated_tests: bool,
+    threads: usize,
 }
 
 impl<'a> Runner<'a> {
@@ -49,6 +50,7 @@ impl<'a> Runner<'a> {
             watch: Watch::default(),
             decisions: None,
             has_isolated_tests: true,
+            threads: 1,
         }
     }
 
@@ -75,6 +77,13 @@ impl<'a> Runner<'a> {
     /// affect the digest. A replay repeats them only if they may be what failed.
     pub const fn isolated_tests(mut self, is_enabled: bool) -> Self {
         self.has_isolated_tests = is_enabled;
+        self
+    }
+
+    /// Sets the number of threads of each run or replay with
+    /// [windows](crate::config::Scheduler::Windows); by default one. It does not affect the result.
+    pub const fn threads(mut self, threads: usize) -> Self {
+        self.threads = threads;
         self
     }
 
@@ -112,14 +121,27 @@ impl<'a> Runner<'a> {
     /// Replays a failed run, and compares the result with the recorded one.
     pub fn replay(&self, failure: &FailedRun) -> (Replayed, RunOutcome) {
         let FailedRun { config, decisions, check, .. } = failure;
-        let outcome =
-            run::replay(config, decisions, self.watch, Some(*check), &(self.extensions)());
+        let outcome = run::replay(
+            config,
+            decisions,
+            self.watch,
+            Some(*check),
+            &(self.extensions)(),
+            self.threads,
+        );
         (failure.compare(&outcome.report), outcome)
     }
 
     /// Replays a run that passed or failed.
     pub fn replay_saved(&self, saved: &RecordedRun) -> RunOutcome {
-        run::replay(&saved.config, &saved.decisions, self.watch, saved.check, &(self.extensions)())
+        run::replay(
+            &saved.config,
+            &saved.decisions,
+            self.watch,
+            saved.check,
+            &(self.extensions)(),
+            self.threads,
+        )
     }
 
     /// Shrinks `failure` with at most `attempts` runs. Calls `seen` with the best result after each
@@ -134,7 +156,14 @@ impl<'a> Runner<'a> {
     }
 
     fn start(&self, config: &RunConfig, watch: Watch<'_>) -> RunOutcome {
-        run::execute(config, self.decisions, watch, &(self.extensions)(), self.has_isolated_tests)
+        run::execute(
+            config,
+            self.decisions,
+            watch,
+            &(self.extensions)(),
+            self.has_isolated_tests,
+            self.threads,
+        )
     }
 }
 
@@ -151,6 +180,7 @@ impl fmt::Debug for Runner<'_> {
             .field("watch", &self.watch)
             .field("decisions", &self.decisions)
             .field("has_isolated_tests", &self.has_isolated_tests)
+            .field("threads", &self.threads)
             .finish_non_exhaustive()
     }
 }

@@ -64,7 +64,7 @@ pub struct DiceWait {
     /// When the dice roll without them; `None` while that depends on other validators.
     pub remaining: Option<Duration>,
     /// When the current stage of the key generation ends without them, if its timer runs.
-    pub(crate) stage_remaining: Option<Duration>,
+    pub stage_remaining: Option<Duration>,
 }
 
 /// The cause of a [`DiceWait`].

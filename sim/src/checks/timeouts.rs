@@ -58,7 +58,10 @@ impl Checks {
 
 impl Timeouts {
     fn entered(&mut self, now: Time, view: View) {
-        self.entered.entry(view).or_insert(Some(now));
+        // With windows, an earlier node may be reported later.
+        if let Some(first) = self.entered.entry(view).or_insert(Some(now)) {
+            *first = now.min(*first);
+        }
         if self.entered.len() > VIEWS {
             self.entered.pop_first();
         }

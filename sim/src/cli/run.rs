@@ -1,5 +1,6 @@
 //! The command `run`.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_sim::Runner;
@@ -20,6 +21,7 @@ use super::junit::{Junit, Suite};
 use super::print::Printed;
 use super::resources::Resources;
 use super::shards::Origin;
+use super::threads::Threads;
 use super::{files, print, print_line, progress, rounding};
 
 #[derive(Debug, Args)]
@@ -30,6 +32,8 @@ pub(super) struct Run {
     /// Random seed [default: the file's seed, or 1]
     #[arg(long)]
     seed: Option<u64>,
+    #[command(flatten)]
+    threads: Threads,
     /// Write a trace of every event to this file, for `diff`
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
@@ -62,6 +66,7 @@ pub(super) struct Json<'a> {
     tested: Tested,
     settled_rolls: u64,
     workload_happened: bool,
+    idle_strategies: BTreeMap<&'static str, &'static str>,
     warnings: Vec<String>,
     verdict: Verdict,
     requested: &'a Requested,
@@ -84,6 +89,7 @@ impl<'a> Json<'a> {
             tested: Tested::of([report]),
             settled_rolls: report.settled_rolls(),
             workload_happened: report.workload_happened(),
+            idle_strategies: report.idle_strategies(),
             warnings: report.warnings(),
             verdict: Summary::new(std::slice::from_ref(report), requested).verdict(),
             requested,
@@ -115,8 +121,11 @@ impl Run {
         self.junit.begin("run")?;
 
         let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
-        let outcome =
-            Runner::new().watch(watch(trace, html)).isolated_tests(!is_network_only).run(&config);
+        let outcome = Runner::new()
+            .threads(self.threads.count(&config))
+            .watch(watch(trace, html))
+            .isolated_tests(!is_network_only)
+            .run(&config);
         let observed = &progress::finish();
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.

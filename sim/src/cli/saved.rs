@@ -104,7 +104,9 @@ impl Replay {
         html.map(|path| files::write(path, show::render(&outcome, &requested))).transpose()?;
         let kept = |_| self.file.clone();
         self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &summary, kept)])?;
-        let differs = check.is_some() && check == saved.check && !is_same;
+        // Another version's nodes send other bytes, which says nothing about determinism.
+        let is_comparable = version == bitcraps_sim::VERSION;
+        let differs = is_comparable && check.is_some() && check == saved.check && !is_same;
         Ok(if differs { Check::Determinism.exit_code() } else { verified.exit_code() })
     }
 }

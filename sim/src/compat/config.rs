@@ -75,12 +75,23 @@ pub struct Config {
     pub blocks: u64,
 }
 
+/// The name among the flaws of a [`Config`] that carries its scheduler.
+const WINDOWS: &str = "scheduler-windows";
+
+/// The name that carries [`RunConfig::awaits_strategies`] in the same way.
+const AWAITS_STRATEGIES: &str = "awaits-strategies";
+
 /// Defines both conversions, given the fields of [`Config`].
 macro_rules! config_conversions {
     ($($field:ident),*) => {
         impl From<Config> for RunConfig {
             fn from(old: Config) -> Self {
                 let mut config = Self { $($field: old.$field,)* ..Self::default() };
+                if config.flaws.extract_if(.., |name| name == WINDOWS).count() > 0 {
+                    config.scheduler = crate::config::Scheduler::Windows;
+                }
+                config.awaits_strategies =
+                    config.flaws.extract_if(.., |name| name == AWAITS_STRATEGIES).count() > 0;
                 config.separate_flaws();
                 config
             }
@@ -89,9 +100,16 @@ macro_rules! config_conversions {
         impl From<RunConfig> for Config {
             fn from(mut config: RunConfig) -> Self {
                 config.join_flaws();
+                if config.scheduler == crate::config::Scheduler::Windows {
+                    config.flaws.push(WINDOWS.to_owned());
+                }
+                config.flaws.extend(config.awaits_strategies.then(|| AWAITS_STRATEGIES.to_owned()));
                 // Without `..`: dropping a new field here would change the run, so decide how to
                 // carry it.
-                let RunConfig { $($field,)* scaled: _, scripts: _, given_order: _ } = config;
+                let RunConfig {
+                    $($field,)* scheduler: _, scaled: _, scripts: _, given_order: _,
+                    awaits_strategies: _
+                } = config;
                 Self { $($field),* }
             }
         }

@@ -151,8 +151,9 @@ macro_rules! option_conversions {
     ($($field:ident),*) => {
         impl From<Options> for NetworkOptions {
             fn from(old: Options) -> Self {
+                let scheduler = old.base.is_none().then_some(crate::config::Scheduler::Sequential);
                 let base = old.base.map(Into::into);
-                Self { base, flaws: old.flaws, $($field: old.$field,)* ..Self::default() }
+                Self { base, scheduler, flaws: old.flaws, $($field: old.$field,)* ..Self::default() }
             }
         }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::latency::Latency;
 use super::topology::Topology;
-use super::{DiceKeySource, Faults, LinkConfig, RunConfig, Scaled, Script, Workload};
+use super::{DiceKeySource, Faults, LinkConfig, RunConfig, Scaled, Scheduler, Script, Workload};
 use crate::adversary;
 use crate::decision::TimedFault;
 
@@ -52,6 +52,8 @@ struct Fields {
     timeline: Vec<(u64, TimedFault)>,
     byzantine: u16,
     strategies: Vec<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    awaits_strategies: bool,
     #[serde(default)]
     scheme: Option<adversary::Scheme>,
     #[serde(default)]
@@ -82,6 +84,8 @@ struct Fields {
     low_account_limits: bool,
     #[serde(default)]
     offloading: bool,
+    #[serde(default, skip_serializing_if = "Scheduler::is_default")]
+    scheduler: Scheduler,
     #[serde(default)]
     gathers_from: Option<u16>,
     topology: Topology,

@@ -69,6 +69,16 @@ impl Latency {
         }
     }
 
+    /// Returns the shortest possible delay.
+    pub fn least(&self) -> u64 {
+        match self {
+            Self::Constant { micros } => *micros,
+            Self::Uniform { least, .. } => *least,
+            Self::LogNormal { median } => median * LOG_NORMAL_PERMILLE[0] / 1000,
+            Self::Empirical { micros } => micros.iter().copied().min().unwrap_or(0),
+        }
+    }
+
     /// Returns the longest possible delay.
     pub fn most(&self) -> u64 {
         match self {

@@ -64,6 +64,7 @@ impl Shrinker<'_> {
             Watch::default(),
             Some(candidate.check),
             &(self.extensions)(),
+            1,
         );
         let custom_check = extension::failed_check(&outcome.report);
         let is_same_custom = self.custom_check.is_none() || self.custom_check == custom_check;

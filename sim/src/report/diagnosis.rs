@@ -100,6 +100,11 @@ impl Collector {
         }
     }
 
+    /// Whether it is time for a [sample](Self::sample), even without a new block.
+    pub(crate) fn is_sample_due(&self, now: Time) -> bool {
+        self.next_sample <= now
+    }
+
     /// Asks a sound node, whose own clock shows `local`, what it waits for.
     pub(crate) fn sample(&mut self, now: Time, node: &Node, local: Time) {
         let view = node.header().view;
@@ -118,6 +123,7 @@ impl Collector {
         // Without blocks, the dice key waits for the same as everything else.
         if let Some(mut wait) = node.dice_wait(local).filter(|_| self.stall.is_none()) {
             wait.remaining = None;
+            wait.stage_remaining = None;
             extend(&mut self.dice_wait, now, wait.cause.name(), &wait);
         } else {
             let wait = self.dice_wait.take();

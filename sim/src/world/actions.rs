@@ -1,5 +1,6 @@
 //! Executes the actions of processes, and passes their notices to the checks.
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Nonce, PendingRoll};
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::event::{Action, CommandId, Event, Notice};
@@ -22,12 +23,21 @@ pub(super) const fn most(links: usize) -> usize {
 impl World {
     /// Executes the actions of a process, and checks it.
     pub(super) fn drain_actions(&mut self, index: usize) {
+        self.drain_remaining_actions(index, self.places[index].height, 0);
+    }
+
+    /// Like [`Self::drain_actions`], if this many `actions` of the event have been executed, and the
+    /// node's height was `before`.
+    pub(super) fn drain_remaining_actions(
+        &mut self,
+        index: usize,
+        before: Height,
+        mut actions: usize,
+    ) {
         if self.light_node(index).is_some() {
             self.drain_light_outputs(index);
             return self.rearm(index);
         }
-        let mut actions = 0;
-        let before = self.places[index].height;
         self.release_packets(index);
         while let Some(action) = self.places[index].process.as_mut().and_then(Process::poll) {
             actions += 1;
@@ -167,6 +177,7 @@ impl World {
             Action::Close { link, reason } => {
                 self.count(choice::what_closes(reason));
                 self.note(Kind::Close, node, link.0);
+                self.windows.forget_link(node, link);
                 self.recorder.say(self.now, node, || format!("closes a link: {reason:?}"));
                 let pair = links::edge_of(link) / 2;
                 if self.network.is_up(links::edge_of(link), links::generation_of(link)) {

@@ -6,6 +6,7 @@
 //! keeps its meaning when others are removed from the list.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
@@ -176,15 +177,18 @@ pub struct Decisions {
     made: Vec<Decision>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Source {
     /// Decisions are drawn at random when they are needed.
     Drawn,
     /// Decisions are looked up in a list. Others are not made.
-    Listed {
-        frames: BTreeMap<(u16, u16, u64), Vec<FrameFault>>,
-        choices: BTreeMap<(u16, u64), u32>,
-    },
+    Listed(Arc<Listed>),
+}
+
+#[derive(Debug)]
+struct Listed {
+    frames: BTreeMap<(u16, u16, u64), Vec<FrameFault>>,
+    choices: BTreeMap<(u16, u64), u32>,
 }
 
 impl Decisions {
@@ -210,7 +214,7 @@ impl Decisions {
                 }
             }
         }
-        let source = Source::Listed { frames, choices };
+        let source = Source::Listed(Arc::new(Listed { frames, choices }));
         (Self { source, chances: BTreeMap::new(), made: list.to_vec() }, timed)
     }
 
@@ -226,8 +230,8 @@ impl Decisions {
                 self.made.extend(fault.map(|fault| Decision::Frame { from, to, nth, fault }));
                 fault.into_iter().collect()
             }
-            Source::Listed { frames, .. } => {
-                frames.get(&(from, to, nth)).cloned().unwrap_or_default()
+            Source::Listed(listed) => {
+                listed.frames.get(&(from, to, nth)).cloned().unwrap_or_default()
             }
         }
     }
@@ -246,8 +250,21 @@ impl Decisions {
                 }
                 choice
             }
-            Source::Listed { choices, .. } => choices.get(&key).copied().unwrap_or(0),
+            Source::Listed(listed) => listed.choices.get(&key).copied().unwrap_or(0),
         }
+    }
+
+    /// Returns a source for one node's next choices, which another thread can use.
+    pub(super) fn fork(&self, node: u16) -> Self {
+        let mut chances = BTreeMap::new();
+        chances.insert(node, self.chances.get(&node).copied().unwrap_or(0));
+        Self { source: self.source.clone(), chances, made: Vec::new() }
+    }
+
+    /// Records the choices that were made with a [fork](Self::fork).
+    pub(super) fn join(&mut self, fork: Self) {
+        self.chances.extend(fork.chances);
+        self.made.extend(fork.made);
     }
 
     /// Returns the numbers and encodings of the script's steps that were made or listed.

@@ -85,11 +85,12 @@ impl Disk {
 
     /// Makes the first `count` records durable. Returns the last position if that changed anything.
     pub fn synced(&mut self, count: usize) -> Option<Position> {
-        if count > self.end() || count <= self.durable {
-            return None;
-        }
-        self.durable = count;
-        Some(Position(count as u64 - 1))
+        self.unsynced(count).inspect(|_| self.durable = count)
+    }
+
+    /// Returns the position of the `count`th record, if it exists and is not durable yet.
+    pub(super) fn unsynced(&self, count: usize) -> Option<Position> {
+        (self.durable < count && count <= self.end()).then(|| Position(count as u64 - 1))
     }
 
     /// Reads the record with this key.

@@ -20,11 +20,12 @@ const ROLL_RESTARTS: u64 = 8;
 impl World {
     pub(super) fn persist(&mut self, index: usize, position: Position, mut record: Record) {
         self.digest.word(position.0);
-        self.digest.bytes(&record.bytes);
+        let hash = self.written.hash(&record.bytes);
+        self.digest.bytes(&hash);
         self.note_record(index, &record);
         let mut vote = None;
         let mut is_milestone = matches!(record.label, Label::Base { follows: false, .. });
-        let known = self.written.find(&record.bytes);
+        let known = self.written.find(&hash);
         if let Some(known) = known {
             // All disks share one copy in memory.
             record.bytes = known;
@@ -46,7 +47,7 @@ impl World {
                         entry,
                         Entry::Ended(_) | Entry::BaseInEpoch { .. } | Entry::Barred { .. }
                     ) {
-                        self.written.insert(record.bytes.clone());
+                        self.written.insert(hash, record.bytes.clone());
                     }
                 }
                 Err(_) => {
@@ -117,7 +118,7 @@ impl World {
     }
 
     /// Reports the votes that have become durable to the checks.
-    fn promise(&mut self, node: usize) {
+    pub(super) fn promise(&mut self, node: usize) {
         let durable = self.places[node].disk.durable();
         let next = |it: &SimNode| it.promises.front().copied().filter(|(at, _)| *at <= durable);
         while let Some((_, vote)) = next(&self.places[node]) {

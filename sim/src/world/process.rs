@@ -78,6 +78,11 @@ impl Process {
         }
     }
 
+    /// Whether an observation or a diagnostic waits to be taken.
+    pub(super) fn has_reports(&self) -> bool {
+        self.node().is_some_and(Node::has_reports)
+    }
+
     /// Returns the light node, if this is one.
     pub fn light(&self) -> Option<&LightNode> {
         match self {

@@ -32,6 +32,7 @@ pub(super) enum Step {
     Play,
     Govern,
     Pause,
+    WindowEnd,
 }
 
 impl World {
@@ -70,6 +71,7 @@ impl World {
             Step::Timed { index } => {
                 let (_, fault) = self.timed[index as usize].clone();
                 if self.network.faulty {
+                    self.audit_fault(index as usize);
                     self.inflict(fault);
                 }
             }
@@ -85,6 +87,7 @@ impl World {
                 self.queue.push(Time::from_micros(self.now.as_micros() + wait), Step::Govern);
             }
             Step::Pause => self.paused = true,
+            Step::WindowEnd => {}
         }
     }
 
@@ -106,8 +109,14 @@ impl World {
 
     /// Schedules the next call of a node at its deadline.
     pub(super) fn rearm(&mut self, node: usize) {
+        if let Some(deadline) = self.places[node].process.as_ref().and_then(Process::deadline) {
+            self.wake_at(node, deadline);
+        }
+    }
+
+    /// Schedules a call of a node at a deadline in its local time.
+    pub(super) fn wake_at(&mut self, node: usize, deadline: Time) {
         let it = &mut self.places[node];
-        let Some(deadline) = it.process.as_ref().and_then(Process::deadline) else { return };
         let local = it.clock.local(self.now);
         // After a refused command the deadline may be now, and its event is in the queue already.
         if deadline <= local && it.wake.is_some_and(|wake| wake <= self.now) {

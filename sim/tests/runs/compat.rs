@@ -148,14 +148,28 @@ fn a_limit_among_the_flaws_of_the_successor_is_applied() {
 #[test]
 fn shards_of_0_5_0_and_of_this_release_complete_each_other() {
     let shell = Shell::new();
-    let swarm = format!("swarm {SHORT} --seeds 1..2 --scale short-timers --script first-roll");
+    let swarm =
+        format!("swarm {SHORT} --seeds 1..2 --rules 4 --scale short-timers --script first-roll");
     for index in 0..2 {
         shell.expect(0, &format!("{swarm} --shard {index}/2 --json {index}"));
     }
     let mut line: Value = serde_json::from_str(&shell.read("0")).unwrap();
     line["config"] = json!(swarm::read(&shell.path("0")).unwrap()[0].config);
     // As 0.5.0 records it for `--flaw short-timers --flaw first-roll`.
-    line["swarm"]["scenario"] = json!("142d464a408275f9");
+    line["swarm"]["scenario"] = json!("9dd76745f84c4f01");
     shell.write("0", line.to_string());
     assert_eq!(shell.expect(0, "merge 0 1 --json").json()["runs"], 2);
+}
+
+#[test]
+fn a_failure_of_an_earlier_release_keeps_its_exit_code_despite_another_digest() {
+    let shell = Shell::new();
+    shell.expect(10, "run --flaw nonce-reused");
+    let mut saved: Value = serde_json::from_str(&shell.read("fail.sim")).unwrap();
+    saved["digest"] = json!("0000000000000000");
+    shell.write("fail.sim", saved.to_string());
+    shell.expect(13, "replay fail.sim");
+    saved.as_object_mut().unwrap().remove("version").unwrap();
+    shell.write("fail.sim", saved.to_string());
+    shell.expect(10, "replay fail.sim").says("The same check fails");
 }

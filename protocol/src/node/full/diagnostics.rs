@@ -103,6 +103,11 @@ impl Node {
         self.actions.diagnostics_mut().pop()
     }
 
+    #[cfg(feature = "simulation")]
+    pub(crate) fn has_diagnostics(&self) -> bool {
+        self.actions.diagnostics().queue.as_ref().is_some_and(|it| !it.is_empty())
+    }
+
     /// Returns the stall at `now`: a block or a sync of the journal is overdue by 2 s, or by four
     /// times the usual length of a view if that is more. `None` once the node has halted.
     ///
@@ -140,6 +145,7 @@ impl Node {
     /// Returns what the dice of all tables wait for at `now`.
     pub fn dice_wait(&self, now: Time) -> Option<DiceWait> {
         let key = self.chain.state().generation()?;
+        let clock = self.clock.agreed_time(now, &self.consensus, &self.chain);
         let (cause, mut validators, remaining) = match key.stage {
             Stage::Dealing { .. } => (DiceWaitCause::KeyGeneration, without_deal(key), None),
             Stage::Attesting { .. } => {
@@ -148,14 +154,15 @@ impl Node {
             Stage::Exhausted => (DiceWaitCause::KeyGeneration, Vec::new(), None),
             Stage::Active => {
                 let until = self.chain.rolls_wait_until(&self.chain.finalized().0)?;
-                let clock = self.clock.agreed_time(now, &self.consensus, &self.chain);
                 let remaining = Duration::from_millis(until.0.checked_sub(clock.0)?);
                 (DiceWaitCause::Confirmation, without_attestation(key), Some(remaining))
             }
         };
         // This validator's own record only waits for a block.
         validators.retain(|index| Some(*index) != self.consensus.index());
-        Some(DiceWait { cause, validators, remaining })
+        let stage_ms = key.stage.ends_at().and_then(|end| end.0.checked_sub(clock.0));
+        let stage_remaining = stage_ms.map(Duration::from_millis);
+        Some(DiceWait { cause, validators, remaining, stage_remaining })
     }
 
     /// Reports a block that is invalid, or that this validator does not vote for.

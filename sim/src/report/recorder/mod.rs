@@ -234,7 +234,15 @@ impl Recorder {
 
     /// Returns the timeline, if one was recorded.
     pub fn take_timeline(&mut self) -> Option<Timeline> {
-        self.timeline.take()
+        let mut timeline = self.timeline.take()?;
+        // The scheduler may have run short windows of time node by node.
+        timeline.happenings.sort_by_key(|it| it.at);
+        timeline.processes.sort_by_key(|it| it.at);
+        timeline.votes.sort_by_key(|it| it.at);
+        timeline.said.sort_by_key(|it| it.0);
+        timeline.flights.sort_by_key(|it| it.sent);
+        timeline.frames.list.make_contiguous().sort_by_key(|it| it.sent);
+        Some(timeline)
     }
 
     /// Writes the rest of the trace.

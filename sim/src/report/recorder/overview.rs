@@ -117,7 +117,7 @@ impl Overview {
         if height > self.current.best
             && let Some((_, proposed)) = self.proposals.iter().find(|(known, _)| *known == block)
         {
-            self.blocks.push(Sample { at: now, latency_us: now - proposed });
+            self.blocks.push(Sample { at: now, latency_us: now.saturating_sub(*proposed) });
         }
         self.reached(now, node, height);
     }
