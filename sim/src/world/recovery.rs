@@ -298,7 +298,15 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
                 node.header().height < height
                     || node.state().table(*id).is_some_and(|entry| waits(&entry.table))
             })?;
-            Some(format!("node {index} has not settled round {} at table {}", round.0, table.0))
+            let entry = node.state().table(*table);
+            let is_thrown = entry.is_some_and(|entry| is_rolling(&entry.table));
+            Some(format!(
+                "node {index} has not settled round {} at table {}: at its height {}, {}",
+                round.0,
+                table.0,
+                node.header().height,
+                if is_thrown { "the coin is missing" } else { "the house has not thrown" },
+            ))
         })
     })
 }
