@@ -132,7 +132,9 @@ impl Node {
                 self.proposer.record_failure(block.header.view, invalid);
             }
         } else if let Some(objection) = self.chain.objection(block) {
-            if matches!(objection, BlockFault::EarlyRoll) && self.consensus.is_candidate(&hash) {
+            if matches!(objection, BlockFault::EarlyRoll)
+                && block.header.view == self.consensus.view()
+            {
                 self.spread_complaint();
             }
             self.report_rejection(&block.header, objection);

@@ -314,7 +314,11 @@ mod tests {
             ("\ntimeline = '''\nat 1s crash 1\n", "line 2: this ''' is never closed"),
             ("loss = '200%'", "line 1: loss: 200% is more than 100%"),
             ("at 2s heal", "line 1: events belong in a timeline: timeline = \"at 2s heal\""),
-            ("nodes = 600\nplayers = 1", "line 1: nodes: a network has at most 512 validators"),
+            (
+                "nodes = 600\nplayers = 1",
+                "line 1: nodes: a network has at most 512 validators: lower --nodes, and add \
+                 other nodes with --players and --light",
+            ),
             (
                 "[link]\nmtu = 1",
                 "line 1: link: a scenario has no sections: write only lines of key = value",

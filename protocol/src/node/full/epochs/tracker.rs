@@ -37,7 +37,7 @@ pub(crate) struct Epochs {
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
     /// Whether the operator has named no version, so that rules 4 are welcome too.
-    pub(super) accepts_older_upgrade: bool,
+    accepts_older_upgrade: bool,
     /// Whether this node votes by itself to remove a dealer that has frozen a roll.
     removes_dealers: bool,
 }
@@ -78,6 +78,14 @@ impl Epochs {
     /// The requested rules version; `None` once the `current` one has reached it.
     pub(super) fn requested_rules(&self, current: u32) -> Option<u32> {
         self.requested_rules.filter(|version| *version > current)
+    }
+
+    pub(super) const fn accept_older_upgrade(&mut self) {
+        self.accepts_older_upgrade = true;
+    }
+
+    pub(super) const fn accepts_older_upgrade(&self) -> bool {
+        self.accepts_older_upgrade
     }
 
     pub(super) const fn set_removes_dealers(&mut self, removes: bool) {

@@ -48,7 +48,7 @@ impl Node {
             .contains(&self.chain.state().rules())
             && self.epochs.supported_rules() <= rules::REDRAW;
         let id = self.request_upgrade(if needs_step { rules::REDRAW } else { rules::NEWEST })?;
-        self.epochs.accepts_older_upgrade = true;
+        self.epochs.accept_older_upgrade();
         Ok(id)
     }
 
@@ -92,7 +92,7 @@ impl Node {
             && self.approval(version, |_| true).is_none();
         let approve = |version| self.approval(version, |it| !it.approvals.contains(&own));
         // Other validators may have seen an older greeting that this one has not.
-        let accepts_older = self.epochs.accepts_older_upgrade && state.rules() < rules::REDRAW;
+        let accepts_older = self.epochs.accepts_older_upgrade() && state.rules() < rules::REDRAW;
         let approval =
             approve(version).or_else(|| approve(rules::REDRAW).filter(|_| accepts_older));
         if let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) {
