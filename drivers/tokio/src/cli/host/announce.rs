@@ -147,8 +147,8 @@ pub(super) async fn replace_lost_link(session: &Session, running: &Running) -> a
     if !is_open || night::found(client.current_invitation().await)?.is_some() {
         return Ok(());
     }
-    match client.renew_group(&GroupRenewal::default()).await {
-        Ok(_) => aside(
+    match night::renew_link(&client, &GroupRenewal::default()).await {
+        Ok(()) => aside(
             "note: the link's secret was lost, so a new link replaces it. Players who have joined \
              keep their places",
         ),

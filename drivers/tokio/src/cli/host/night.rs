@@ -3,6 +3,7 @@
 //! is being unseated during a roll, and stays removed.
 
 pub(super) mod plan;
+mod renewal;
 
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
 use self::plan::{Funds, Plan};
+pub(super) use self::renewal::renew_link;
 use super::director::scene::Bans;
 use super::game::room;
 use super::invite;
@@ -113,7 +115,7 @@ impl Night {
             !previous.revoked && previous.expires_ms <= timeline(client).local_ms(game.started_ms)
         });
         if is_new || host.new_link || is_outdated {
-            client.renew_group(&renewal).await.context("cannot create the link")?;
+            renew_link(client, &renewal).await.context("cannot create the link")?;
         }
         let game = client.game(&own).await?;
         if link.needs_approval {
@@ -143,7 +145,7 @@ impl Rematch<'_> {
         ban(client, table, bans).await?;
         execute(client, OperationRequest::StartNight { table, buy_in: game.buy_in }).await?;
         if previous.is_some_and(|link| !link.revoked) {
-            client.renew_group(&GroupRenewal::default()).await.context("cannot renew the link")?;
+            renew_link(client, &GroupRenewal::default()).await.context("cannot renew the link")?;
         }
         if link.needs_approval {
             unseat_strangers(client, &client.game(&own).await?).await?;
@@ -244,7 +246,7 @@ async fn current_table(
 async fn set_approval(client: &Client, is_needed: bool, is_revoked: bool) -> anyhow::Result<()> {
     let mut renewal = GroupRenewal::default();
     renewal.needs_approval = Some(is_needed);
-    client.renew_group(&renewal).await.context("cannot change the link's approval")?;
+    renew_link(client, &renewal).await.context("cannot change the link's approval")?;
     if is_revoked {
         execute(client, OperationRequest::Revoke {}).await?;
     }
