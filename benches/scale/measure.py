@@ -23,8 +23,8 @@ from typing import Any
 Report = dict[str, Any]
 
 SEEDS = (55022, 910001, 910002)
-README = Path(__file__).with_name("README.md")
-TABLE = re.compile(r"(?<=<!-- scale.py -->\n).*(?=<!-- end -->)", re.DOTALL)
+README = Path(__file__).resolve().parents[1] / "README.md"
+TABLE = re.compile(r"(?<=<!-- measure.py -->\n).*(?=<!-- end -->)", re.DOTALL)
 HEADER = """\
 | network | program | threads | blocks | rolls | CPU time | wall-clock time | memory |
 |---|---|---|---|---|---|---|---|
