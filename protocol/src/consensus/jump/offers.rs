@@ -160,6 +160,17 @@ impl Consensus {
         self.jump.joint.responses.remove(&author);
     }
 
+    /// Whether this is a relayed jump vote that has overtaken its voter's offer. It is dropped, but a
+    /// later copy may count.
+    pub(crate) fn is_early_jump_vote(&self, link: LinkId, vote: &Vote) -> bool {
+        let Statement::Nullify { view, highest } = vote.statement else { return false };
+        let known = self.jump.joint.offers.get(vote.voter).filter(|it| self.now < it.expires);
+        view.0 > self.view.0 + VIEW_WINDOW
+            && is_jump(highest, view)
+            && self.validator_on(link) != Some(vote.voter)
+            && known.is_none_or(|it| it.offer.target != view)
+    }
+
     /// Takes a jump vote as an offer, and relays it. Returns false if it is forged.
     pub(in crate::consensus) fn on_jump_vote(&mut self, link: LinkId, vote: &Vote) -> bool {
         let Statement::Nullify { view, highest } = vote.statement else { return true };

@@ -218,6 +218,9 @@ impl Node {
 
     /// Passes a vote to consensus, which may defer its verification unless it has to be relayed.
     pub(super) fn on_vote(&mut self, link: LinkId, vote: Vote) {
+        if self.consensus.is_early_jump_vote(link, &vote) {
+            self.allow_redelivery();
+        }
         // The mesh does not know circuits, whose far end is not authenticated by a handshake.
         let peer = self.mesh.peer(link);
         self.gossip.take_if(|Gossip { author, message, .. }| {
