@@ -25,6 +25,7 @@ Options:
   --listen IP:PORT       Address to listen on for peers
                          [default: 0.0.0.0:7711, or after `join` a free port
                          that later starts reuse]
+  --listen-wait TIME     Wait this long for this computer to get that address [default: off]
   --peers HOST:PORT,…    Bootstrap peers to connect to
   --advertise HOST:PORT,…  Addresses of this node to put in tickets
                          [default: the listen address]
@@ -34,7 +35,7 @@ Options:
   --exchange on|off      Exchange node addresses with peers [default: on]
   --allow, --deny peer:HEX|address:HOST,…
                          Peers to always accept, and peers to reject;
-                         * matches any text
+                         * matches any text, and HOST can be a range such as 10.0.0.0/8
   --history archive|full|light
                          How many blocks to keep [default: archive]
   --light                Run as a light node, which verifies proofs and stores no blocks
@@ -116,7 +117,7 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
             "network-key" => read.network_key = Some(value(&mut parser)?.into()),
             "listen" | "peers" | "advertise" | "lan" | "links" | "exchange" | "allow" | "deny"
             | "history" | "log" | "log-format" | "security" | "session-timeout"
-            | "max-bandwidth-mbps" | "remove-dealers" => {
+            | "max-bandwidth-mbps" | "remove-dealers" | "listen-wait" => {
                 let text = value(&mut parser)?.into_string();
                 let text = text.map_err(|_| Usage(format!("--{name} is not valid UTF-8")))?;
                 read.flags.layer.set(&name.replace('-', "_"), text);

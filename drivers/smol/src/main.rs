@@ -13,6 +13,7 @@ use bitcraps_host::config::{LoadedSettings, Settings};
 use bitcraps_host::data_dir::{DataDir, read_genesis};
 use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
+use bitcraps_host::net::tcp::wait_for_addresses;
 use bitcraps_host::redeem::Claim;
 use bitcraps_host::sys::output::{self, Stream};
 use bitcraps_host::user_text;
@@ -76,6 +77,13 @@ fn run() -> anyhow::Result<()> {
     }
     config.choose_port(&data_dir);
     let passphrase = passphrase(&data_dir)?;
+    // Before `serve` installs its handlers, so that a signal ends the wait.
+    smol::block_on(wait_for_addresses(
+        &[config.listen.value],
+        config.listen_wait.value,
+        Timer::after,
+    ))
+    .map_err(|(at, source)| RunError::Listen { at, source })?;
     let executor = Arc::new(Executor::new());
     let serving = serve(&executor, &config, passphrase.as_ref(), accept_lost_journal);
     smol::block_on(executor.run(serving))
@@ -223,6 +231,8 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
     match error.downcast_ref::<RunError>() {
         Some(RunError::Launch(error)) => exit::code_of(error),
         Some(RunError::Home(error)) => exit::code_of(error),
+        // After `listen_wait`, the address may still arrive, so a supervisor should retry.
+        Some(RunError::Listen { source, .. }) if source.kind() == io::ErrorKind::TimedOut => None,
         Some(RunError::Listen { .. } | RunError::Api { .. }) => Some(USAGE),
         None => exit::code_of(error),
     }

@@ -46,7 +46,13 @@ fn check_limits(config: &Settings) {
     assert!((18..=510).contains(&config.frame.value) && (1..=512).contains(&config.links.value));
     assert!(config.max_games.value != Some(0) && config.max_bandwidth_mbps.value != Some(0));
     assert!(config.session_timeout.value.is_none_or(|timeout| !timeout.is_zero()));
-    assert!(config.peers.value.iter().all(|peer| is_peer_address(peer)));
+    assert!(
+        config
+            .peers
+            .value
+            .iter()
+            .all(|peer| is_peer_address(&super::addresses::without_zone(peer)))
+    );
     let lists = [&config.advertise, &config.found];
     assert!(lists.iter().flat_map(|list| &list.value).all(|endpoint| is_endpoint(endpoint)));
     assert!(config.found.value.is_empty() || config.monitor.value.is_some());
@@ -82,9 +88,10 @@ fn to_file(config: &Settings) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 34] = [
+    let settings: [(&str, Value); 35] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
+        ("listen_wait", or(config.listen_wait.value.map(|it| it.as_secs()), OFF)),
         ("peers", list(&config.peers.value)),
         ("via", config.via.value.as_deref().map_or(OFF.into(), gateways)),
         ("via_roots", or(config.via_roots.value.as_ref().map(|path| path.display()), "")),

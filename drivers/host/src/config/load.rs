@@ -15,8 +15,8 @@ use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{
-    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, pasted, paths, remembered,
-    settings,
+    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, addresses, pasted, paths,
+    remembered, settings,
 };
 use bitcraps_api::{user_file, user_text};
 
@@ -147,6 +147,7 @@ pub(super) fn explain_with(
     let all = paths.into_iter().chain(chosen);
     let choices = all.map(|it| it.explained(profile, &environment.names)).collect();
     let checked = checked.map(|mut config| {
+        paths::apply_off(&mut config);
         expand_backup(&mut config.backup, home, &mut problems);
         if let Some(roots) = &mut config.via_roots.value {
             let mut path =
@@ -158,6 +159,7 @@ pub(super) fn explain_with(
     });
     let mut warnings = printable(&environment.warnings);
     warnings.extend(checked.iter().flat_map(|config| printable(&paths::warnings(config))));
+    warnings.extend(checked.iter().flat_map(|config| printable(&addresses::warnings(config))));
     warnings.extend(checked.iter().filter_map(|config| misspelt_level(&config.log)));
     let loaded = match checked {
         Ok(config) if problems.is_empty() => Ok(LoadedSettings { settings: config, warnings }),

@@ -5,6 +5,7 @@
 //! errors at once, each with its setting and source. A program that embeds a node starts from
 //! [`Settings::embedded`].
 
+pub(crate) mod addresses;
 mod check;
 mod flag;
 #[cfg(any(test, feature = "fuzzing"))]

@@ -13,6 +13,7 @@ use bitcraps_protocol::mesh::Pattern;
 use tracing_subscriber::EnvFilter;
 
 use super::OFF;
+use super::addresses::without_zone;
 
 /// The maximum number of patterns in each of `allow` and `deny`. Every link is matched against
 /// all.
@@ -67,7 +68,7 @@ pub fn seconds(text: &str) -> Option<Duration> {
 pub(super) fn address_or_off(text: &str) -> Result<Option<SocketAddr>, &'static str> {
     match text {
         OFF => Ok(None),
-        text => text.parse().map(Some).map_err(|_| "is neither IP:PORT nor off"),
+        text => socket_address(text).map(Some).ok_or("is neither IP:PORT nor off"),
     }
 }
 
@@ -78,8 +79,15 @@ pub(super) fn listener(text: &str, default: &str) -> Result<Option<SocketAddr>, 
 }
 
 pub(super) fn loopback(text: &str) -> Result<SocketAddr, &'static str> {
-    let address = text.parse::<SocketAddr>().map_err(|_| "is not IP:PORT")?;
+    let address = socket_address(text).ok_or("is not IP:PORT")?;
     if address.ip().is_loopback() { Ok(address) } else { Err("is not a loopback address") }
+}
+
+/// Parses `IP:PORT`, and converts an IPv4-mapped address to IPv4.
+fn socket_address(text: &str) -> Option<SocketAddr> {
+    let mut address: SocketAddr = text.parse().ok()?;
+    address.set_ip(address.ip().to_canonical());
+    Some(address)
 }
 
 pub(super) fn log_filter(text: &str) -> Result<String, &'static str> {
@@ -98,7 +106,7 @@ pub(super) fn peers(items: Vec<String>) -> Result<Vec<String>, Vec<String>> {
     for item in items {
         match item.parse::<IrohEndpoint>() {
             Ok(endpoint) => peers.push(endpoint.to_string()),
-            Err(_) if is_endpoint(&item) => peers.push(item),
+            Err(_) if is_endpoint(&without_zone(&item)) => peers.push(item),
             Err(error) if item.contains('@') => errors.push(format!("{item:?} {error}")),
             Err(_) => errors.push(format!("{item:?} is not HOST:PORT")),
         }
@@ -216,6 +224,13 @@ mod tests {
             let shown = format!("{:?}", explain_with(flags, [], &|_| Ok(file.into())));
             assert!(shown.contains("?…") && !shown.contains("SECRET"), "{shown}");
         }
+    }
+
+    #[test]
+    fn mapped_listen_address_is_ipv4_and_a_zone_is_kept() {
+        assert_eq!(loopback("[::ffff:127.0.0.1]:1"), Ok(([127, 0, 0, 1], 1).into()));
+        assert!(loopback("[::ffff:10.0.0.1]:1").is_err());
+        assert_eq!(socket_address("[fe80::1%2]:1").unwrap().to_string(), "[fe80::1%2]:1");
     }
 
     #[test]

@@ -32,10 +32,16 @@ impl FromStr for AddressRange {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const INVALID: &str = "is neither an IP address nor a range such as 10.0.0.0/8";
+        let text = text.trim_matches(['[', ']']);
         let (address, prefix) = text.split_once('/').map_or((text, None), |(a, b)| (a, Some(b)));
-        let address = address.parse::<IpAddr>().map_err(|_| INVALID)?.to_canonical();
+        let written = address.trim_end_matches(']').parse::<IpAddr>().map_err(|_| INVALID)?;
+        let address = written.to_canonical();
         let all_bits = if address.is_ipv4() { 32 } else { 128 };
-        let prefix_bits = prefix.map_or(Ok(all_bits), str::parse).map_err(|_| INVALID)?;
+        let prefix_bits = match prefix.map_or(Ok(all_bits), str::parse).map_err(|_| INVALID)? {
+            // A mapped range may have the prefix length of either family.
+            bits @ 96.. if written != address => bits - 96,
+            bits => bits,
+        };
         if prefix_bits <= all_bits { Ok(Self { address, prefix_bits }) } else { Err(INVALID) }
     }
 }
@@ -58,6 +64,10 @@ mod tests {
             ("172.16.0.0/12", "::ffff:172.16.0.1", true),
             ("192.0.2.1", "192.0.2.1", true),
             ("192.0.2.1", "192.0.2.0", false),
+            ("::ffff:10.0.0.0/104", "10.255.0.1", true),
+            ("::ffff:10.0.0.0/104", "11.0.0.1", false),
+            ("::ffff:10.0.0.0/8", "10.255.0.1", true),
+            ("[fd00::]/8", "fdff::1", true),
             ("0.0.0.0/0", "::1", false),
             ("fd00::/8", "fdff::1", true),
             ("fd00::/8", "fc00::1", false),

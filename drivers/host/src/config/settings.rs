@@ -20,7 +20,7 @@ use super::layer::{self, Setting};
 use super::profile::Defaults;
 use super::{
     AddressRange, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat,
-    OFF, Plugin, Profile, Security, Sourced, parse,
+    OFF, Plugin, Profile, Security, Sourced, parse, paths,
 };
 
 /// Defines the items that have a field or an entry for each row.
@@ -103,8 +103,18 @@ settings! {
     /// The TCP listen address for peers, if any.
     listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off),
     Flag::new("IP:PORT").help(
-        "Address to listen on for peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711, or \
+        "Address to listen on for peers, or off. [::]:7711 serves IPv4 and IPv6, and is the \
+         default on a network with only IPv6 [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711, or \
          after `join` a free port that later starts reuse, or off if mobile]"
+    );
+
+    /// The time for which the `bitcraps` programs wait until the machine has the addresses to
+    /// listen on. An embedded node does not wait.
+    listen_wait: Option<Duration> = text(OFF, parse::duration_or_off),
+    Flag::new("TIME").help(
+        "Wait this long, such as 60s, for this computer to get the addresses of --listen, --web \
+         and --monitor. Then exit with 1 instead of 2, so that a supervisor retries [env: \
+         BITCRAPS_LISTEN_WAIT=] [default: off]"
     );
 
     /// Bootstrap peers, each `HOST:PORT` or `KEY@GATEWAY`. The node discovers further peers from
@@ -129,7 +139,7 @@ settings! {
     via_roots: Option<PathBuf> = optional(|text| Ok(text.into())),
     Flag::new("FILE").help(
         "Also trust the root certificates in this PEM file for gateways. Remembered for later \
-         starts [env: BITCRAPS_VIA_ROOTS=]"
+         starts, until `off` [env: BITCRAPS_VIA_ROOTS=]"
     );
 
     /// The public addresses of this node, each `HOST:PORT`, also included in invitations. Defaults
@@ -273,7 +283,8 @@ settings! {
     allow: Vec<Pattern> = list(parse::patterns),
     Flag::new("peer:HEX|address:HOST").help(
         "Peers and addresses to always accept and never ban, even if --deny matches them; \
-         comma-separated, * is a wildcard [env: BITCRAPS_ALLOW=]"
+         comma-separated, * is a wildcard, and HOST can be a range such as 10.0.0.0/8 \
+         [env: BITCRAPS_ALLOW=]"
     );
 
     /// Key and address patterns of peers to reject.
@@ -297,14 +308,15 @@ settings! {
 
     /// The destination of hourly backups, if any: a directory or `s3://BUCKET/PREFIX`.
     backup: Option<String> = optional(|text| {
-        if is_on(&light) {
+        if is_on(&light) && !paths::is_off(text) {
             return Err("is not supported: a light node has nothing to back up");
         }
         Ok(text.to_owned())
     }),
     Flag::new("TARGET").help(
         "Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a \
-         day. Backups are retained for 30 days [env: BITCRAPS_BACKUP=]"
+         day. Backups are retained for 30 days. `off` also forgets the last target [env: \
+         BITCRAPS_BACKUP=]"
     );
 
     /// The log filter, in `tracing_subscriber::EnvFilter` syntax.

@@ -151,7 +151,17 @@ impl Settings {
     /// Selects an automatic port if the node was invited and `listen` is not set, so that several
     /// nodes can share a machine. [`Addresses`](crate::net::tcp::Addresses) then reuses the port of
     /// the last run if it is free.
+    ///
+    /// On a network with only IPv6, also replaces a default address of `0.0.0.0` with `::`.
     pub fn choose_port(&mut self, data_dir: &DataDir) {
+        for setting in [&mut self.listen, &mut self.web] {
+            if let Sourced { value: Some(at), source: Source::Default } = setting
+                && at.ip().is_unspecified()
+                && crate::net::interfaces::is_ipv6_only()
+            {
+                at.set_ip(std::net::Ipv6Addr::UNSPECIFIED.into());
+            }
+        }
         if self.listen.source == Source::Default
             && data_dir.was_invited()
             && let Some(listen) = &mut self.listen.value

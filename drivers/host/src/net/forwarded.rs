@@ -20,8 +20,21 @@ pub fn client<'a>(
     client
 }
 
-/// Parses an entry of `X-Forwarded-For`, to which some proxies add the port.
+/// Parses an entry of `X-Forwarded-For`, to which some proxies add brackets or the port.
 fn hop_address(hop: &str) -> Option<IpAddr> {
     let hop = hop.trim();
-    hop.parse().ok().or_else(|| hop.parse::<SocketAddr>().ok().map(|address| address.ip()))
+    let bare = hop.trim_matches(['[', ']']);
+    bare.parse().ok().or_else(|| hop.parse::<SocketAddr>().ok().map(|address| address.ip()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ipv6_hop_may_have_brackets_and_a_port() {
+        for hop in [" 2001:db8::1", "[2001:DB8::1]", "[2001:db8::1]:80"] {
+            assert_eq!(hop_address(hop), Some("2001:db8::1".parse().unwrap()), "{hop}");
+        }
+    }
 }

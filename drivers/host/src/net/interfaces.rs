@@ -106,6 +106,17 @@ pub fn local_addresses(wildcard: IpAddr) -> Vec<LocalAddress> {
     addresses
 }
 
+/// Whether other devices can reach this machine over IPv6, but not over IPv4.
+#[doc(hidden)]
+pub fn is_ipv6_only() -> bool {
+    has_only_ipv6(&local_addresses(Ipv6Addr::UNSPECIFIED.into()))
+}
+
+fn has_only_ipv6(addresses: &[LocalAddress]) -> bool {
+    let mut reachable = addresses.iter().filter(|it| it.kind <= NetworkKind::Tunnel).peekable();
+    reachable.peek().is_some() && reachable.all(|address| address.ip.is_ipv6())
+}
+
 /// One address of an interface, as the operating system reports it.
 struct Interface {
     name: String,
@@ -338,6 +349,20 @@ mod tests {
         let machine = "lo=127.0.0.1/8 default, lo=::1/128, en0=fe80::1/64, \
                        en0=192.0.0.2/32 default, eth0=192.168.1.20/24 down";
         assert_eq!(ranked(machine.split(", ")), []);
+    }
+
+    #[test]
+    fn machine_has_only_ipv6_unless_others_can_reach_it_over_ipv4() {
+        for (machine, expected) in [
+            ("en0=fd00::5/64", true),
+            ("en0=2001:db8::5/64, en0=192.0.0.2/32 default, docker0=172.17.0.1/16", true),
+            ("en0=2001:db8::5/64, en0=169.254.3.4/16", true),
+            ("en0=2001:db8::5/64, en0=192.168.1.20/24", false),
+            ("en0=2001:db8::5/64, wg0=10.0.0.2/24", false),
+            ("en0=fe80::5/64, docker0=fd00::1/64", false),
+        ] {
+            assert_eq!(has_only_ipv6(&ranked(machine.split(", "))), expected, "{machine}");
+        }
     }
 
     #[test]

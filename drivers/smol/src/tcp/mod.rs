@@ -12,7 +12,7 @@ use std::sync::Arc;
 use bitcraps_host::Links;
 use bitcraps_host::net::tcp::{
     ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, Limits, REMIND, TRANSPORT, TcpConfig, endpoint_of,
-    peer_of, race, unreachable,
+    peer_of, race, resolve_link_local, unreachable,
 };
 use bitcraps_protocol::event::{Direction, Endpoint};
 use smol::Async;
@@ -141,7 +141,12 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
 
 /// Connects to the first address of `peer` that answers.
 async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
-    let connecting =
-        async { race(resolve(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await };
+    let connecting = async {
+        let addresses = match resolve_link_local(peer) {
+            Some(addresses) => addresses?,
+            None => resolve(peer).await?,
+        };
+        race(addresses, TcpStream::connect, || sleep(HEAD_START)).await
+    };
     timeout(limits.connect_timeout, connecting).await?
 }

@@ -17,7 +17,8 @@ pub(crate) use self::connection::{deliver, throttle};
 pub(crate) use self::listener::RebindingListener;
 pub use bitcraps_host::Links;
 use bitcraps_host::net::tcp::{
-    ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, REMIND, peer_of, race, unreachable,
+    ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, REMIND, peer_of, race, resolve_link_local,
+    unreachable,
 };
 pub use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};
 use bitcraps_protocol::event::{Direction, Endpoint};
@@ -154,7 +155,11 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
 
 pub(crate) async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
     timeout(limits.connect_timeout, async {
-        race(lookup_host(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await
+        let addresses = match resolve_link_local(peer) {
+            Some(addresses) => addresses?,
+            None => lookup_host(peer).await?.collect(),
+        };
+        race(addresses, TcpStream::connect, || sleep(HEAD_START)).await
     })
     .await?
 }

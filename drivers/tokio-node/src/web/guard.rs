@@ -98,9 +98,11 @@ pub(super) fn is_local(address: &str) -> bool {
     host_name(address).is_some_and(|name| Scope::of(&name) <= Scope::Local)
 }
 
-/// Whether `address` is a loopback or private address.
+/// Whether `address` is a loopback, private or link-local address.
 pub(super) fn is_nearby(address: IpAddr) -> bool {
-    Scope::of(&address.to_canonical().to_string()) <= Scope::Local
+    // A browser may use a link-local address when it opens the node by its mDNS name.
+    matches!(address, IpAddr::V6(ip) if ip.is_unicast_link_local())
+        || Scope::of(&address.to_canonical().to_string()) <= Scope::Local
 }
 
 /// The extent of the network in which a host name is valid. `page/node/routes.js` has the same rule.
@@ -207,6 +209,13 @@ mod tests {
                 "{origin} {host}"
             );
         }
+    }
+
+    #[test]
+    fn nearby_clients_are_recognized_in_both_families() {
+        let nearby = |address: &str| is_nearby(address.parse().unwrap());
+        assert_eq!(["::ffff:10.0.0.1", "fe80::1", "fd00::1", "::1"].map(nearby), [true; 4]);
+        assert_eq!(["::ffff:192.0.2.1", "2001:db8::1"].map(nearby), [false; 2]);
     }
 
     #[test]

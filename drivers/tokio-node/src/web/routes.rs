@@ -11,6 +11,7 @@ use bitcraps_host::api::route::WAIT;
 use bitcraps_host::api::{
     Answer, ApiRequest, Call, Caller, CauseCode, Code, RequestError, Service,
 };
+use bitcraps_host::net::client::limit_key;
 use bitcraps_host::user_file;
 use bitcraps_protocol::wire::Hash;
 use hyper::Request;
@@ -221,6 +222,7 @@ impl RateLimit {
         if now.duration_since(self.began) >= WINDOW {
             *self = Self::new(now);
         }
+        let source = limit_key(source);
         let has_room = self.counts.len() < MAX_SOURCES || self.counts.contains_key(&Some(source));
         let count = self.counts.entry(has_room.then_some(source)).or_default();
         if *count == REQUESTS_PER_WINDOW {
@@ -260,6 +262,15 @@ mod tests {
         assert_eq!(check(&[json]), Err(Code::Forbidden));
         assert_eq!(check(&[("origin", "http://192.0.2.1:2"), json]), Err(Code::Forbidden));
         assert_eq!(check(&[own, ("content-type", "text/plain")]), Err(Code::UnsupportedMediaType));
+    }
+
+    #[test]
+    fn remote_ipv6_network_has_one_rate_limit() {
+        let now = Instant::now();
+        let mut limit = RateLimit::new(now);
+        let sources = (1..500).map(|host| IpAddr::from([0x2001, 0xdb8, 9, 9, 0, 0, 0, host]));
+        let admitted = sources.filter(|source| limit.admit(*source, now).is_ok()).count();
+        assert_eq!(admitted, REQUESTS_PER_WINDOW as usize);
     }
 
     #[test]

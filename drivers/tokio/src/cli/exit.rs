@@ -123,6 +123,10 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
             RunError::Home(_) if error.is_about_gateways() => Some(USAGE),
             RunError::Home(error) => exit::code_of(error),
             RunError::Target(error) => Some(target(error)),
+            // After `listen_wait`, the address may still arrive, so a supervisor should retry.
+            RunError::Listen { source, .. } if source.kind() == std::io::ErrorKind::TimedOut => {
+                None
+            }
             RunError::Listen { .. } | RunError::Api(_) | RunError::Radio(_) => Some(USAGE),
         };
     }

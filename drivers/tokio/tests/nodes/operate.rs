@@ -166,6 +166,18 @@ fn a_connection_lasts_no_longer_than_a_session_may() {
 }
 
 #[test]
+fn missing_address_is_a_usage_error_unless_the_node_may_wait_for_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    for (wait, code, text) in [("off", 2, "set `listen_wait`"), ("1s", 1, "waiting up to 1 s")] {
+        let output = run(&home, &["node", "--listen", "203.0.113.77:7711", "--listen-wait", wait]);
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{errors}");
+        assert!(errors.contains(text), "{errors}");
+    }
+}
+
+#[test]
 fn the_choice_of_removing_dealers_is_remembered() {
     let directory = tempfile::tempdir().unwrap();
     let home = dealt_validator(directory.path());

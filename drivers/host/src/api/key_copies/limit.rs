@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use bitcraps_api::gateway::RelayKey;
 
 use crate::api::{CauseCode, Code, RequestError};
+use crate::net::client::limit_key;
 
 /// Shorter than the time for which a page retries a refused request.
 const WINDOW_SECONDS: u64 = 5;
@@ -22,7 +23,7 @@ const MAX_SOURCES: usize = 1024;
 /// The sender of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::api) enum Source {
-    /// An IPv4 address, or an IPv6 /64 network.
+    /// The bits of a [`limit_key`].
     Network(u128),
     /// A connection to a gateway, which hides the address.
     Relayed(RelayKey),
@@ -32,9 +33,9 @@ pub(in crate::api) enum Source {
 
 impl From<IpAddr> for Source {
     fn from(address: IpAddr) -> Self {
-        Self::Network(match address.to_canonical() {
-            IpAddr::V4(address) => u128::from(address.to_bits()),
-            IpAddr::V6(address) => address.to_bits() >> 64 << 64,
+        Self::Network(match limit_key(address) {
+            IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
+            IpAddr::V6(address) => address.to_bits(),
         })
     }
 }

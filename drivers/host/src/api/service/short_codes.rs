@@ -125,7 +125,7 @@ impl Service {
     ) -> Result<(), RequestError> {
         let is_right = code.is_for(pass);
         if code.is_spoken() {
-            lock(&self.short_codes.guesses).admit(from.to_canonical(), is_right, Instant::now())?;
+            lock(&self.short_codes.guesses).admit(from, is_right, Instant::now())?;
         }
         let message = "this code is wrong or out of date: check it with the host";
         if is_right {

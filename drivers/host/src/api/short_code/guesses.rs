@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use crate::api::{CauseCode, Code, RequestError};
+use crate::net::client::limit_key;
 
 const TOTAL: Rate = Rate { burst: 60, interval: Duration::from_secs(10) };
 /// A sixth of the total, so that one address cannot block the others.
@@ -33,6 +34,7 @@ impl GuessLimit {
         is_right: bool,
         now: Instant,
     ) -> Result<(), RequestError> {
+        let source = limit_key(source);
         self.addresses.retain(|_, full_at| *full_at > now);
         let own = PER_ADDRESS.take(self.addresses.get(&source).copied(), now);
         let (Some(own), Some(total)) = (own, TOTAL.take(self.total, now)) else {
@@ -97,6 +99,14 @@ mod tests {
             assert!(limit.addresses.len() <= 2 * TOTAL.burst as usize);
         }
         assert_eq!(admitted, 4380);
+    }
+
+    #[test]
+    fn remote_ipv6_network_counts_as_one_address() {
+        let mut limit = GuessLimit::default();
+        let now = Instant::now();
+        let sources = (1..50).map(|host| IpAddr::from([0x2001, 0xdb8, 9, 9, 0, 0, 0, host]));
+        assert_eq!(sources.filter(|it| limit.admit(*it, false, now).is_ok()).count(), 10);
     }
 
     #[test]

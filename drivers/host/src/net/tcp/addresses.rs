@@ -7,6 +7,7 @@ use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::{REMIND, TcpConfig, endpoint_of};
+use crate::config::addresses::without_zone;
 use crate::config::{Settings, Source};
 use crate::net::interfaces::{NetworkKind, local_addresses};
 use crate::observe::audit;
@@ -35,7 +36,7 @@ impl Addresses {
     pub fn prepare(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
             // The next start may omit them. Failing to store them is not fatal.
-            if let Err(error) = data_dir.remember_given_peers(&config.peers.value) {
+            if let Err(error) = data_dir.remember_given_peers(&given_peers(config)) {
                 tracing::warn!(
                     %error,
                     "cannot store the peer addresses for the next start; check the free space and \
@@ -48,10 +49,12 @@ impl Addresses {
 
     /// Like [`prepare`](Self::prepare), but does not store the given peers for the next start.
     pub fn load(config: &Settings, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        let mut peers = config.peers.value.clone();
-        peers.extend(data_dir.peers()?);
+        let mut peers = data_dir.peers()?;
         peers.extend(data_dir.remembered_peers()?);
         peers.extend(KnownValidators::load(data_dir).addresses());
+        let given = given_peers(config);
+        peers.retain(|peer| !given.contains(peer));
+        peers.extend_from_slice(&config.peers.value);
         peers.sort();
         peers.dedup();
         let iroh_peers = peers.iter().filter_map(|peer| peer.parse().ok()).collect();
@@ -123,7 +126,7 @@ impl Addresses {
     pub fn lasting_hints(self, listens: Option<SocketAddr>) -> Vec<String> {
         let mut hints = self.own(listens);
         let is_public = |peer: &String| !self.internal.iter().any(|it| it == host_of(peer));
-        hints.extend(self.peers.into_iter().filter(is_public));
+        hints.extend(self.peers.into_iter().filter(is_public).map(|peer| without_zone(&peer)));
         hints
     }
 
@@ -144,10 +147,15 @@ impl Addresses {
     /// Returns the advertised addresses, or else the listen address, which may be a wildcard.
     fn own(&self, listens: Option<SocketAddr>) -> Vec<String> {
         match &self.advertised[..] {
-            [] => listens.iter().map(ToString::to_string).collect(),
+            [] => listens.iter().map(|at| without_zone(&at.to_string())).collect(),
             advertised => advertised.to_vec(),
         }
     }
+}
+
+/// Returns the peers of the settings in the form in which they are stored.
+fn given_peers(config: &Settings) -> Vec<String> {
+    config.peers.value.iter().map(|peer| without_zone(peer)).collect()
 }
 
 /// Replaces a wildcard host in `HOST:PORT` with the machine's best current address, or with
@@ -260,6 +268,19 @@ mod tests {
         assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
         assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
         assert_eq!(addresses.hints(None), ["a.example:1"]);
+    }
+
+    #[test]
+    fn zones_are_dialled_but_neither_stored_nor_put_in_tickets() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let mut config = Settings::embedded(home.path());
+        config.peers.value = vec!["[fe80::1%eth0]:1".into()];
+        config.peers.source = Source::Flag;
+        let addresses = Addresses::prepare(&config, &data_dir).unwrap();
+        assert_eq!(addresses.tcp(None).peers, config.peers.value);
+        assert_eq!(addresses.hints("[fe80::2%3]:1".parse().ok()), ["[fe80::2]:1", "[fe80::1]:1"]);
+        assert_eq!(data_dir.remembered_peers().unwrap(), ["[fe80::1]:1"]);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use crate::net::client::limit_key;
 use crate::sys::sync::{Arc, Mutex, lock};
 
 /// Limits inbound connections, in total and per source.
@@ -10,17 +11,13 @@ use crate::sys::sync::{Arc, Mutex, lock};
 pub struct ConnectionLimiter {
     max: usize,
     max_per_source: usize,
-    taken: Arc<Mutex<BTreeMap<Source, usize>>>,
+    taken: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
 }
-
-/// The addresses that one party probably controls: an IPv4 address, or an IPv6 /64 network.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Source(u128);
 
 /// A permit for one connection, released on drop.
 pub struct ConnectionPermit {
     limiter: ConnectionLimiter,
-    source: Source,
+    source: IpAddr,
 }
 
 impl ConnectionLimiter {
@@ -31,7 +28,7 @@ impl ConnectionLimiter {
 
     /// Acquires a permit for a connection from `address`, or returns `None` if a limit is reached.
     pub fn take(&self, address: IpAddr) -> Option<ConnectionPermit> {
-        let source = Source::of(address);
+        let source = limit_key(address);
         let mut taken = lock(&self.taken);
         let from_source = taken.get(&source).copied().unwrap_or(0);
         if taken.values().sum::<usize>() >= self.max || from_source >= self.max_per_source {
@@ -51,15 +48,6 @@ impl Drop for ConnectionPermit {
             taken.remove(&self.source);
         } else {
             taken.insert(self.source, left);
-        }
-    }
-}
-
-impl Source {
-    fn of(address: IpAddr) -> Self {
-        match address.to_canonical() {
-            IpAddr::V4(address) => Self(u128::from(address.to_bits())),
-            IpAddr::V6(address) => Self(address.to_bits() >> 64 << 64),
         }
     }
 }

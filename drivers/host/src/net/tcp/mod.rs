@@ -10,6 +10,8 @@ mod addresses;
 mod connection_limit;
 mod file_budget;
 pub mod frame;
+mod link_local;
+mod listen_wait;
 mod race;
 mod rate_limit;
 
@@ -30,6 +32,10 @@ use socket2::{Domain, Protocol, SockRef, Socket, Type};
 pub use self::addresses::{Addresses, public_address};
 pub use self::connection_limit::{ConnectionLimiter, ConnectionPermit};
 pub use self::frame::FRAME_BYTES;
+#[doc(hidden)]
+pub use self::link_local::resolve_link_local;
+#[doc(hidden)]
+pub use self::listen_wait::wait_for_addresses;
 pub use self::race::{HEAD_START, race};
 pub use self::rate_limit::RateLimiter;
 use crate::config::Settings;
@@ -75,8 +81,8 @@ pub struct Limits {
     /// The maximum number of inbound connections. The default of 256 is more than a node needs,
     /// and uses about 100 MB in the worst case.
     pub inbound: usize,
-    /// The maximum number of connections from one IPv4 address or IPv6 /64 network. The default of
-    /// 64 is enough for a whole test network on one machine.
+    /// The maximum number of connections from one address or remote IPv6 /64 network. The default
+    /// of 64 is enough for a whole test network on one machine.
     pub inbound_per_source: usize,
     /// The maximum number of outbound connections, including pending ones. The default is 80;
     /// [`Limits::from_settings`] raises it to the node's link limit.

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use bitcraps_host::net::interfaces::{LocalAddress, NetworkKind, local_addresses};
+use bitcraps_host::net::interfaces::{LocalAddress, NetworkKind, is_ipv6_only, local_addresses};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
 use bitcraps_tokio::ticket::RoutedTicket;
@@ -32,6 +32,9 @@ pub(crate) const NO_PUBLIC_PAGE: &str = "public relays do not serve the web page
 pub(crate) const OFFLINE: &str = "works only on this computer, which is not on a network";
 pub(crate) const OFFLINE_ADVICE: &str =
     "join a Wi-Fi network, start a hotspot, or restart with --advertise HOST:PORT";
+pub(crate) const WRONG_FAMILY: &str = "the node listens on IPv4, but this network has only IPv6";
+pub(crate) const IPV6_ADVICE: &str = r#"restart with --listen "[::]:7711" --web "[::]:7713""#;
+const IPV6_LINK: &str = "note: guests need IPv6, and a router may block those on other networks";
 /// Windows asks once for each program, and blocks it if the prompt is dismissed.
 const FIREWALL_PROMPT: &str =
     "note: if Windows Firewall asks, allow bitcraps on private and public networks";
@@ -47,6 +50,9 @@ const COLUMNS: usize = 80;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of polls for which a new address must last, so that a short outage prints nothing.
 const SETTLE_POLLS: u32 = 3;
+/// The number of polls after which a new network counts as having only IPv6. DHCP can be slower
+/// than IPv6 autoconfiguration.
+const IPV6_POLLS: u32 = 10;
 /// The number of polls without a connection after which the usual causes are printed.
 const HINT_POLLS: u32 = 60;
 
@@ -98,11 +104,18 @@ pub(super) fn dead_link_note(address: &str) -> [String; 2] {
 /// or else the alternatives to it. On Windows another line explains the firewall's prompt.
 pub(super) fn notes(running: &Running) -> Vec<String> {
     let Some(address) = LinkAddress::of(running) else { return Vec::new() };
+    if address.lacks_ipv6() {
+        return wrong_family_warning();
+    }
     let mut notes = address.notes(&address.candidates());
     if cfg!(windows) && !address.is_loopback() && address.remote_connections == 0 {
         notes.push(FIREWALL_PROMPT.into());
     }
     notes
+}
+
+fn wrong_family_warning() -> Vec<String> {
+    vec![format!("warning: {WRONG_FAMILY};"), IPV6_ADVICE.into()]
 }
 
 /// Whether the invitation works only on this computer, so that [`notes`] replace its [`limit`].
@@ -119,10 +132,13 @@ pub(super) async fn watch(
 ) -> Infallible {
     let Some(address) = LinkAddress::of(running) else { return std::future::pending().await };
     let mut watcher = Watcher::new(&address);
+    let mut polls_without_ipv6 = if address.lacks_ipv6() { IPV6_POLLS } else { 0 };
     loop {
         sleep(POLL_INTERVAL).await;
         let Some(address) = LinkAddress::of(running) else { continue };
-        let Some(change) = watcher.poll(&address) else { continue };
+        polls_without_ipv6 = if address.lacks_ipv6() { polls_without_ipv6 + 1 } else { 0 };
+        let wrong_family = (polls_without_ipv6 == IPV6_POLLS).then_some(Change::WrongFamily);
+        let Some(change) = watcher.poll(&address).or(wrong_family) else { continue };
         let lines = change.lines(&address, &address.candidates());
         let mut result = output.answer(&json!({ "news": lines }), || lines.join("\n"));
         if result.is_ok() && matches!(change, Change::Moved { .. }) {
@@ -187,6 +203,13 @@ impl LinkAddress {
         self.is_loopback() && self.listener.ip().is_unspecified()
     }
 
+    /// Whether the node has chosen an IPv4 address on a network with only IPv6.
+    pub(crate) fn lacks_ipv6(&self) -> bool {
+        self.listener.is_ipv4()
+            && is_ipv6_only()
+            && (self.is_offline() || find(&self.candidates(), &self.host).is_some())
+    }
+
     /// Returns the usual reasons why no other device has connected.
     pub(crate) fn usual_causes(&self) -> Vec<String> {
         let ports: Vec<_> = self.ports.iter().map(u16::to_string).collect();
@@ -230,7 +253,9 @@ impl LinkAddress {
             let own = describe(own);
             return vec![format!("warning: friends may not reach {own};"), OFFLINE_ADVICE.into()];
         }
-        alternatives(own, candidates).into_iter().collect()
+        let is_global_ipv6 = own.ip.is_ipv6() && !is_local_host(&self.host);
+        let family = is_global_ipv6.then(|| IPV6_LINK.into());
+        alternatives(own, candidates).into_iter().chain(family).collect()
     }
 }
 
@@ -289,6 +314,7 @@ enum Change {
     Moved { from: String },
     Offline,
     BackOnline,
+    WrongFamily,
     NobodyConnected,
 }
 
@@ -355,6 +381,7 @@ impl Change {
             Self::BackOnline => {
                 vec![format!("The network is back; the link to {host} works again.")]
             }
+            Self::WrongFamily => wrong_family_warning(),
             Self::NobodyConnected => address.usual_causes(),
         }
     }
