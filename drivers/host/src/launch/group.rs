@@ -76,9 +76,12 @@ impl GroupClaim {
             let confirmed = std::mem::take(&mut confirmations);
             match step {
                 Step::Retry => {}
+                // No block is made for a while after a restore, or without a quorum.
+                Step::Claim if self.is_pending() => pause = WAITING_INTERVAL,
                 Step::Claim => match self.submit(sleep(ATTEMPT_TIMEOUT)).await {
                     Ok(()) => refusals = 0,
                     Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
+                    Err(failure) if is_duplicate(&failure) => pause = WAITING_INTERVAL,
                     // An idle network's last block can be older than the expiry. So can the block
                     // of a node that is catching up, which has yet to see the renewal.
                     Err(failure) if failure.cause == Cause::from(&GameRejection::Expired) => {
@@ -150,7 +153,18 @@ impl GroupClaim {
         Ok(())
     }
 
+    fn is_pending(&self) -> bool {
+        self.submitted.is_some_and(|id| self.hub.outcome(id) == Outcome::Waiting)
+    }
+
     fn is_caught_up(&self) -> bool {
         !self.handle.status().peers.is_empty() && Probe::Ready.examine(Some(&self.handle)).ok
     }
+}
+
+/// Returns whether a claim was refused because of another that is not final yet, such as that of an
+/// earlier run.
+fn is_duplicate(failure: &RequestError) -> bool {
+    let rejections = [GameRejection::AlreadyMember, GameRejection::AlreadyWaiting];
+    rejections.iter().any(|rejection| failure.cause == Cause::from(rejection))
 }

@@ -39,8 +39,9 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     assert_eq!(run(home, &["game", "pause"]).await, "paused table 1");
     host.execute(OperationRequest::StartNight { table, buy_in: 500 }).await;
     assert_refused(home, &["game", "rebuy", &key], "has no account yet").await;
-    for _ in 0..2 {
-        run(home, &["game", "rebuy", &address, "--idempotency-key", "first"]).await;
+    for chips in [&[][..], &["500"]] {
+        let rebuy = ["game", "rebuy", "--idempotency-key", "first", &address];
+        run(home, &[&rebuy, chips].concat()).await;
     }
     assert_eq!(run(away, &["balance"]).await, "500 chips");
     run(away, &["name", "=1+1"]).await;

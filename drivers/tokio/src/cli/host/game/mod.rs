@@ -204,9 +204,10 @@ async fn grant(
 ) -> anyhow::Result<(OperationRequest, String)> {
     let game = find::hosted(client).await?;
     let Person { key, label, exists } = find::person(client, Some(&game), &typed).await?;
+    let is_name = parse_peer(&typed).is_err();
     // Anybody with the link can take a name, even without being admitted.
     let is_member = game.overall.players.iter().any(|it| it.player.peer == key && !it.is_guest);
-    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && parse_peer(&typed).is_err() {
+    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && is_name {
         let message = format!(
             "{label} is not a member of your game: admit them if they are waiting, or give their \
              address, which starts with craps1"
@@ -214,6 +215,7 @@ async fn grant(
         bail!(refusal(&GameRejection::NotAMember, message));
     }
     if let Some(chips) = chips
+        && is_name
         && client.account(&format!("{typed} {chips}")).await.is_ok()
     {
         let message = format!(
