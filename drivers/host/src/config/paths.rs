@@ -1,9 +1,16 @@
-//! Warnings about path settings that are valid, but probably do not name the intended place.
+//! Path settings that are valid, but probably do not name the intended place, or mean none.
+
+use std::path::Path;
 
 use bitcraps_store::backup::location::Location;
 use bitcraps_store::path_mistake::Mistake;
 
-use super::{Settings, Source};
+use super::{OFF, Security, Settings, Source};
+
+/// The values that turn a path setting off, in any case.
+const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
+/// Their opposites, which do not say where.
+const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
 
 impl Settings {
     /// Returns the backup target for further checks, if it is a directory.
@@ -12,11 +19,50 @@ impl Settings {
         let is_stored = matches!(self.backup.source, Source::File(_) | Source::Environment);
         Location::new(self.backup.value.as_ref()?, is_stored, &self.data_dir.value)
     }
+
+    /// Returns whether `backup` is turned off, and not merely unset.
+    #[doc(hidden)]
+    pub fn is_backup_off(&self) -> bool {
+        self.backup.value.is_none() && self.backup.source != Source::Default
+    }
 }
 
-/// Examines the text of every path but `backup`, whose [`Location`] knows more.
+pub(super) fn is_off(text: &str) -> bool {
+    OFF_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
+}
+
+/// Clears the paths that are turned off. Earlier releases took the word as a name, so it stays one
+/// if that path exists, or if the node could not start without it.
+pub(super) fn apply_off(config: &mut Settings) {
+    let Settings { backup, via_roots, light, security, .. } = config;
+    via_roots.value.take_if(|path| is_off(&path.to_string_lossy()) && !path.is_file());
+    if backup.value.is_none() {
+        // An empty value may be an unset shell variable, and must not forget the target.
+        backup.source = Source::Default;
+    }
+    let is_needed =
+        |path: &Path| path.is_dir() || path.is_symlink() || security.value >= Security::Production;
+    backup.value.take_if(|text| is_off(text) && (light.value || !is_needed(Path::new(text))));
+}
+
+/// Warns of a `backup` that reads like a switch, but is used as a directory.
+fn switch_warning(config: &Settings) -> Option<String> {
+    let text = config.backup.value.as_ref()?;
+    let advice = if ON_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word)) {
+        "; give the full path of one on another disk"
+    } else if !is_off(text) {
+        return None;
+    } else if config.security.value >= Security::Production {
+        ", because `security` requires backups; give a full path, or lower `security`"
+    } else {
+        ", because it exists; rename it to turn backups off, or give its full path"
+    };
+    Some(format!("backup: {text:?} is used as a directory{advice} ({})", config.backup.source))
+}
+
+/// Examines the text of every path. The [`Location`] of `backup` finds its other mistakes.
 pub(super) fn warnings(config: &Settings) -> Vec<String> {
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(switch_warning(config));
     let mut check = |name: &str, path: &str, source: &Source, must_be_full: bool| {
         if let Some(it) = Mistake::find(path).filter(|it| must_be_full || *it != Mistake::Relative)
         {
@@ -67,6 +113,26 @@ mod tests {
         }
         let ordinary = "via_roots = '/roots.pem'\n[[plugin]]\nname = 'a'\nrun = ['./a']";
         assert_eq!(load("node", ordinary).unwrap().warnings, [""; 0]);
+    }
+
+    #[test]
+    fn switch_is_a_path_only_with_a_warning() {
+        for (file, target, is_off) in [
+            ("backup = 'off'", None, true),
+            ("backup = false", None, true),
+            ("backup = 'None'", None, true),
+            ("backup = 'off'\nlight = true", None, true),
+            ("backup = ''", None, false),
+            ("via_roots = 'off'", None, false),
+            ("backup = true", Some("on"), false),
+            ("backup = 'off'\nsecurity = 'production'", Some("off"), false),
+        ] {
+            let LoadedSettings { settings, warnings } = load("node", file).unwrap();
+            assert_eq!(settings.backup.value.as_deref(), target, "{file}");
+            assert_eq!(settings.is_backup_off(), is_off, "{file}");
+            assert_eq!(settings.via_roots.value, None);
+            assert_eq!(warnings.len(), usize::from(target.is_some()), "{warnings:?}");
+        }
     }
 
     #[test]

@@ -5,8 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
+use super::attachment::BACKUP_TARGET;
 use super::{Directory, EXTENSION};
-use crate::data_dir::DataDir;
+use crate::data_dir::{DataDir, DataDirError};
 use crate::mount;
 use crate::path_mistake::Mistake;
 
@@ -72,9 +73,38 @@ impl Location {
         self.unmounted().or_else(|| self.misspelled())
     }
 
-    /// Returns advice that is no concern: a stored relative path works, as long as the working
-    /// directory stays the same.
+    /// Returns the most important advice that is no concern.
     pub fn remark(&self) -> Option<String> {
+        let missing =
+            self.missing_disk().map(|Concern { reason, next }| format!("{reason}; {next}"));
+        missing.or_else(|| self.relative_remark())
+    }
+
+    /// Returns a warning if the directory lies where disks are mounted, but none is. That is a
+    /// [`concern`](Self::concern) only on the data directory's file system: another one may be
+    /// another disk, but also a subvolume of the same disk, or memory.
+    pub fn missing_disk(&self) -> Option<Concern> {
+        let disk = mount::root_of(&self.directory)?;
+        // On some systems, /mnt and /media are links.
+        let lacks_disk = |usual: &Path| {
+            let resolved = resolve(usual);
+            let is_inside = self.directory.starts_with(usual)
+                || resolve(&self.directory).starts_with(&resolved);
+            is_inside && resolved != disk && resolved.starts_with(&disk)
+        };
+        MOUNT_DIRECTORIES.iter().map(Path::new).any(lacks_disk).then(|| Concern {
+            reason: format!(
+                "no disk is mounted for {}, so it is on the file system of {}",
+                self.directory.display(),
+                disk.display()
+            ),
+            next: MOUNT_ADVICE,
+        })
+    }
+
+    /// Returns advice on a stored relative path, which works as long as the working directory stays
+    /// the same.
+    pub fn relative_remark(&self) -> Option<String> {
         let is_relative = Mistake::find(&self.setting) == Some(Mistake::Relative);
         (is_relative && self.is_stored && self.earlier_directory().is_none()).then(|| {
             let (setting, reason) = (&self.setting, Mistake::Relative.reason());
@@ -178,7 +208,6 @@ impl Location {
     /// had them on a disk that is no longer mounted.
     fn earlier_directory(&self) -> Option<PathBuf> {
         let record = self.record().filter(|record| record.setting == self.setting)?;
-        let resolve = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
         let is_other = resolve(&record.directory) != resolve(&self.directory);
         let is_unmounted = record.has_backups
             && mount::root_of(&record.directory).is_some_and(|disk| disk != record.disk);
@@ -196,6 +225,28 @@ impl Location {
     fn record(&self) -> Option<Record> {
         Record::decode(&self.data_dir.read(FILE).ok()??)
     }
+}
+
+/// Returns the target to which the node in `data_dir` was last backed up, without reading it.
+pub fn remembered(data_dir: &DataDir) -> Option<String> {
+    let text = data_dir.read(BACKUP_TARGET).ok()??;
+    Some(text.trim_end_matches('\n').to_owned()).filter(|place| !place.is_empty())
+}
+
+/// Forgets where the backups of `data_dir` went, and returns that target. The backups stay.
+pub fn forget(data_dir: &DataDir) -> Result<Option<String>, DataDirError> {
+    let record = data_dir.read(FILE).ok().flatten().and_then(|text| Record::decode(&text));
+    let place = remembered(data_dir);
+    if place.is_some() {
+        // A restore would bring back a file that is missing.
+        data_dir.write(BACKUP_TARGET, b"")?;
+    }
+    data_dir.remove(FILE)?;
+    Ok(place.or_else(|| Some(record?.directory.display().to_string())))
+}
+
+fn resolve(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.into())
 }
 
 fn has_backups(directory: &Path) -> bool {

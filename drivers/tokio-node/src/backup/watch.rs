@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use bitcraps_host::Handle;
-use bitcraps_host::backup::location::{Concern, Location};
+use bitcraps_host::backup::location::{self, Concern, Location};
 use bitcraps_host::config::Settings;
+use bitcraps_host::data_dir::DataDir;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -21,15 +22,28 @@ const FIRST_DELAY: Duration = Duration::from_millis(500);
 const LAST_DELAY: Duration = Duration::from_secs(60);
 
 /// Checks the directory now, and then until the result is dropped. Call it before the first backup,
-/// which hides that the directory was empty.
+/// which hides that the directory was empty. With `backup = "off"`, it forgets the directory instead.
 pub(crate) async fn watch_target(config: &Settings, handle: &Handle) -> JoinSet<()> {
     let mut task = JoinSet::new();
     if let Some(location) = config.backup_location() {
         let (has_checked, checked) = oneshot::channel();
         task.spawn(watch(location, handle.clone(), has_checked));
         let _ = timeout(START_TIMEOUT, checked).await;
+    } else if config.is_backup_off() {
+        let data_dir = DataDir::new(&config.data_dir.value);
+        blocking(move || forget(&data_dir)).await;
     }
     task
+}
+
+fn forget(data_dir: &DataDir) {
+    match location::forget(data_dir) {
+        Ok(None) => {}
+        Ok(Some(place)) => {
+            tracing::warn!(place, "backups to this target are now off; the existing ones stay");
+        }
+        Err(error) => tracing::warn!(%error, "cannot forget the backup target; check the file"),
+    }
 }
 
 async fn watch(location: Location, handle: Handle, has_checked: oneshot::Sender<()>) {

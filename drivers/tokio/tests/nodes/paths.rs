@@ -163,6 +163,56 @@ fn unmounted_backup_disk_is_reported_even_after_new_backups() {
 }
 
 #[test]
+fn unmounted_disk_on_another_file_system_is_a_warning() {
+    if !can_mount() {
+        return;
+    }
+    const UNMOUNTED: &str = "mount -t tmpfs none /run; mkdir -p /run/media/stick";
+    const CAUSE: &str =
+        "no disk is mounted for /run/media/stick, so it is on the file system of /run";
+    let directory = tempfile::tempdir().unwrap();
+    let home = used_validator(directory.path());
+    fs::write(home.join("bitcraps.toml"), "backup = '/run/media/stick'").unwrap();
+    let doctor = |mounts: &str| {
+        let script = format!(r#"{mounts}; "$1" "$2" "$3" backup create"#);
+        let output = with_mounts(&script, &home, &["doctor"]).output().unwrap();
+        let report = text(&output.stdout);
+        assert!(!report.contains("FAIL   backup"), "{report}");
+        [text(&output.stderr).contains(CAUSE), report.contains(&format!("warn   backups: {CAUSE}"))]
+    };
+    assert_eq!(doctor(UNMOUNTED), [true; 2]);
+    assert_eq!(doctor(&format!("{UNMOUNTED}; mount -t tmpfs none /run/media/stick")), [false; 2]);
+}
+
+#[test]
+fn backup_off_forgets_the_target_unless_a_directory_has_that_name() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let off = directory.path().join("off");
+    let run_with = |target: &str| {
+        let mut node = command(&home, &NODE);
+        node.args(["--backup", target]).current_dir(directory.path()).stderr(Stdio::piped());
+        let mut node = Process::spawn_ready(&mut node);
+        node.signal(Signal::TERM);
+        node.read_stderr()
+    };
+    let records = ["backup-target", "game-backups.other"].map(|name| home.join(name));
+    fs::create_dir(&off).unwrap();
+    let log = run_with("off");
+    assert!(log.contains(r#"warning: backup: "off" is used as a directory"#), "{log}");
+    assert!(log.contains("backed up to off"), "{log}");
+
+    let renamed = directory.path().join("renamed");
+    fs::rename(&off, &renamed).unwrap();
+    fs::write(&records[1], format!("{}\n", renamed.display())).unwrap();
+    let log = run_with("off");
+    assert!(log.contains("now off") && log.contains("renamed"), "{log}");
+    assert!(!off.exists() && !records[0].exists());
+    assert_eq!(fs::read_to_string(&records[1]).unwrap(), "");
+    json(&home, &["backup", "verify", "--target", renamed.to_str().unwrap()]);
+}
+
+#[test]
 fn renamed_backups_are_listed_with_their_dates_and_restored() {
     let directory = tempfile::tempdir().unwrap();
     let home = used_validator(directory.path());

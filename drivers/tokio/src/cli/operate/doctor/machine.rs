@@ -127,7 +127,9 @@ fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView
     let state = verification(data_dir.verified_at().map(days), days(oldest.created))?;
     let same_disk = location.as_ref().filter(|it| it.shares_disk());
     let same_disk = same_disk.map(|_| "they are on the same disk as the data directory".into());
-    let parts = [Some(state), same_disk, location.and_then(|it| it.remark())];
+    let missing = location.as_ref().and_then(|it| it.missing_disk());
+    let missing = missing.map(|Concern { reason, next }| format!("warning: {reason}; {next}"));
+    let parts = [missing.or(Some(state)), same_disk, location.and_then(|it| it.relative_remark())];
     Ok(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
