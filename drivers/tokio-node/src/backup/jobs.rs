@@ -24,7 +24,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for which a backup waits for the block that caused it.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time for which a stop waits for its backups. They normally take milliseconds.
-const FINAL_TIMEOUT: Duration = Duration::from_secs(60);
+pub const FINAL_TIMEOUT: Duration = Duration::from_secs(60);
+/// The longest time for which the last local backup delays the one to the configured target.
+const LOCAL_HEAD_START: Duration = Duration::from_secs(2);
 
 /// The names of the health checks.
 const CONFIGURED: &str = "backup";
@@ -42,19 +44,18 @@ pub struct Backups {
     jobs: Mutex<(Vec<Job>, JoinSet<()>)>,
 }
 
-/// The result of the last backup to one target.
+/// The last backup to one target, which is abandoned when this is dropped.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct FinalBackup {
     /// The target.
     pub place: String,
     /// Whether it is the target of the `backup` setting.
     pub is_configured: bool,
-    /// The last block in the backup, if one was made.
-    pub height: Option<Height>,
-    /// The failure, or a problem that did not prevent the backup.
-    pub problem: Option<String>,
+    task: JoinSet<FinalResult>,
 }
+
+/// The last block in a backup with any problem that did not prevent it, or else the failure.
+type FinalResult = Result<(Height, Option<String>), String>;
 
 /// The backups to one target.
 #[derive(Clone)]
@@ -108,12 +109,37 @@ impl Backups {
         }
     }
 
-    /// Writes every target once more. Call it when the node has stopped.
-    pub async fn finish(self) -> Vec<FinalBackup> {
-        let (jobs, schedules) = self.jobs.into_inner().unwrap_or_else(PoisonError::into_inner);
+    /// Starts the last backup to every target, and returns the local one first. Call it when the
+    /// node has stopped.
+    pub fn finish(self) -> Vec<FinalBackup> {
+        let (mut jobs, schedules) = self.jobs.into_inner().unwrap_or_else(PoisonError::into_inner);
         drop(schedules);
-        // A target that hangs must not delay the other.
-        jobs.into_iter().map(Job::finish).collect::<JoinSet<_>>().join_all().await
+        // A supervisor may kill the process at any time, and the local backup is the quicker one.
+        jobs.sort_by_key(|job| job.name == CONFIGURED);
+        let mut previous = None;
+        let start = |job: Job| {
+            let (is_running, ended) = oneshot::channel::<()>();
+            let previous = previous.replace(ended);
+            let place = job.target.place();
+            let is_configured = job.name == CONFIGURED;
+            let mut task = JoinSet::new();
+            task.spawn(async move {
+                let _is_running = is_running;
+                if let Some(previous) = previous {
+                    let _ = timeout(LOCAL_HEAD_START, previous).await;
+                }
+                job.finish().await
+            });
+            FinalBackup { place, is_configured, task }
+        };
+        jobs.into_iter().map(start).collect()
+    }
+}
+
+impl FinalBackup {
+    /// Waits until the backup is complete, has failed, or has taken [`FINAL_TIMEOUT`].
+    pub async fn result(self) -> FinalResult {
+        self.task.join_all().await.pop().expect("it has one task")
     }
 }
 
@@ -193,19 +219,16 @@ impl Job {
         }
     }
 
-    async fn finish(self) -> FinalBackup {
-        let Self { name, source, target, schedule } = self;
-        let place = target.place();
+    async fn finish(self) -> FinalResult {
+        let Self { source, target, schedule, .. } = self;
         let backup = async {
             let schedule = schedule.lock_owned().await;
             blocking(move || schedule.finish(source.subject(), &*target, unix_seconds())).await
         };
-        let (height, problem) = match timeout(FINAL_TIMEOUT, backup).await {
-            Ok(Ok((height, problem))) => (Some(height), problem),
-            Ok(Err(error)) => (None, Some(sentence(chain_of(&error)))),
-            Err(_) => (None, Some(format!("it took over {} seconds", FINAL_TIMEOUT.as_secs()))),
-        };
-        FinalBackup { place, is_configured: name == CONFIGURED, height, problem }
+        match timeout(FINAL_TIMEOUT, backup).await {
+            Ok(result) => result.map_err(|error| sentence(chain_of(&error))),
+            Err(_) => Err(format!("it took over {} seconds", FINAL_TIMEOUT.as_secs())),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ use bitcraps_protocol::identity::Keypair;
 #[expect(deprecated, reason = "released paths")]
 pub use self::compat::{keep_making, run_game_schedule};
 #[doc(hidden)]
-pub use self::jobs::{Backups, FinalBackup};
+pub use self::jobs::{Backups, FINAL_TIMEOUT, FinalBackup};
 
 /// The node to back up.
 #[derive(Clone, Debug)]

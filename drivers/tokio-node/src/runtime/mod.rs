@@ -43,7 +43,7 @@ use self::web_server::WebServer;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::watch::watch_target;
-use crate::backup::{Backups, FinalBackup, Source};
+use crate::backup::{Backups, Source};
 #[allow(deprecated, reason = "the released path stays")]
 pub use crate::compat::preflight;
 use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
@@ -423,7 +423,7 @@ impl Running {
     }
 
     /// Shuts down the node, its links and its API, and returns its exit status. Then it writes each
-    /// backup target once more, for which it waits at most a minute.
+    /// backup target once more, the local one first, and waits about a minute at most.
     pub async fn stop(self) -> Exit {
         let plugins = async {
             if let Some(plugins) = self.plugins {
@@ -454,11 +454,11 @@ impl Running {
             page,
             self.services.tcp.shut_down()
         );
-        if let Some(backups) = self.backups {
-            for FinalBackup { place, problem, .. } in backups.finish().await {
-                if let Some(problem) = problem {
-                    tracing::warn!(place, problem, "the last backup needs attention; check it");
-                }
+        for backup in self.backups.map(Backups::finish).unwrap_or_default() {
+            let place = backup.place.clone();
+            tracing::info!(place, "writing the last backup");
+            if let Ok((_, Some(problem))) | Err(problem) = backup.result().await {
+                tracing::warn!(place, problem, "the last backup needs attention; check it");
             }
         }
         exit

@@ -3,6 +3,7 @@
 mod arrival;
 pub(super) mod audit;
 pub(super) mod backup;
+pub(super) mod backup_wait;
 pub(super) mod bugreport;
 pub(super) mod configuration;
 pub(super) mod doctor;

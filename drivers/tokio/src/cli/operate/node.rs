@@ -13,7 +13,6 @@ use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Exit, Handle};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::node::Abstention;
-use bitcraps_tokio::backup::{Backups, FinalBackup};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis_via;
@@ -26,8 +25,8 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use super::arrival::Arrival;
-use super::key;
 use super::reset::reset;
+use super::{backup_wait, key};
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::host::advice;
@@ -240,7 +239,7 @@ async fn serve(
         play(running, name, output).await
     };
     let start = Start { hosts: false, accepts_loss: accept_lost_journal };
-    let prepare = |identity: &Identity| advice::check_start(&config, &identity.keypair, start);
+    let prepare = |identity: &Identity| advice::start(&config, &identity.keypair, start, false);
     serve_with(config.clone(), accept_lost_journal, output, prepare, work, async |_| {}).await
 }
 
@@ -256,7 +255,7 @@ pub(crate) async fn serve_with(
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
-    advice::check_move(&data_dir)?;
+    advice::check_move(&config)?;
     config.choose_port(&data_dir);
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
@@ -273,7 +272,7 @@ pub(crate) async fn serve_with(
     if !config.light.value && Role::of(&data_dir) == Role::Light {
         aside("note: this was a light node; it now runs as a full node, and downloads the blocks");
     }
-    prepare(&identity)?;
+    backup_wait::at_start(&config, || prepare(&identity))??;
     Limits::reserve_files(&config);
     // Replaying a long journal takes minutes, and can be interrupted at any time.
     let mut running = tokio::select! {
@@ -296,37 +295,18 @@ pub(crate) async fn serve_with(
     let printed = output.words("stopping");
     let backups = running.take_backups();
     let has_accepted = running.voted_without_journal();
-    let stopped = stop(running).await;
+    let mut stopped = played.and(stop(running).await);
+    // A node that has stopped cleanly has recorded the acceptance in its journal. This precedes
+    // the backups, during which a supervisor may kill the process.
+    if has_accepted && stopped.is_ok() {
+        stopped = clear_acceptance(&data_dir).map_err(Into::into);
+    }
     if let Some(backups) = backups {
-        back_up(backups).await;
+        backup_wait::at_stop(backups).await;
     }
     // Report why the node stopped in preference to an output error.
-    played?;
     stopped?;
-    if has_accepted {
-        // A node that has stopped cleanly has recorded the acceptance in its journal.
-        clear_acceptance(&data_dir)?;
-    }
     Ok(printed?)
-}
-
-/// Writes every backup target of a node that has stopped.
-async fn back_up(backups: Backups) {
-    for FinalBackup { place, is_configured, height, problem, .. } in backups.finish().await {
-        if let Some(height) = height.filter(|_| is_configured) {
-            aside(&format!("backed up to {place}, up to block {}", grouped(height.0)));
-        }
-        match (height, problem) {
-            (_, None) => {}
-            (Some(_), Some(problem)) => {
-                aside(&format!("warning: the backups in {place} need attention: {problem}"));
-            }
-            (None, Some(problem)) => aside(&format!(
-                "warning: {place} lacks the last blocks: {problem}. Once that is fixed, run \
-                 `bitcraps backup create` with it as --target"
-            )),
-        }
-    }
 }
 
 /// Says why a validator does not vote, if it does not.
