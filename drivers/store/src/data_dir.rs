@@ -1,6 +1,9 @@
 //! The data directory: the network's genesis and keys, and an accepted invitation. The identity,
 //! journal, audit log and API socket share the directory but are managed by their own modules.
 
+#[doc(hidden)]
+pub mod layout;
+
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
@@ -22,7 +25,7 @@ const GENESIS: &str = "genesis";
 const PEERS: &str = "peers";
 const TICKET: &str = "ticket";
 const GROUP_TICKET: &str = "group-ticket";
-const KEYS: &str = "network-keys";
+const KEYS: &str = layout::NETWORK_KEYS;
 const RECEIVED: &str = "received";
 const MILESTONE: &str = "milestone";
 const REMEMBERED: &str = "known-peers";
@@ -384,7 +387,7 @@ impl DataDir {
         self.remove(TICKET)
     }
 
-    fn remove(&self, name: &str) -> Result<(), DataDirError> {
+    pub(crate) fn remove(&self, name: &str) -> Result<(), DataDirError> {
         let path = self.path.join(name);
         files::ignore_missing(files::remove_file(&path))
             .map_err(|source| DataDirError::Io { path, source })

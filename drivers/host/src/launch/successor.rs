@@ -14,28 +14,17 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::light::Follower;
+use bitcraps_store::data_dir::layout::{self, Scope};
 use bitcraps_store::data_dir::{DataDir, DataDirError, write_whole};
 pub use bitcraps_store::history::LastFinal;
 use bitcraps_store::history::{self, HistoryError};
-use bitcraps_store::{dealer_removal, files, journal};
+use bitcraps_store::{files, journal};
 
 use crate::net::via;
 
 /// The old directory's list of joined successors, one id per line.
 const JOINED: &str = "successors";
 const INVITATIONS: &str = "invitations";
-/// Files that do not depend on the network: the key, known addresses, web players' spare keys, and
-/// the last `--remove-dealers`.
-const PORTABLE: [&str; 8] = [
-    "identity",
-    "peers",
-    "known-peers",
-    "known-validators",
-    "port",
-    "key-copies",
-    "key-copies.off",
-    dealer_removal::FILE,
-];
 
 /// An error reading the old chain from a data directory.
 #[derive(Debug, thiserror::Error)]
@@ -113,7 +102,7 @@ pub fn copy_key(
         genesis.inheritance().map(|it| it.network) == Some(old.genesis()?.network());
     let is_first = is_predecessor && joined.lines().all(|line| line != network);
     files::create_private_directory(new.directory()).map_err(failed(new.directory()))?;
-    for name in PORTABLE.into_iter().chain(via::FILES) {
+    for name in layout::names(Scope::Node) {
         if let Some(bytes) = read(&old.directory().join(name))? {
             write_whole(&new.directory().join(name), &bytes)?;
         }

@@ -15,8 +15,6 @@ const ROOTS: &str = "via-roots";
 /// The file with the gateways of the accepted ticket.
 const INVITED: &str = "ticket-gateways";
 const OFF: &str = "off";
-/// All of these files. None depends on the network.
-pub(crate) const FILES: [&str; 3] = [GIVEN, ROOTS, INVITED];
 
 /// A node's gateways, from the settings, earlier runs and the accepted ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

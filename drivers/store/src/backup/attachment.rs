@@ -1,6 +1,6 @@
 //! The files of a data directory that accompany a backup: secrets that the chain does not hold, such
 //! as a private network's keys. They are encrypted like the backup, and stored beside it, where
-//! releases that do not know them ignore them.
+//! releases that do not know them ignore them. The [`layout`] says which files these are.
 //!
 //! ```text
 //! file    magic 8 · a backup's header, with its own salt
@@ -17,9 +17,14 @@ use bitcraps_protocol::wire::{decode, encode};
 use chacha20poly1305::aead::{Aead as _, Payload};
 
 use super::file::random_salt;
-use super::{Backup, BackupError, EXTENSION, HEADER_BYTES, Header, Target};
-use crate::dealer_removal;
+use super::name::{Tag, Tags};
+use super::{Backup, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target};
+use crate::data_dir::layout::{self, NIGHTS};
+pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 
+/// The file name suffix of attachments.
+#[doc(hidden)]
+pub const ATTACHMENT_EXTENSION: &str = ".files";
 const MAGIC: &[u8; 8] = b"BITCRFIL";
 const PREFIX_BYTES: usize = MAGIC.len() + HEADER_BYTES;
 /// Each attachment has its own key, and is its only message.
@@ -28,49 +33,47 @@ const NONCE: [u8; 12] = [0; 12];
 const FILE_BYTES: usize = 1 << 20;
 /// The same for [`NIGHTS`]. A hundred nights with the most players take 2.5 MB.
 const NIGHTS_BYTES: usize = 4 << 20;
+/// An upper bound for the prefix, the authentication tag, and the name and length of one file.
+const OVERHEAD_BYTES: usize = 1024;
 /// The size limit of an attachment.
 pub(super) const MAX_BYTES: usize = 8 << 20;
 
-pub(crate) const NETWORK_KEYS: &str = "network-keys";
-pub(crate) const GROUP_LINK: &str = "group-link";
-pub(crate) const KEY_COPIES: &str = "key-copies";
-pub(crate) const KEY_COPIES_OFF: &str = "key-copies.off";
-pub(crate) const INVITATIONS: &str = "invitations";
-pub(crate) const SUCCESSORS: &str = "successors";
-pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
-const GROUP_TERMS: &str = "group-terms";
-const NIGHTS: &str = "nights";
-/// The number of bots that `host` can run.
-const BOTS: u8 = 8;
+/// The state of a backup's attachment.
+#[derive(Debug)]
+pub enum Attached {
+    /// It has these files.
+    Intact(Vec<String>),
+    /// It exists, but the key that opens it is not at hand.
+    Encrypted,
+    /// It was lost, or an earlier release wrote none.
+    Missing,
+    /// It is damaged, or cannot be read now.
+    Unreadable(BackupError),
+}
+
+impl Attached {
+    /// Examines the attachment of `backup`. A `keypair` of another node is ignored.
+    pub fn of(target: &dyn Target, backup: &Backup, keypair: Option<&Keypair>) -> Self {
+        let found = match keypair.filter(|keypair| keypair.peer() == backup.origin.peer) {
+            Some(keypair) => Attachment::read(target, backup, keypair)
+                .map(|found| found.map(|files| Self::Intact(files.0.into_keys().collect()))),
+            None => target.read_attachment(&backup.name).map(|it| it.map(|_| Self::Encrypted)),
+        };
+        found.map_or_else(Self::Unreadable, |found| found.unwrap_or(Self::Missing))
+    }
+}
 
 /// The contents of files, by their paths in the data directory.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Attachment(pub(crate) BTreeMap<String, Vec<u8>>);
 
 impl Attachment {
-    /// Returns the paths of the files that are attached if they exist.
-    pub(crate) fn names() -> impl Iterator<Item = String> {
-        let own = [
-            NETWORK_KEYS,
-            GROUP_LINK,
-            GROUP_TERMS,
-            NIGHTS,
-            KEY_COPIES,
-            KEY_COPIES_OFF,
-            INVITATIONS,
-            SUCCESSORS,
-            BACKUP_TARGET,
-            dealer_removal::FILE,
-        ];
-        let bots = (1..=BOTS).map(|number| format!("bots/{number}/identity"));
-        own.into_iter().map(str::to_owned).chain(bots)
-    }
-
     /// Reads the files in `data_dir`. One that is unreadable must not prevent a backup of the chain.
-    pub(super) fn collect(data_dir: &Path) -> Self {
+    /// Returns `None` if the network's keys are unreadable.
+    pub(super) fn collect(data_dir: &Path) -> Option<Self> {
         let mut files = BTreeMap::new();
-        for name in Self::names() {
-            let limit = if name == NIGHTS { NIGHTS_BYTES } else { FILE_BYTES };
+        for (name, _) in layout::attached() {
+            let limit = if name.starts_with(NIGHTS) { NIGHTS_BYTES } else { FILE_BYTES };
             match user_file::read(&data_dir.join(&name), limit) {
                 Ok(bytes) => drop(files.insert(name, bytes)),
                 Err(error) if error.cause.kind() == io::ErrorKind::NotFound => {}
@@ -78,24 +81,29 @@ impl Attachment {
                     tracing::warn!(%error, "the backup lacks a file; check its permissions");
                     // Otherwise the attachment would claim that the network is public.
                     if name == NETWORK_KEYS {
-                        return Self::default();
+                        return None;
                     }
                 }
             }
         }
-        Self(files)
+        Some(Self(files))
     }
 
-    /// Stores the files beside `backup`, unless there are none.
-    pub(super) fn write(
+    /// Adds the file `name` of `data_dir`, if it is readable and there is room.
+    pub(crate) fn add(&mut self, data_dir: &Path, name: &str) {
+        let room = MAX_BYTES.saturating_sub(encode(&self.0).len() + OVERHEAD_BYTES);
+        if let Ok(bytes) = user_file::read(&data_dir.join(name), room) {
+            self.0.insert(name.to_owned(), bytes);
+        }
+    }
+
+    /// Stores the files beside `backup`, even if there are none: that shows that nothing is lost.
+    pub(crate) fn write(
         &self,
         target: &dyn Target,
         backup: &Backup,
         keypair: &Keypair,
     ) -> Result<(), BackupError> {
-        if self.0.is_empty() {
-            return Ok(());
-        }
         let Backup { origin, created, after, .. } = *backup;
         let header = Header { origin, created, after, salt: random_salt()? };
         let prefix = [&MAGIC[..], &header.encode()].concat();
@@ -128,7 +136,33 @@ impl Attachment {
 /// Returns the name under which a target stores the attachment of the backup `name`.
 #[doc(hidden)]
 pub fn attachment_name(name: &str) -> String {
-    format!("{}.files", name.strip_suffix(EXTENSION).unwrap_or(name))
+    format!("{}{ATTACHMENT_EXTENSION}", name.strip_suffix(EXTENSION).unwrap_or(name))
+}
+
+/// Selects from the `names` of all files in `target` the attachments from before `began` (Unix
+/// seconds) whose backups were never committed or are gone.
+#[doc(hidden)]
+pub fn orphaned_attachments(
+    target: &dyn Target,
+    names: &[String],
+    began: u64,
+) -> Result<Vec<String>, BackupError> {
+    let orphan = |name: &String| {
+        let backup = format!("{}{EXTENSION}", name.strip_suffix(ATTACHMENT_EXTENSION)?);
+        let created: u64 = name.split('-').next()?.parse().ok()?;
+        let header = Tags::of(&backup)?.header;
+        (created < began && !names.contains(&backup)).then(|| (name.clone(), header))
+    };
+    let mut orphans: Vec<_> = names.iter().filter_map(orphan).collect();
+    if !orphans.is_empty() {
+        // A backup may have been renamed without its attachment, or committed meanwhile.
+        for found in target.list()? {
+            let Ok(Found { header, .. }) = found else { return Ok(Vec::new()) };
+            let tag = header.as_ref().and_then(Header::decode).as_ref().map(Tag::of_header);
+            orphans.retain(|(_, header)| Some(*header) != tag);
+        }
+    }
+    Ok(orphans.into_iter().map(|(name, _)| name).collect())
 }
 
 #[cfg(test)]
@@ -140,6 +174,35 @@ mod tests {
 
     use super::*;
     use crate::backup::{Directory, create, list};
+    use crate::files::quota::FREE;
+
+    fn back_up(home: &Path, target: &Directory, created: u64) -> Result<Backup, BackupError> {
+        let key = (&Keypair::from_seed([3; 32]), Hash([1; 32]));
+        create(home, b"genesis", key, target, Height(0), created)
+    }
+
+    #[test]
+    fn disk_without_room_for_the_secrets_gets_no_backup() {
+        let [home, place] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        fs::write(home.path().join("key-copies"), [b'x'; 5000]).unwrap();
+        let before = FREE.replace(1000);
+        let failed = back_up(home.path(), &Directory::new(place.path()), 10);
+        FREE.set(before);
+        assert!(failed.unwrap_err().to_string().contains(ATTACHMENT_EXTENSION));
+        assert_eq!(fs::read_dir(place.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn attachment_is_a_leftover_only_without_its_backup() {
+        let [home, place] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let target = Directory::new(place.path());
+        let [_, renamed, gone] = [(); 3].map(|()| back_up(home.path(), &target, 10).unwrap().name);
+        fs::rename(place.path().join(renamed), place.path().join("mine.backup")).unwrap();
+        fs::remove_file(place.path().join(&gone)).unwrap();
+        fs::write(place.path().join("1-my-own-notes.files"), "").unwrap();
+        assert_eq!(target.leftovers(10).unwrap(), [""; 0], "it may still be committed");
+        assert_eq!(target.leftovers(11).unwrap(), [attachment_name(&gone)]);
+    }
 
     #[test]
     fn attachment_is_encrypted_authenticated_and_removed_with_its_backup() {

@@ -132,17 +132,19 @@ fn write(
         writer.item(RECORD, &record.bytes)?;
     }
     let tip = records.finish()?;
-    let (name, bytes) = writer.end(|file| {
-        let tags = Tags {
-            header: Tag::of_header(&header),
-            file,
-            base: base.hash.into(),
-            tip: tip.hash.into(),
-        };
-        tags.name(&header, tip.height)
-    })?;
+    let (file, bytes) = writer.end()?;
+    let tags = Tags {
+        header: Tag::of_header(&header),
+        file,
+        base: base.hash.into(),
+        tip: tip.hash.into(),
+    };
+    let name = tags.name(&header, tip.height);
     let backup = Backup { name, origin, created, after: base.height, newest: tip.height, bytes };
     // Read after the blocks, so that it has the secret of every invitation in them.
-    Attachment::collect(data_dir).write(target, &backup, keypair)?;
+    if let Some(attachment) = Attachment::collect(data_dir) {
+        attachment.write(target, &backup, keypair)?;
+    }
+    writer.commit(&backup.name)?;
     Ok(backup)
 }

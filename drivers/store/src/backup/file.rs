@@ -169,16 +169,16 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    /// Finishes the backup under the `name` for its checksum. Returns that name and its size.
-    pub(super) fn end(
-        mut self,
-        name: impl FnOnce(Tag) -> String,
-    ) -> Result<(String, u64), BackupError> {
+    /// Writes the last frame. Returns the backup's checksum and size.
+    pub(super) fn end(&mut self) -> Result<(Tag, u64), BackupError> {
         self.frame(true)?;
-        let name = name(Hash::from(&mut self.checksum).into());
-        let (place, bytes) = (self.file.place(), self.bytes);
-        self.file.finish(&name).map_err(BackupError::io(&place, "finish"))?;
-        Ok((name, bytes))
+        Ok((Hash::from(&mut self.checksum).into(), self.bytes))
+    }
+
+    /// Stores the backup as `name`, after its [`end`](Self::end).
+    pub(super) fn commit(self, name: &str) -> Result<(), BackupError> {
+        let failed = BackupError::io(&self.file.place(), "finish");
+        self.file.finish(name).map_err(failed)
     }
 }
 

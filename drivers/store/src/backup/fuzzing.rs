@@ -110,7 +110,7 @@ fn write(store: &Memory, index: u8, choices: &mut Choices<'_>) -> (String, Writt
         }
     }
     let name = format!("{created}-{index}-{after}-{newest}{EXTENSION}");
-    writer.end(|_| name.clone()).expect("memory does not fail");
+    writer.end().and_then(|_| writer.commit(&name)).expect("memory does not fail");
     if choices.rarely(4) {
         let mut files = store.files();
         let file = files.get_mut(&name).expect("it was just written");

@@ -3,7 +3,7 @@
 //! validator is treated as having lost its journal.
 //!
 //! Secrets that the chain does not hold, such as a private network's keys, are stored beside each
-//! backup as its attachment.
+//! backup as its attachment, before the backup is committed.
 //!
 //! An incremental backup contains only what came after a given block, and needs its predecessors
 //! back to a full backup. Restoring requires the identity, so keep its recovery phrase.
@@ -46,6 +46,7 @@ pub use schedule::{EVERY, FULL_EVERY, KEPT_DAYS, UNFINISHED_HOURS};
 pub use target::{Directory, Found, Target, Unfinished};
 #[doc(hidden)]
 pub use {
+    attachment::{ATTACHMENT_EXTENSION, Attached, orphaned_attachments},
     catalog::{Catalog, Choice, Intact},
     create::Subject,
     prune::Retention,

@@ -1,15 +1,17 @@
 //! Decides which backups can be deleted. Age only makes a backup a candidate: it is deleted once a
 //! backup that stays has been read, and leads to its last block or beyond. So the highest intact
-//! backup of each branch of the chain stays for good.
+//! backup of each branch of the chain stays for good, and so does the highest one that has its
+//! secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::Keypair;
 
+use super::attachment::{Attached, NETWORK_KEYS};
 use super::name::{Tag, Tags};
 use super::read::{last_block, replay, verify_checksums};
-use super::{Backup, Catalog, Unusable, chain};
+use super::{Backup, BackupError, Catalog, Unusable, chain};
 use crate::journal::{Tip, final_height};
 
 /// The backups to keep besides the best ones.
@@ -62,6 +64,7 @@ impl Catalog<'_> {
         let mut branches: Vec<BTreeMap<Height, Tag>> = Vec::new();
         let heights: BTreeSet<Height> = self.backups.iter().map(|backup| backup.newest).collect();
         let target = self.target;
+        let mut broken = BTreeSet::new();
         for backup in self.ranked() {
             let tip = match (Tags::of(&backup.name), keypair) {
                 (Some(tags), _) => Some(tags.tip),
@@ -89,6 +92,9 @@ impl Catalog<'_> {
                 };
                 replay((target, chain), keypair, note).map(drop)
             });
+            if read.is_err() {
+                broken.insert(backup.name.clone());
+            }
             match read {
                 Ok((chain, ())) => {
                     obsolete.retain(|old| !chain.contains(old));
@@ -103,7 +109,37 @@ impl Catalog<'_> {
                 Err(error) => return Err(error),
             }
         }
+        for backup in self.with_secrets(&broken, keypair) {
+            let chain = chain(&self.backups, &backup).unwrap_or_default();
+            obsolete.retain(|old| *old != backup && !chain.contains(old));
+        }
         Ok(obsolete)
+    }
+
+    /// Returns the best backup with an attachment that is not `broken`, and the best one with a
+    /// private network's keys. They differ if the node has run without its keys. Also returns those
+    /// that may be either, because their attachments cannot be read now.
+    fn with_secrets(&self, broken: &BTreeSet<String>, keypair: Option<&Keypair>) -> Vec<Backup> {
+        let mut unknown = Vec::new();
+        let mut whole = None;
+        let mut private = None;
+        for backup in self.ranked() {
+            let may_have_keys = match Attached::of(self.target, &backup, keypair) {
+                Attached::Intact(files) => files.iter().any(|name| name == NETWORK_KEYS),
+                Attached::Encrypted => true,
+                Attached::Missing | Attached::Unreadable(BackupError::Damaged { .. }) => continue,
+                Attached::Unreadable(_) => {
+                    unknown.push(backup);
+                    continue;
+                }
+            };
+            whole = whole.or_else(|| (!broken.contains(&backup.name)).then(|| backup.clone()));
+            private = private.or(may_have_keys.then_some(backup));
+            if whole.is_some() && private.is_some() {
+                break;
+            }
+        }
+        whole.into_iter().chain(private).chain(unknown).collect()
     }
 
     fn expired(&self, retention: Retention) -> Vec<Backup> {

@@ -115,7 +115,7 @@ impl Schedule {
         let full =
             age(catalog.backups.iter().rfind(is_full)) >= self.full_every && damage.is_none();
         let mut problem = damage.map(|damage| damage.to_string());
-        // It stays due after a failure, which may have left a backup without its attachment.
+        // It stays due after a failure.
         self.is_due |= full || wait.is_zero();
         if self.is_due {
             let base =

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_api::user_file;
 
-use super::attachment::{MAX_BYTES, attachment_name};
+use super::attachment::{MAX_BYTES, attachment_name, orphaned_attachments};
 use super::{BackupError, EXTENSION, HEADER_BYTES, Header};
 use crate::path_mistake::Mistake;
 use crate::{access, files};
@@ -38,8 +38,8 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Removes a backup, with its attachment.
     fn remove(&self, name: &str) -> Result<(), BackupError>;
 
-    /// Lists the unfinished backups started before `began` (Unix seconds). They are unusable and
-    /// not included in [`list`](Self::list).
+    /// Lists the unfinished backups started before `began` (Unix seconds), and the attachments
+    /// without a backup. They are unusable and not included in [`list`](Self::list).
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError>;
 
     /// Removes one of the [`leftovers`](Self::leftovers).
@@ -47,6 +47,8 @@ pub trait Target: fmt::Debug + Send + Sync {
 
     /// Stores the attachment of the backup `name`: encrypted secrets of at most 8 MiB, such as a
     /// private network's keys. By default it is dropped, so that a restore lacks them.
+    ///
+    /// It is called before that backup is [finished](Unfinished::finish).
     fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
         let _ = (name, bytes);
         Ok(())
@@ -163,6 +165,7 @@ impl Target for Directory {
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
         let mut names = self.names(UNFINISHED)?;
         names.retain(|name| began_at(name).is_some_and(|at| at < began));
+        names.extend(orphaned_attachments(self, &self.names("")?, began)?);
         Ok(names)
     }
 
@@ -173,7 +176,12 @@ impl Target for Directory {
 
     fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
         let path = self.0.join(attachment_name(name));
-        files::create_whole(&path, bytes).map_err(BackupError::at(&path, "create"))
+        let written = files::create_whole(&path, bytes);
+        if written.is_err() {
+            // If it cannot be removed, it is listed as a leftover.
+            let _ = files::remove_file(files::unfinished(&path));
+        }
+        written.map_err(BackupError::at(&path, "create"))
     }
 
     fn read_attachment(&self, name: &str) -> Result<Option<Vec<u8>>, BackupError> {

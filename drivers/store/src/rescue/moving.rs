@@ -1,6 +1,10 @@
 //! Moves a game between data directories: a full backup, and the files that are not in the chain.
 //! The caller packs and unpacks them, and holds the data directory's lock.
+//!
+//! The first file names the format, and holds the backup's attachment. Releases up to 0.5.0 ignore
+//! its content, so the files that they know are also there by themselves, unless the key is sealed.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
@@ -8,51 +12,28 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::{Plan, Site, highest_block, is_game};
+use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
+use crate::data_dir::layout::{self, Rule};
 use crate::data_dir::{DataDir, DataDirError, write_whole};
-use crate::{files, journal};
+use crate::{Identity, files, journal};
 
 const STAGING: &str = "move.unfinished";
 /// Starts the content of the marker `moved` during an import. The backup's name follows.
 const IMPORTING: &str = "importing ";
-/// The files that move with the backup. Settings, plugins and API tokens belong to the machine.
-const FILES: [&str; 19] = [
-    "identity",
-    "genesis",
-    "network-keys",
-    "key-copies",
-    "key-copies.off",
-    "group-link",
-    "group-terms",
-    "nights",
-    "invitations",
-    "idempotency-keys",
-    "milestone",
-    "successors",
-    "peers",
-    "known-peers",
-    "known-validators",
-    "via",
-    "via-roots",
-    "ticket-gateways",
-    "history.redb",
-];
+const FORMAT: &str = "bitcraps-game-1";
+/// The format for a sealed key. Releases up to 0.5.0 must refuse it: they would miss the network's
+/// keys, and make a private game public.
+const SEALED_FORMAT: &str = "bitcraps-game-2";
 
-/// A move that keeps a game from starting. Its message ends with the next step.
+/// A move that keeps a game from starting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Move {
     /// The game has left.
-    #[error(
-        "this game was exported to another computer. If it has not run there and never will, delete \
-         the file `moved` in the data directory. To move it back, export it there, and import that \
-         new file here with: bitcraps game import FILE"
-    )]
+    #[error("this game was exported to another computer")]
     Exported,
     /// The game has not fully arrived.
-    #[error(
-        "the import of this game was interrupted. Repeat it with the same file: bitcraps game \
-         import FILE"
-    )]
+    #[error("the import of this game was interrupted")]
     Interrupted,
 }
 
@@ -109,6 +90,9 @@ impl Move {
 }
 
 impl<'a> Staging<'a> {
+    /// The possible names of an export's first file.
+    pub const FORMATS: [&'static str; 2] = [FORMAT, SEALED_FORMAT];
+
     /// Creates it in `data_dir`, empty.
     pub fn new(data_dir: &'a DataDir) -> Result<Self, BackupError> {
         let path = data_dir.directory().join(STAGING);
@@ -136,8 +120,29 @@ impl<'a> Staging<'a> {
         let mut catalog = Catalog::open(&target, subject.origin(), now)?;
         let created = subject.create(&mut catalog, None)?;
         catalog.verify(&created, keypair)?;
-        let mut paths = vec![(created.name.clone(), self.path.join(&created.name))];
-        paths.extend(portable(home).filter(|(_, path)| path.exists()));
+        let attachment = Attachment::read(&target, &created, keypair)?;
+        let mut attachment = attachment.ok_or_else(|| {
+            let cause = std::io::Error::other("check its permissions, and try again");
+            BackupError::at(&home.join(layout::NETWORK_KEYS), "read")(cause)
+        })?;
+        let is_sealed = Identity::outside(home).ok().flatten().is_some_and(|key| key.is_sealed);
+        let format = if is_sealed { SEALED_FORMAT } else { FORMAT };
+        let mut paths = vec![
+            (format.to_owned(), self.path.join(attachment_name(&created.name))),
+            (created.name.clone(), self.path.join(&created.name)),
+        ];
+        for (entry, name) in layout::archived() {
+            if is_sealed && layout::is_unsealed_secret(&name) {
+                attachment.add(home, &name);
+            }
+            let is_hidden = is_sealed && attachment.0.contains_key(&name);
+            if !is_hidden && home.join(&name).exists() {
+                paths.push((entry, home.join(name)));
+            }
+        }
+        if is_sealed {
+            attachment.write(&target, &created, keypair)?;
+        }
         Ok((created, paths))
     }
 
@@ -163,6 +168,7 @@ impl<'a> Staging<'a> {
         let chain = backup::list(&target)?.backups;
         let [last] = &chain[..] else { return Err(ImportError::NoBackup) };
         let backup::Verified { genesis, height, .. } = backup::verify((&target, &chain), keypair)?;
+        let attachment = self.attachment(last, keypair)?;
         data_dir.check_network(last.origin.network)?;
         if own.is_some_and(|own| own != keypair.peer()) {
             return Err(ImportError::Occupied);
@@ -184,6 +190,7 @@ impl<'a> Staging<'a> {
         }
 
         write_whole(&data_dir.moved_marker(), format!("{IMPORTING}{}\n", last.name).as_bytes())?;
+        attachment.iter().try_for_each(|files| self.install_attached(files))?;
         for (name, path) in portable(home).filter(|(name, _)| self.path.join(name).exists()) {
             self.install(&name, &path)?;
         }
@@ -192,11 +199,50 @@ impl<'a> Staging<'a> {
         site.accept_loss(&genesis, last.origin)?;
         site.mark_game(&genesis, last.origin)?;
         if is_game(data_dir) {
+            if attachment.is_some() {
+                let name = attachment_name(&last.name);
+                self.install(&name, &data_dir.game_backups().join(&name))?;
+            }
             self.install(&last.name, &data_dir.game_backups().join(&last.name))?;
         }
         let marker = data_dir.moved_marker();
         files::remove_file(&marker).map_err(BackupError::at(&marker, "remove"))?;
         Ok(Imported { genesis, height, is_own_export: has_left && height == known })
+    }
+
+    /// Puts the export's attachment beside its `backup`, and reads it. Up to 0.5.0, there is none.
+    fn attachment(
+        &self,
+        backup: &Backup,
+        keypair: &Keypair,
+    ) -> Result<Option<Attachment>, BackupError> {
+        for format in Self::FORMATS {
+            let file = self.path.join(format).metadata();
+            if file.is_ok_and(|file| file.len() > 0 || format == SEALED_FORMAT) {
+                self.install(format, &self.path.join(attachment_name(&backup.name)))?;
+            }
+        }
+        Attachment::read(&Directory::new(&self.path), backup, keypair)
+    }
+
+    fn install_attached(&self, attachment: &Attachment) -> Result<(), BackupError> {
+        let secrets = layout::archived().filter(|(_, name)| layout::is_unsealed_secret(name));
+        let secrets = secrets.map(|(_, name)| (name, Rule::Own));
+        for (name, rule) in secrets.chain(layout::attached()).collect::<BTreeMap<_, _>>() {
+            let path = self.data_dir.directory().join(&name);
+            let installed = match attachment.0.get(&name) {
+                // This computer's own target is the one that it can reach.
+                _ if name == BACKUP_TARGET && path.exists() => Ok(()),
+                Some(bytes) => {
+                    let parent = path.parent().map_or(Ok(()), files::create_subdirectory);
+                    parent.and_then(|()| files::create_whole(&path, bytes))
+                }
+                None if rule == Rule::Optional => files::ignore_missing(files::remove_file(&path)),
+                None => Ok(()),
+            };
+            installed.map_err(BackupError::at(&path, "write"))?;
+        }
+        Ok(())
     }
 
     fn install(&self, name: &str, path: &Path) -> Result<(), BackupError> {
@@ -219,11 +265,9 @@ impl From<BackupError> for ImportError {
     }
 }
 
-/// Returns the names in transit and the paths in `home` of the files that move, including the keys
-/// of bots.
+/// Returns the names in transit and the paths in `home` of the files that can move beside the backup.
 pub fn portable(home: &Path) -> impl Iterator<Item = (String, PathBuf)> {
-    let bot = |number| (format!("bot-{number}"), home.join(format!("bots/{number}/identity")));
-    FILES.into_iter().map(|name| (name.to_owned(), home.join(name))).chain((1..=u8::MAX).map(bot))
+    layout::archived().map(|(entry, name)| (entry, home.join(name)))
 }
 
 /// Returns the name of the backup whose import has begun, if any.

@@ -11,16 +11,18 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
 use data_encoding::HEXLOWER;
 
-use super::{Site, highest_block, is_game};
-use crate::backup::attachment::{
-    Attachment, GROUP_LINK, INVITATIONS, KEY_COPIES, KEY_COPIES_OFF, NETWORK_KEYS, SUCCESSORS,
-};
-use crate::backup::{Backup, BackupError, Catalog};
-use crate::journal::{self, Origin};
+use super::{Plan, Site, Source, highest_block, is_game};
+use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
+use crate::backup::{Backup, BackupError, Catalog, Records, Target};
+use crate::data_dir::layout::{self, NIGHTS, PRIVACY_UNKNOWN, RECOVERED_NIGHTS, Rule};
+use crate::history;
+use crate::journal::{self, Aside, Loss, Origin, tips};
 
-/// The number of backups in a target whose attachments a start looks for. Each costs a bucket a
-/// request, and a plain node's backups have none.
+/// The number of backups in a target whose attachments a start reads. Each costs a bucket a request.
 const QUICK_SEARCH: usize = 4;
+
+/// The chain of backups from which the journal is restored, with its target.
+type Basis<'a> = (&'a dyn Target, &'a [Backup]);
 
 /// The height and the creation time of a backup.
 type Rank = (Height, u64);
@@ -31,41 +33,92 @@ pub(super) struct Secrets {
     pub(super) files: Vec<(String, Vec<u8>)>,
     /// Whether the network may have been private, although no key was found.
     pub(super) is_privacy_unknown: bool,
+    /// Whether the restored blocks are newer than every copy of the other files.
+    pub(super) are_files_stale: bool,
+}
+
+/// The copies of the files outside the data directory.
+struct Copies {
+    /// The copies of all branches, best first.
+    all: Vec<Attachment>,
+    /// The copy that matches the restored blocks.
+    restored: Option<Attachment>,
+    /// The best copy from before a restore that lacked it.
+    late: Option<Attachment>,
+    age: Age,
+    /// Whether these, and the directory's own files, are older than the restored blocks.
+    are_stale: bool,
+}
+
+/// The age of the data directory's own files, compared with the backups.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Age {
+    /// They are older than the restored blocks, or belong to another branch.
+    Outdated,
+    /// Nothing shows which are newer.
+    Unknown,
+    /// No backup is newer.
+    Current,
+}
+
+impl Plan<'_> {
+    /// Returns the backups that the plan restores, if it uses any.
+    pub(super) fn basis(&self) -> Option<Basis<'_>> {
+        match &self.source {
+            Source::Journal(_) => None,
+            Source::Backups(merge) => Some((merge.target, &merge.chain)),
+        }
+    }
 }
 
 impl Secrets {
+    /// Plans the files. Call it before the journal is replaced with `basis`.
     pub(super) fn find(
         site: &Site<'_>,
         origin: Origin,
         keypair: &Keypair,
         link: Option<&RoutedTicket>,
+        basis: Option<Basis<'_>>,
     ) -> Result<Self, BackupError> {
         let home = site.data_dir.directory();
-        let mut own_height = highest_block(&journal::directory(home), origin)?;
-        let mut found = Vec::new();
-        for (index, target) in site.targets().into_iter().enumerate() {
-            let catalog = Catalog::open_with_key(target, origin, Some(keypair), site.now)?;
-            if index == 0 {
-                own_height = own_height.max(catalog.height());
-            }
-            found.extend(attachments(&catalog, keypair, usize::MAX)?);
-        }
-        found.sort_by_key(|(rank, _)| Reverse(*rank));
-        let is_outdated = found.first().is_some_and(|((height, _), _)| *height > own_height);
-        let mut sources: Vec<_> = found.into_iter().map(|(_, attachment)| attachment).collect();
-        sources.extend(link.map(|link| of_link(link, origin.peer)));
-        sources.extend(of_bot(site));
+        let mut copies = Copies::find(site, origin, keypair, basis)?;
+        let has = |name| home.join(name).exists();
+        // A start in doubt prints links without a key, which prove nothing.
+        let has_run_in_doubt =
+            has(PRIVACY_UNKNOWN) && has(GROUP_LINK) || !copies.all.iter().all(is_certain);
+        let link = link.map(|link| of_link(link, origin.peer)).map(|mut link| {
+            link.0.extend(has_run_in_doubt.then(|| (PRIVACY_UNKNOWN.into(), Vec::new())));
+            link
+        });
+        copies.all.extend(link);
+        copies.all.extend(of_bot(site));
+
+        // A directory that has kept its other secrets would have kept the network's keys too.
+        let has_survived =
+            has(GROUP_LINK) || site.data_dir.has_genesis() && !is_game(site.data_dir);
+        let is_privacy_known = has(NETWORK_KEYS)
+            || has_survived && !has(PRIVACY_UNKNOWN)
+            || copies.all.iter().any(is_certain);
 
         let mut files = Vec::new();
-        for name in Attachment::names() {
+        for (name, rule) in layout::attached() {
+            if name == PRIVACY_UNKNOWN && is_privacy_known {
+                continue;
+            }
             let own = fs::read(home.join(&name)).ok();
-            let merged = merge(&name, own.as_deref(), &sources, is_outdated);
+            let late = match name.as_str() {
+                RECOVERED_NIGHTS if has_run_in_doubt => copies.late(NIGHTS),
+                // The restore that left the doubt had to guess the target. An empty record is `off`.
+                BACKUP_TARGET if has(PRIVACY_UNKNOWN) && own != Some(Vec::new()) => {
+                    copies.late(&name)
+                }
+                _ => None,
+            };
+            let merged =
+                late.map(<[u8]>::to_vec).or_else(|| copies.merge(&name, rule, own.as_deref()));
             files.extend(merged.filter(|new| Some(new) != own.as_ref()).map(|new| (name, new)));
         }
-        // A directory that has kept its other secrets would have kept the network's keys too.
-        let has_survived = [NETWORK_KEYS, GROUP_LINK].iter().any(|name| home.join(name).exists())
-            || site.data_dir.has_genesis() && !is_game(site.data_dir);
-        Ok(Self { files, is_privacy_unknown: sources.is_empty() && !has_survived })
+        Ok(Self { files, is_privacy_unknown: !is_privacy_known, are_files_stale: copies.are_stale })
     }
 
     /// Returns whether the data directory has no usable network key, although a backup has one.
@@ -79,28 +132,164 @@ impl Secrets {
     }
 }
 
+impl Copies {
+    fn find(
+        site: &Site<'_>,
+        origin: Origin,
+        keypair: &Keypair,
+        basis: Option<Basis<'_>>,
+    ) -> Result<Self, BackupError> {
+        let home = site.data_dir.directory();
+        let mut own = Height(0);
+        let mut found = Vec::new();
+        for (index, target) in site.targets().into_iter().enumerate() {
+            let catalog = Catalog::open_with_key(target, origin, Some(keypair), site.now)?;
+            if index == 0 {
+                own = own_height(site, origin, catalog.height())?;
+            }
+            found.extend(attachments(&catalog, keypair, usize::MAX)?);
+        }
+        found.sort_by_key(|(rank, _)| Reverse(*rank));
+        let is_behind = found.first().is_some_and(|((height, _), _)| *height > own);
+        // A restore without attachments has left new blocks beside older files.
+        let is_unknown = is_behind || own == Height(0) || home.join(PRIVACY_UNKNOWN).exists();
+        let mut age = if is_unknown { Age::Unknown } else { Age::Current };
+        let mut restored = None;
+        let mut are_stale = false;
+        if let Some((target, chain @ [.., last])) = basis {
+            let of_chain = first_intact(target, chain.iter().rev(), keypair)?;
+            // Another target may have the attachments that the end of this chain lacks.
+            let other = found.iter().find(|(rank, _)| rank.0 <= last.newest).cloned();
+            let nearest = other.into_iter().chain(of_chain).max_by_key(|(rank, _)| rank.0);
+            are_stale = nearest.as_ref().map_or(own, |(rank, _)| own.max(rank.0)) < last.newest;
+            if let Some(((height, _), attachment)) = nearest {
+                let blocks = tips(Records::open(target, chain, keypair));
+                if own > Height(0)
+                    && (height > own
+                        || Loss::of(&journal::directory(home), origin, blocks)?.is_fork)
+                {
+                    age = Age::Outdated;
+                }
+                restored = Some(attachment);
+            }
+        }
+        let all: Vec<_> = found.into_iter().map(|(_, files)| files).collect();
+        let is_in_doubt =
+            home.join(PRIVACY_UNKNOWN).exists() || !all.first().is_none_or(is_certain);
+        let late = all.iter().find(|copy| is_in_doubt && is_certain(copy)).cloned();
+        Ok(Self { all, restored, late, age, are_stale })
+    }
+
+    fn late(&self, name: &str) -> Option<&[u8]> {
+        self.late.as_ref()?.0.get(name).map(Vec::as_slice)
+    }
+
+    /// Returns the content for the file `name`, or `None` to leave it alone.
+    fn merge(&self, name: &str, rule: Rule, own: Option<&[u8]>) -> Option<Vec<u8>> {
+        let mut all = self.all.iter().filter_map(|copy| copy.0.get(name).map(Vec::as_slice));
+        let best = self.restored.as_ref().or(self.all.first());
+        let best = best.and_then(|copy| copy.0.get(name).map(Vec::as_slice));
+        let chosen = match (rule, self.age) {
+            (Rule::HighestKey, _) => {
+                // Of equal versions, the last one wins.
+                let usable = all.rev().chain(own).filter(|keys| version(keys).is_some());
+                usable.max_by_key(|keys| version(keys))
+            }
+            (Rule::Union, _) => return union(own.into_iter().chain(best).chain(all)),
+            (Rule::UnionIfNewer, Age::Outdated | Age::Unknown) => {
+                return union(own.into_iter().chain(best).chain(all.next()).chain(self.late(name)));
+            }
+            (Rule::UnionIfNewer, Age::Current) => own.or(all.next()),
+            #[cfg(test)]
+            (Rule::Newer | Rule::WithBlocks, _)
+                if super::tests::flaw::Flaw::OldNightsStay.is_on() =>
+            {
+                own.or(best)
+            }
+            (Rule::WithBlocks, Age::Unknown) if self.restored.is_some() => {
+                best.or(own).or(all.next())
+            }
+            (Rule::Newer | Rule::WithBlocks, Age::Outdated) => best.or(own).or(all.next()),
+            (Rule::Newer | Rule::WithBlocks, Age::Unknown | Age::Current) | (Rule::Own, _) => {
+                own.or(best).or(all.next())
+            }
+            (Rule::Optional, Age::Outdated) => best.or(own),
+            (Rule::Optional, Age::Unknown) => own.or(best).or(self.late(name)),
+            (Rule::Optional, Age::Current) => own,
+        };
+        chosen.map(<[u8]>::to_vec)
+    }
+}
+
+/// Returns whether `copy` shows if the network is private.
+fn is_certain(copy: &Attachment) -> bool {
+    copy.0.contains_key(NETWORK_KEYS) || !copy.0.contains_key(PRIVACY_UNKNOWN)
+}
+
+/// Returns the height that the data directory's files have seen, or 0 if that is unknown. Its own
+/// backups reach the height `local`.
+fn own_height(site: &Site<'_>, origin: Origin, local: Height) -> Result<Height, BackupError> {
+    let home = site.data_dir.directory();
+    let directory = journal::directory(home);
+    let mut height = highest_block(&directory, origin)?;
+    let is_intact = height > Height(0)
+        && journal::obstacle(&directory, origin, None).is_ok_and(|damage| damage.is_none());
+    // An old copy that is written over the directory leaves the newer backups in place.
+    if !is_intact {
+        height = height.max(local);
+    }
+    for path in Aside::Damaged.list(&directory)? {
+        height = height.max(highest_block(&path, origin).unwrap_or_default());
+    }
+    // The index lags, so it cannot show by itself that the files are old.
+    if height > Height(0) {
+        height = height.max(history::indexed_height(home, origin.network));
+    }
+    Ok(height)
+}
+
 /// Reads the highest and the most recent intact attachment, with the ranks of their backups.
-/// They differ after a restore, which does not undo a rotation of the network's key.
+/// They differ after a restore, which does not undo a rotation of the network's key. If neither has
+/// that key, the node may have lost it, so earlier attachments are searched too.
 fn attachments(
     catalog: &Catalog<'_>,
     keypair: &Keypair,
     limit: usize,
 ) -> Result<Vec<(Rank, Attachment)>, BackupError> {
-    let recent: Vec<Backup> = catalog.backups.iter().rev().cloned().collect();
+    let recent = || catalog.backups.iter().rev().take(limit);
     let mut found = Vec::new();
-    for backups in [catalog.ranked(), recent] {
-        for backup in backups.iter().take(limit) {
-            match Attachment::read(catalog.target, backup, keypair) {
-                Ok(Some(attachment)) => {
-                    found.push(((backup.newest, backup.created), attachment));
-                    break;
-                }
-                Ok(None) | Err(BackupError::Damaged { .. }) => {}
-                Err(error) => return Err(error),
-            }
+    found.extend(first_intact(catalog.target, catalog.ranked().iter().take(limit), keypair)?);
+    found.extend(first_intact(catalog.target, recent(), keypair)?);
+    let has_keys = |(_, files): &(Rank, Attachment)| files.0.contains_key(NETWORK_KEYS);
+    if !found.is_empty() && !found.iter().any(has_keys) {
+        let mut earlier = recent().skip(1);
+        // An old file that cannot be read must not prevent the restore of a public network.
+        let next = || first_intact(catalog.target, earlier.by_ref(), keypair).ok().flatten();
+        let mut certain = std::iter::from_fn(next).filter(|(_, copy)| is_certain(copy));
+        if !found.iter().any(|(_, copy)| is_certain(copy)) {
+            found.extend(certain.next());
+        }
+        if !found.iter().any(has_keys) {
+            found.extend(certain.find(has_keys));
         }
     }
     Ok(found)
+}
+
+/// Reads the first intact attachment of `backups`, with the rank of its backup.
+fn first_intact<'a>(
+    target: &dyn Target,
+    backups: impl Iterator<Item = &'a Backup>,
+    keypair: &Keypair,
+) -> Result<Option<(Rank, Attachment)>, BackupError> {
+    for backup in backups {
+        match Attachment::read(target, backup, keypair) {
+            Ok(Some(files)) => return Ok(Some(((backup.newest, backup.created), files))),
+            Ok(None) | Err(BackupError::Damaged { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the secrets in a game's link, which every guest has.
@@ -118,29 +307,6 @@ fn of_bot(site: &Site<'_>) -> Option<Attachment> {
     Some(Attachment([(NETWORK_KEYS.into(), keys)].into()))
 }
 
-/// Returns the content for the file `name`, or `None` to leave it alone. `sources` has the best
-/// first, and `is_outdated` says that this one is newer than the data directory.
-fn merge(
-    name: &str,
-    own: Option<&[u8]>,
-    sources: &[Attachment],
-    is_outdated: bool,
-) -> Option<Vec<u8>> {
-    let mut all = sources.iter().filter_map(|source| source.0.get(name).map(Vec::as_slice));
-    match name {
-        NETWORK_KEYS => {
-            // Of equal versions, the last one wins.
-            let usable = all.rev().chain(own).filter(|keys| version(keys).is_some());
-            usable.max_by_key(|keys| version(keys)).map(<[u8]>::to_vec)
-        }
-        GROUP_LINK | INVITATIONS | SUCCESSORS => union(own.into_iter().chain(all)),
-        // Otherwise a key that is missing here was removed at its owner's request.
-        KEY_COPIES if is_outdated => union(own.into_iter().chain(all.next())),
-        KEY_COPIES_OFF => sources.first().filter(|_| is_outdated)?.0.get(name).cloned(),
-        _ => all.next().filter(|_| own.is_none()).map(<[u8]>::to_vec),
-    }
-}
-
 /// Returns the version of the newest key in an encoded list.
 fn version(keys: &[u8]) -> Option<u32> {
     Some(StoredKeys::decode(keys).ok()?.keys.first()?.version())
@@ -153,22 +319,4 @@ fn union<'a>(files: impl Iterator<Item = &'a [u8]>) -> Option<Vec<u8>> {
     let lines = lines.filter(|line| !line.is_empty() && seen.insert(*line));
     let text: Vec<u8> = lines.flat_map(|line| [line, b"\n"].concat()).collect();
     (!text.is_empty()).then_some(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn spare_keys_return_unless_the_directory_is_newer_than_the_backup() {
-        let files = [(KEY_COPIES.into(), b"header\nann\nben\n".into())];
-        let sources = [Attachment(files.into())];
-        let merged = |own: Option<&str>, is_outdated| {
-            let merged = merge(KEY_COPIES, own.map(str::as_bytes), &sources, is_outdated);
-            merged.map(|bytes| String::from_utf8(bytes).unwrap())
-        };
-        assert_eq!(merged(None, false).unwrap(), "header\nann\nben\n");
-        assert_eq!(merged(Some("header\ncy\nann\n"), true).unwrap(), "header\ncy\nann\nben\n");
-        assert_eq!(merged(Some("header\nann\n"), false), None);
-    }
 }

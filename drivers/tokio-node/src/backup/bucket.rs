@@ -2,21 +2,22 @@
 //!
 //! ```text
 //! PREFIX/CREATED-….backup                index: header · parts u32 · bytes u64
-//! PREFIX/CREATED-….files                 its attachment, if any
+//! PREFIX/CREATED-….files                 its attachment
 //! PREFIX/CREATED-SALT.parts/00000000     up to 8 MiB of the backup, and so on
 //! ```
 //!
-//! The index is written last and removed first, so its parts exist whenever it does. Parts without
-//! an index are leftovers. S3 multipart uploads would also work, but abandoned ones do not appear
-//! in object listings, and not every store cleans them up.
+//! The index is written last and removed first, so its parts and its attachment exist whenever it
+//! does. Without an index, they are leftovers. S3 multipart uploads would also work, but abandoned
+//! ones do not appear in object listings, and not every store cleans them up.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bitcraps_host::backup::{
-    BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target, Unfinished, attachment_name,
+    ATTACHMENT_EXTENSION, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target, Unfinished,
+    attachment_name, orphaned_attachments,
 };
 use bytes::{Buf as _, Bytes, BytesMut};
 use data_encoding::HEXLOWER;
@@ -26,7 +27,7 @@ use object_store::path::Path as Key;
 use object_store::{
     ClientOptions, CredentialProvider, Error, ObjectStore, ObjectStoreExt as _, RetryConfig,
 };
-use tokio::runtime::Handle;
+use tokio::runtime::{Builder, Runtime};
 use tokio::task::{JoinSet, block_in_place};
 
 use super::settings::{self, Settings};
@@ -136,6 +137,11 @@ impl Bucket {
         Ok(Found { name, header, bytes })
     }
 
+    fn remove_object(&self, name: &str) -> Result<(), BackupError> {
+        let removed = wait(self.store.delete(&self.key(name)));
+        ignore_missing(removed).map_err(self.failed(name, "remove"))
+    }
+
     fn remove_parts(&self, folder: &str) -> Result<(), BackupError> {
         let folder_key = self.key(folder);
         let listed = wait(self.store.list_with_delimiter(Some(&folder_key)));
@@ -241,7 +247,7 @@ impl Target for Bucket {
         loop {
             let mut reads = JoinSet::new();
             for (name, is_index) in names.by_ref().take(CONCURRENT_READS) {
-                reads.spawn_on(self.clone().stat(name, is_index), &Handle::current());
+                reads.spawn_on(self.clone().stat(name, is_index), RUNTIME.handle());
             }
             if reads.is_empty() {
                 return Ok(found);
@@ -266,11 +272,8 @@ impl Target for Bucket {
 
     fn remove(&self, name: &str) -> Result<(), BackupError> {
         let index = self.index(name)?;
-        let removed = wait(self.store.delete(&self.key(name)));
-        ignore_missing(removed).map_err(self.failed(name, "remove"))?;
-        let attachment = attachment_name(name);
-        let removed = wait(self.store.delete(&self.key(&attachment)));
-        ignore_missing(removed).map_err(self.failed(&attachment, "remove"))?;
+        self.remove_object(name)?;
+        self.remove_object(&attachment_name(name))?;
         self.remove_parts(&index.folder().expect("it was decoded"))
     }
 
@@ -291,8 +294,12 @@ impl Target for Bucket {
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
         // List folders first: a backup that finishes meanwhile then shows up with its index.
         let listed = wait(self.store.list_with_delimiter(Some(&self.prefix)));
-        let folders = listed.map_err(self.failed("", "list"))?.common_prefixes;
-        let mut left: Vec<String> = folders
+        let listed = listed.map_err(self.failed("", "list"))?;
+        let names = listed.objects.iter().filter_map(|object| object.location.filename());
+        let names: Vec<_> = names.map(str::to_owned).collect();
+        let orphans = orphaned_attachments(self, &names, began)?;
+        let mut left: Vec<String> = listed
+            .common_prefixes
             .iter()
             .filter_map(|key| {
                 let name = key.filename()?;
@@ -301,7 +308,7 @@ impl Target for Bucket {
             })
             .collect();
         if left.is_empty() {
-            return Ok(left);
+            return Ok(orphans);
         }
         for found in self.list()? {
             let Found { name, header, .. } = found?;
@@ -310,11 +317,14 @@ impl Target for Bucket {
             let header = header.ok_or(BackupError::NotBackup { name })?;
             left.retain(|name| *name != folder(&header));
         }
-        Ok(left)
+        Ok([left, orphans].concat())
     }
 
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
-        self.remove_parts(name)
+        match name.ends_with(ATTACHMENT_EXTENSION) {
+            true => self.remove_object(name),
+            false => self.remove_parts(name),
+        }
     }
 }
 
@@ -371,6 +381,10 @@ impl Unfinished for Upload<'_> {
             // The index may exist despite the error; keep the parts unless deleting it succeeds.
             Err(_) => ignore_missing(wait(self.bucket.store.delete(&key))).is_err(),
         };
+        if !self.is_kept {
+            // Otherwise it is pruned later as a leftover.
+            let _ = self.bucket.remove_object(&attachment_name(name));
+        }
         put.map(|_| ()).map_err(io::Error::other)
     }
 }
@@ -433,9 +447,16 @@ fn ignore_missing(removed: object_store::Result<()>) -> object_store::Result<()>
     }
 }
 
+/// The runtime for requests. A backup that a stop has abandoned outlives the node's runtime, whose
+/// timers would then panic.
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
+    let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    runtime.expect("the system provides a thread and an event queue")
+});
+
 /// Blocks on `future`, even on a runtime worker thread.
 fn wait<F: Future>(future: F) -> F::Output {
-    block_in_place(|| Handle::current().block_on(future))
+    block_in_place(|| RUNTIME.block_on(future))
 }
 
 #[cfg(test)]

@@ -153,7 +153,10 @@ fn backups_in_a_bucket_restore_and_changed_ones_are_refused() {
 
     // Every object that the two backups consist of: a byte changed, cut off, and gone.
     let mine = |path: &PathBuf| path.to_string_lossy().contains("backups/alice");
-    let objects: Vec<PathBuf> = s3.objects().into_iter().filter(mine).collect();
+    let mut objects: Vec<PathBuf> = s3.objects().into_iter().filter(mine).collect();
+    assert_eq!(listed[1]["attachment"]["state"], "intact");
+    // The blocks are usable without their attachments.
+    objects.retain(|path| path.extension().is_none_or(|extension| extension != "files"));
     assert_eq!(objects.len(), 4, "two indexes with a part each: {objects:?}");
     let name = listed[1]["name"].as_str().unwrap();
     let verify = || s3.run(&["backup", "verify", "--target", TARGET, name]);

@@ -34,7 +34,7 @@ static FILES: LazyLock<BTreeMap<PathBuf, String>> = LazyLock::new(|| {
     files
 });
 
-fn files(extension: &str) -> impl Iterator<Item = (&'static PathBuf, &'static String)> {
+pub(crate) fn files(extension: &str) -> impl Iterator<Item = (&'static PathBuf, &'static String)> {
     FILES.iter().filter(move |(path, _)| path.extension().is_some_and(|own| own == extension))
 }
 

@@ -91,6 +91,19 @@ async fn incomplete_backup_is_unlisted_and_removable() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn attachment_without_an_index_is_a_leftover() {
+    let bucket = bucket();
+    let [whole, orphan] = [10, 20].map(|created| format!("{created}-{:032}-0-7.backup", 0));
+    bucket.write_attachment(&whole, b"keys").unwrap();
+    bucket.write_attachment(&orphan, b"keys").unwrap();
+    write(&bucket, 10, 100, Some(&whole));
+    assert_eq!(bucket.leftovers(20).unwrap(), [""; 0], "it may still be committed");
+    assert_eq!(bucket.leftovers(21).unwrap(), [attachment_name(&orphan)]);
+    bucket.remove_leftover(&attachment_name(&orphan)).unwrap();
+    assert_eq!((bucket.read_attachment(&orphan).unwrap(), objects(&bucket)), (None, 3));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn missing_parts_and_wrong_lengths_are_noticed() {
     let bucket = bucket();
     let folder = bucket.key(&folder(&header(10)));

@@ -69,15 +69,14 @@ Prompts for the passphrase unless it is set with --new-passphrase-file, BITCRAPS
 BITCRAPS_PASSPHRASE.";
 
 pub(super) const IMPORT_HELP: &str = "\
-Reads the 24 words from standard input. The data directory must not have an identity yet. If the
+Reads the 24 words from standard input. The data directory must not have another identity. If the
 key's old node still exists, shut it down permanently first: two nodes with the same key sign
 conflicting messages and are penalized. A restored validator does not vote until its peers have
 reported how far it had voted.";
 
 pub(super) const RESTORE_HELP: &str = "\
 The data directory must contain the identity that created the backup. The newest backup is the one
-with the highest block, whatever its date. A restored validator
-does not vote until its peers have reported how far it had voted.";
+with the highest block, whatever its date. The command ends with the next step.";
 
 pub(super) const REPAIR_HELP: &str = "\
 The damaged files are kept in a directory that the command names. If the damage is after the newest

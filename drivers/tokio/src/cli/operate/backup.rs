@@ -1,5 +1,7 @@
 //! `backup …`: creates, lists, verifies, restores and prunes backups.
 
+mod attachment;
+
 use std::path::Path;
 
 use bitcraps_host::backup::location::{Concern, Location};
@@ -19,10 +21,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
+use self::attachment::AttachmentView;
 use super::key;
 use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
-use crate::cli::host::rescue;
+use crate::cli::host::{advice, rescue};
 use crate::cli::output::{Output, aside, grouped};
 
 #[derive(Debug, Serialize)]
@@ -36,6 +39,9 @@ struct View {
     bytes: u64,
     network: String,
     peer: String,
+    /// Its `.files`, which only `list` reads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attachment: Option<AttachmentView>,
 }
 
 #[derive(Debug, Serialize)]
@@ -43,6 +49,8 @@ struct PrunedView {
     removed: Vec<View>,
     /// Leftovers of incomplete backups.
     unfinished: Vec<String>,
+    /// The `.files` without a backup.
+    orphans: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -56,12 +64,16 @@ struct VerifiedView {
     lost_blocks: u64,
     /// The directory to which that journal is moved.
     aside: Option<String>,
+    attachment: AttachmentView,
 }
 
 pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     match command {
         Command::Create { target, full, dry_run } => {
+            if target.target.is_none() && config.backup.value.is_none() {
+                advice::warn(advice::guide(&data_dir).omitted_backup().as_slice());
+            }
             create(&data_dir, &*target_of(config, &target)?, full, dry_run, output)
         }
         Command::List { target } => list(&data_dir, &*target_of(config, &target)?, output),
@@ -72,7 +84,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
                 aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            print_verified(&intact, None, false, output)
+            print_verified(&intact, (&*target, &keypair), None, false, output)
         }
         Command::Restore { target, name, replace, dry_run } => {
             let target = target_of(config, &target)?;
@@ -83,7 +95,8 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             let backups = (&*target, &intact.chain[..]);
             let plan = Restore::plan(data_dir.directory(), backups, &keypair, replace)?;
             let genesis = &intact.verified.genesis;
-            rescue::with_secrets(config, (&*target, genesis, &keypair), dry_run, || {
+            let source = (&*target, &intact.chain[..], genesis, &keypair);
+            rescue::with_secrets(config, source, dry_run, || {
                 // An existing genesis is the same, and may be a file that is mounted read-only.
                 if !data_dir.has_genesis() {
                     data_dir.check_write("genesis")?;
@@ -94,7 +107,7 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
                 if !dry_run {
                     plan.run()?;
                 }
-                print_verified(&intact, Some(&plan), !dry_run, output)
+                print_verified(&intact, (&*target, &keypair), Some(&plan), !dry_run, output)
             })
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
@@ -114,12 +127,18 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
                 unfinished.iter().try_for_each(|it| target.remove_leftover(it))?;
             }
             let removed = obsolete.iter().map(View::of).collect();
-            let view = PrunedView { removed, unfinished };
+            let is_orphan = |name: &String| name.ends_with(backup::ATTACHMENT_EXTENSION);
+            let (orphans, unfinished) = unfinished.into_iter().partition(is_orphan);
+            let view = PrunedView { removed, unfinished, orphans };
             let verb = if dry_run { "would delete" } else { "deleted" };
             let words = || {
                 let (removed, unfinished) = (view.removed.len(), view.unfinished.len());
                 let all = backups.len();
-                format!("{verb} {removed} of {all} backups and {unfinished} incomplete ones")
+                let rest = match view.orphans.len() {
+                    0 => String::new(),
+                    count => format!(", and {count} .files without a backup"),
+                };
+                format!("{verb} {removed} of {all} backups and {unfinished} incomplete ones{rest}")
             };
             output.answer(&view, words)
         }
@@ -127,17 +146,18 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
 }
 
 fn list(data_dir: &DataDir, target: &dyn Target, output: Output) -> anyhow::Result<()> {
-    let mut listing = backup::list(target)?;
-    if !listing.unreadable.is_empty()
-        && let Ok(Some(identity)) = unattended_identity(data_dir)
-    {
-        listing = backup::list_with_key(target, &identity.keypair, None)?;
-    }
-    let Listing { backups, unreadable } = listing;
+    let identity = unattended_identity(data_dir).ok().flatten();
+    let keypair = identity.as_ref().map(|identity| &identity.keypair);
+    let Listing { backups, unreadable } = match keypair {
+        Some(keypair) => backup::list_with_key(target, keypair, None)?,
+        None => backup::list(target)?,
+    };
     if backups.is_empty() && unreadable.is_empty() {
         aside(&format!("there are no backups in {}", describe(target)));
     }
-    let views: Vec<View> = backups.iter().map(View::of).collect();
+    let attachments = AttachmentView::read_all(target, &backups, keypair);
+    let view = |(backup, attachment)| View { attachment: Some(attachment), ..View::of(backup) };
+    let views: Vec<View> = backups.iter().zip(attachments).map(view).collect();
     if output.json || !views.is_empty() {
         output.answer(&views, || views.iter().map(|view| view.words() + "\n").collect())?;
     }
@@ -341,12 +361,20 @@ fn best(catalog: Catalog<'_>, keypair: &Keypair) -> anyhow::Result<Intact> {
 
 fn print_verified(
     Intact { chain, verified }: &Intact,
+    (target, keypair): (&dyn Target, &Keypair),
     plan: Option<&Restore<'_>>,
     restored: bool,
     output: Output,
 ) -> anyhow::Result<()> {
+    let last = chain.last().expect("a verified chain has a backup");
+    let attachment = AttachmentView::read(target, last, Some(keypair));
+    // A restore also uses the secrets of other backups, and gives its own advice.
+    if let Some(warning) = attachment.warning().filter(|_| plan.is_none()) {
+        aside(&warning);
+    }
     let view = VerifiedView {
-        backup: chain.last().map(|last| last.name.clone()).unwrap_or_default(),
+        attachment,
+        backup: last.name.clone(),
         files: chain.len(),
         height: verified.height.0,
         state_root: verified.state_root.to_string(),
@@ -360,6 +388,7 @@ fn print_verified(
         let mut lines = vec![format!(
             "{backup} is intact: height {height}, state {state_root}, files read: {files}"
         )];
+        lines.push(view.attachment.words());
         if let Some(aside) = &view.aside {
             let verb = if restored { "moved" } else { "would move" };
             let lost = grouped(view.lost_blocks);
@@ -368,9 +397,7 @@ fn print_verified(
             ));
         }
         if restored {
-            let text =
-                "a validator does not vote until its peers have reported how far it had voted";
-            lines.push(format!("restored; {text}"));
+            lines.push("restored".into());
         }
         lines.join("\n")
     })
@@ -387,6 +414,7 @@ impl View {
             bytes: backup.bytes,
             network: backup.origin.network.to_string(),
             peer: backup.origin.peer.to_string(),
+            attachment: None,
         }
     }
 
@@ -399,6 +427,9 @@ impl View {
         let time = Timestamp::from_second(self.created.cast_signed()).unwrap_or(Timestamp::MAX);
         let time =
             time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string();
-        format!("{:<32} up to height {height}, {what}, {bytes} bytes, made {time}", self.name)
+        let name = &self.name;
+        let secrets = self.attachment.as_ref().map(|files| format!("; {}", files.words()));
+        let secrets = secrets.unwrap_or_default();
+        format!("{name:<32} up to height {height}, {what}, {bytes} bytes, made {time}{secrets}")
     }
 }

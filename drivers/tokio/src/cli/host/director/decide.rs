@@ -212,6 +212,24 @@ impl Director {
         self.settings
     }
 
+    /// Adds the results in `lost`, an earlier state that a restore lacked.
+    pub(super) fn recover(&mut self, lost: &Self) {
+        self.season_bettors.extend(lost.season_bettors.iter().cloned());
+        for night in lost.results() {
+            let mut own = self.earlier.iter_mut().chain(Some(&mut self.tonight.results));
+            if let Some(own) = own.find(|own| own.started_ms == night.started_ms) {
+                own.bettors.extend(night.bettors.iter().cloned());
+                if own.closed.is_some() && night.closed.is_some() {
+                    own.closed.clone_from(&night.closed);
+                }
+            } else if night.started_ms < self.tonight.results.started_ms {
+                let index = self.earlier.partition_point(|own| own.started_ms < night.started_ms);
+                self.earlier.insert(index, night.clone());
+            }
+        }
+        self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
+    }
+
     /// Returns the recorded results of all nights, oldest first.
     pub(crate) fn results(&self) -> impl Iterator<Item = &NightResults> {
         self.earlier.iter().chain([&self.tonight.results])

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 
 use anyhow::Context as _;
 use bitcraps_host::api::GameView;
+use bitcraps_host::data_dir::layout::RECOVERED_NIGHTS;
 use bitcraps_host::user_file;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 
@@ -16,7 +17,18 @@ const MAX_BYTES: usize = 4 << 20;
 
 /// Returns the default if there is no file.
 pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
-    let path = data_dir.directory().join(FILE);
+    let mut director = read(data_dir, FILE)?;
+    // The main file has these results too once `host` has stored it.
+    if let Some(lost) =
+        read(data_dir, RECOVERED_NIGHTS).ok().filter(|it| *it != Director::default())
+    {
+        director.recover(&lost);
+    }
+    Ok(director)
+}
+
+fn read(data_dir: &DataDir, name: &str) -> anyhow::Result<Director> {
+    let path = data_dir.directory().join(name);
     match user_file::read_text(&path, MAX_BYTES) {
         Err(error) if error.cause.kind() == ErrorKind::NotFound => Ok(Director::default()),
         text => decode(&text?).with_context(|| format!("{} is damaged", path.display())),

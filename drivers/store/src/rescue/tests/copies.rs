@@ -1,0 +1,161 @@
+//! The files beside the journal: the copy that wins in a restore, and the backups that hold them.
+
+use std::fs;
+use std::path::PathBuf;
+use std::slice::from_ref;
+
+use super::{DAY, Game, Machine, contents, flip, scratch};
+use crate::backup::{Backup, Directory, Retention, attachment_name};
+use crate::data_dir::DataDir;
+use crate::rescue::{Site, Staging};
+
+const CHANGING: [&str; 5] = ["nights", "group-terms", "timeline", "peers", "remove-dealers"];
+
+impl Game {
+    fn put(&self, names: &[&str], text: &str) {
+        names.iter().for_each(|name| self.machine.data_dir.write(name, text.as_bytes()).unwrap());
+    }
+
+    fn text(&self, name: &str) -> String {
+        self.machine.data_dir.read(name).unwrap().unwrap()
+    }
+
+    fn back_up_fully(&mut self) -> Backup {
+        self.now += 1;
+        self.machine.subject().create(&mut self.catalog(), None).unwrap()
+    }
+
+    fn attachment(&self, backup: &Backup) -> PathBuf {
+        self.path(backup).with_file_name(attachment_name(&backup.name))
+    }
+}
+
+#[test]
+fn old_copy_takes_the_files_of_the_restored_backup() {
+    let mut game = Game::at_height(5);
+    let journal = game.machine.journal();
+    let old = contents(&journal);
+    game.play_to(8);
+    game.put(&CHANGING, "new");
+    game.put(&["key-copies"], "header\nann\nben\n");
+    game.back_up();
+    fs::remove_dir_all(&journal).unwrap();
+    fs::create_dir(&journal).unwrap();
+    old.iter().for_each(|(name, bytes)| fs::write(journal.join(name), bytes).unwrap());
+    game.put(&CHANGING, "old");
+    game.put(&["key-copies"], "header\ncy\nann\n");
+    game.restore();
+    assert_eq!(CHANGING.map(|name| game.text(name)), ["new"; 5]);
+    assert_eq!(game.text("key-copies"), "header\ncy\nann\nben\n");
+}
+
+#[test]
+fn lost_journal_undoes_no_change_since_the_backup() {
+    let mut game = Game::at_height(5);
+    game.put(&CHANGING, "old");
+    game.put(&["key-copies", "key-copies.off"], "header\nann\nben\n");
+    game.back_up();
+    game.put(&CHANGING, "new");
+    game.put(&["key-copies"], "header\nann\n");
+    let off = game.machine.data_dir.directory().join("key-copies.off");
+    fs::remove_file(&off).unwrap();
+    fs::remove_dir_all(game.machine.journal()).unwrap();
+    game.restore();
+    assert_eq!(CHANGING.map(|name| game.text(name)), ["new"; 5]);
+    assert_eq!((game.text("key-copies"), off.exists()), ("header\nann\n".into(), false));
+}
+
+#[test]
+fn directory_of_unknown_age_takes_the_nights_and_keeps_its_terms() {
+    for has_attachment in [true, false] {
+        let mut game = Game::at_height(3);
+        game.put(&CHANGING, "saved");
+        let backup = game.back_up();
+        if !has_attachment {
+            fs::remove_file(game.attachment(&backup)).unwrap();
+        }
+        game.put(&CHANGING, "own");
+        let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+        let disk = data_dir.directory().with_file_name("disk");
+        fs::rename(data_dir.game_backups(), &disk).unwrap();
+        fs::remove_dir_all(game.machine.journal()).unwrap();
+        let disk = Directory::new(&disk);
+        let site = Site::new(data_dir, Some(&disk), game.now);
+        let restored = site.restore(genesis, keypair, None, false).unwrap();
+        assert_eq!(restored.are_files_stale, !has_attachment);
+        assert_eq!(game.text("nights"), if has_attachment { "saved" } else { "own" });
+        assert_eq!(game.text("group-terms"), "own");
+    }
+}
+
+#[test]
+fn nights_of_another_branch_return_only_with_its_blocks() {
+    for height in [5, 9] {
+        let mut game = Game::at_height(7);
+        game.put(&["nights"], "abandoned");
+        let abandoned = game.back_up();
+        fs::remove_dir_all(game.machine.journal()).unwrap();
+        game.play_to(height);
+        game.put(&["nights"], "current");
+        let Machine { genesis, keypair, .. } = &game.machine;
+        let site = game.site();
+        site.restore(genesis, keypair, None, false).unwrap();
+        assert_eq!(game.text("nights"), "current");
+        let chain = from_ref(&abandoned);
+        site.restore_secrets(genesis, keypair, None, Some((&game.target, chain)), false).unwrap();
+        assert_eq!(game.text("nights"), "abandoned");
+    }
+}
+
+#[test]
+fn prune_keeps_the_last_whole_backup_and_the_last_with_the_network_keys() {
+    let mut game = Game::at_height(3);
+    game.put(&["network-keys"], "keys");
+    let [superseded, _private, unreadable] = [(); 3].map(|()| game.back_up_fully());
+    fs::remove_file(game.attachment(&unreadable)).unwrap();
+    fs::create_dir(game.attachment(&unreadable)).unwrap();
+    fs::remove_file(game.machine.data_dir.directory().join("network-keys")).unwrap();
+    let [public, _whole, damaged, bare] = [(); 4].map(|()| game.back_up_fully());
+    flip(&game.attachment(&damaged), 20);
+    fs::remove_file(game.attachment(&bare)).unwrap();
+    game.now += DAY;
+    let obsolete = game.catalog().obsolete(Retention::Seconds(0), Some(&game.machine.keypair));
+    assert_eq!(obsolete.unwrap(), [superseded, public, damaged]);
+}
+
+#[test]
+fn doubt_about_privacy_survives_an_interrupted_restore() {
+    let mut game = Game::at_height(3);
+    game.put(&["privacy-unknown", "group-link", "nights"], "text\n");
+    game.back_up();
+    let home = scratch();
+    let new = DataDir::new(home.path());
+    let Machine { genesis, keypair, .. } = &game.machine;
+    let restore =
+        || Site::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false);
+    fs::create_dir(home.path().join("nights")).unwrap();
+    assert!(restore().is_err() && home.path().join("group-link").exists());
+    fs::remove_dir(home.path().join("nights")).unwrap();
+    assert!(restore().unwrap().is_privacy_unknown);
+}
+
+#[test]
+fn import_keeps_this_computers_target_and_takes_the_other_choices() {
+    let game = Game::at_height(3);
+    game.put(&CHANGING, "moved");
+    game.put(&["game-backups.other"], "/there");
+    let Machine { data_dir, genesis, keypair, .. } = &game.machine;
+    let leaving = Staging::new(data_dir).unwrap();
+    let home = scratch();
+    let new = DataDir::new(home.path());
+    new.write("game-backups.other", b"/here").unwrap();
+    new.write("key-copies.off", b"").unwrap();
+    let arriving = Staging::new(&new).unwrap();
+    for (name, path) in leaving.export(genesis, keypair, game.now).unwrap().1 {
+        fs::copy(path, arriving.path().join(name)).unwrap();
+    }
+    arriving.import(keypair, None, game.now).unwrap();
+    let text = |name| new.read(name).unwrap();
+    assert_eq!(CHANGING.map(|name| text(name).unwrap()), ["moved"; 5]);
+    assert_eq!((text("game-backups.other"), text("key-copies.off")), (Some("/here".into()), None));
+}

@@ -1,0 +1,99 @@
+//! Describes a backup's attachment, `.files`, for the `backup` commands.
+
+use bitcraps_host::backup::{Attached, Backup, BackupError, Target, attachment_name};
+use bitcraps_host::data_dir::layout;
+use bitcraps_protocol::identity::Keypair;
+use serde::Serialize;
+
+use crate::cli::exit::sentence;
+use crate::cli::output::plain;
+
+/// The number of attachments that are read at once. A bucket has hundreds.
+const CONCURRENT_READS: usize = 16;
+
+#[derive(Debug, Serialize)]
+pub(super) struct AttachmentView {
+    name: String,
+    state: State,
+    /// The secret files in it, if it is intact.
+    secrets: Vec<String>,
+    /// The other files in it.
+    others: Vec<String>,
+    /// The reason why it is unreadable.
+    error: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum State {
+    Intact,
+    Encrypted,
+    Missing,
+    Damaged,
+    Unreadable,
+}
+
+impl AttachmentView {
+    pub(super) fn read(target: &dyn Target, backup: &Backup, keypair: Option<&Keypair>) -> Self {
+        let mut files = Vec::new();
+        let mut error = None;
+        let state = match Attached::of(target, backup, keypair) {
+            Attached::Intact(names) => {
+                files = names;
+                State::Intact
+            }
+            Attached::Encrypted => State::Encrypted,
+            Attached::Missing => State::Missing,
+            Attached::Unreadable(BackupError::Damaged { .. }) => State::Damaged,
+            Attached::Unreadable(cause) => {
+                error = Some(sentence(&cause.into()));
+                State::Unreadable
+            }
+        };
+        let is_secret = |name: &String| layout::find(name).is_some_and(|row| row.is_secret);
+        let (secrets, others) = files.into_iter().partition(is_secret);
+        Self { name: attachment_name(&backup.name), state, secrets, others, error }
+    }
+
+    /// Like [`read`](Self::read), for each of `backups` in order.
+    pub(super) fn read_all(
+        target: &dyn Target,
+        backups: &[Backup],
+        keypair: Option<&Keypair>,
+    ) -> Vec<Self> {
+        let read = move |backups: &[Backup]| -> Vec<Self> {
+            backups.iter().map(|backup| Self::read(target, backup, keypair)).collect()
+        };
+        std::thread::scope(|scope| {
+            let shares = backups.chunks(backups.len().div_ceil(CONCURRENT_READS).max(1));
+            let threads: Vec<_> = shares.map(|share| scope.spawn(move || read(share))).collect();
+            threads.into_iter().flat_map(|it| it.join().expect("errors are returned")).collect()
+        })
+    }
+
+    pub(super) fn words(&self) -> String {
+        match self.state {
+            State::Intact if self.secrets.is_empty() => "secrets: the node had none".into(),
+            State::Intact => format!("secrets: {}", plain(&self.secrets.join(", "))),
+            State::Encrypted => "secrets: stored, and only its key shows which".into(),
+            State::Missing => "secrets: none, because its .files is missing".into(),
+            State::Damaged => "secrets: none, because its .files is damaged".into(),
+            State::Unreadable => {
+                format!("secrets: unknown: {}", self.error.as_deref().unwrap_or_default())
+            }
+        }
+    }
+
+    /// Returns the next step if the backup is not whole.
+    pub(super) fn warning(&self) -> Option<String> {
+        match self.state {
+            State::Intact | State::Encrypted => None,
+            State::Missing | State::Damaged | State::Unreadable => Some(format!(
+                "warning: this backup alone cannot restore a private network's keys, a game's link \
+                 or spare keys. If you have an intact {}, copy it beside the backup; otherwise make \
+                 a new backup",
+                plain(&self.name)
+            )),
+        }
+    }
+}
