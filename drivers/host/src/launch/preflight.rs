@@ -150,7 +150,8 @@ impl<E: From<LaunchError>> Report<E> {
         }
         if let Some(moved) = Move::of(&data_dir) {
             let next = "run the game on one computer only";
-            report.add("game", Err(StartError::Refused(moved.to_string())), next);
+            let reason = format!("{moved}; `bitcraps status` prints the next step");
+            report.add("game", Err(StartError::Refused(reason)), next);
         }
         report.add("invitation", invitation(config, &data_dir, role), FIX_TICKET);
         let (Some(genesis), Some(key)) = (genesis, key) else { return report };
@@ -220,6 +221,9 @@ impl<E: From<LaunchError>> Report<E> {
                     "if anyone else has read it, create a new identity instead"
                 } else if let IdentityError::WrongPassphrase { .. } = error {
                     "fix BITCRAPS_PASSPHRASE_FILE or BITCRAPS_PASSPHRASE"
+                } else if let IdentityError::Invalid { .. } | IdentityError::Tampered { .. } = error
+                {
+                    "restore the file from a copy"
                 } else {
                     FIX_IDENTITY
                 };

@@ -230,7 +230,9 @@ impl Location {
 /// Returns the target to which the node in `data_dir` was last backed up, without reading it.
 pub fn remembered(data_dir: &DataDir) -> Option<String> {
     let text = data_dir.read(BACKUP_TARGET).ok()??;
-    Some(text.trim_end_matches('\n').to_owned()).filter(|place| !place.is_empty())
+    // The file can come from an import, and its text is printed in commands.
+    let place = text.trim_end_matches('\n');
+    (!place.is_empty() && !place.contains(char::is_control)).then(|| place.to_owned())
 }
 
 /// Forgets where the backups of `data_dir` went, and returns that target. The backups stay.

@@ -1,10 +1,11 @@
-//! The next step for the operator of a stopped game. Every command derives its advice here, and
-//! `host` and `node` their refusals, so that none contradicts another.
+//! Finds the condition of a stopped game and the kind of its next step, which a
+//! [`Guide`](super::Guide) turns into commands.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
+use super::other_game::OtherGame;
 use super::secrets::Secrets;
 use super::{Effect, Move, Plan, Site, highest_block, is_game, is_loss_accepted};
 use crate::backup::{self, Backup, BackupError, Catalog, Target as _, Unusable};
@@ -15,7 +16,7 @@ use crate::journal::{self, Aside, JournalError, Origin, Recovery, Tip};
 /// The largest network in which a validator cannot learn its lost votes from the others.
 const MAX_WITHOUT_RECOVERY: usize = 3;
 
-/// What a command knows of the identity.
+/// The identity, as far as a command can read it.
 #[derive(Clone, Copy, Debug)]
 pub enum Key<'a> {
     /// There is none.
@@ -38,6 +39,15 @@ pub enum Problem {
     /// The directory is unused, but its target is not. It may be shared with another node.
     #[error("the backup target has backups of another key")]
     OtherKey,
+    /// The directory is new. Its name precedes the message.
+    #[error("has no network yet")]
+    NoNetwork,
+    /// The same, but its key was imported, and could not vote in a network that it founds.
+    #[error("has no network yet, and its key has been used before")]
+    NotRestored,
+    /// The key has founded another network before the restore.
+    #[error("the network here has no blocks, but the backups have another game of this key")]
+    HidesGame,
     /// The key has a game, but the directory has no usable genesis.
     #[error("the game's genesis is missing")]
     NoGenesis,
@@ -58,7 +68,7 @@ pub enum Problem {
     Behind,
 }
 
-/// What the operator should do next.
+/// The kind of the operator's next step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Start the node.
@@ -95,8 +105,10 @@ pub struct Advice {
     pub validators: Option<usize>,
     /// A higher or more recent backup that does not continue the journal, and its place.
     pub stray: Option<(String, Backup)>,
-    /// The directory to which the game was last backed up, unless it is configured.
-    pub unconfigured: Option<String>,
+    /// Another game in a target that has nothing of this one.
+    pub(super) other_game: Option<OtherGame>,
+    /// Whether the journal was restored, and the node cannot make blocks alone.
+    pub(super) needs_peers: bool,
     /// The errors of targets that could not be listed.
     pub unreachable: Vec<BackupError>,
     /// Whether no other validator has the blocks.
@@ -114,7 +126,9 @@ impl Advice {
         // A node among other validators gets its blocks back from them.
         let needs_blocks = start.hosts || self.is_sole;
         match trouble {
-            Problem::OtherKey => false,
+            Problem::OtherKey | Problem::NoNetwork => false,
+            // Without the flag, `host` would wait for its own vote forever.
+            Problem::NotRestored | Problem::HidesGame => start.hosts && !start.accepts_loss,
             Problem::Moved(_)
             | Problem::NoIdentity
             | Problem::NoGenesis
@@ -186,11 +200,17 @@ impl Site<'_> {
             let listing = self.configured.and_then(|target| backup::list(target).ok());
             listing.is_some_and(|listing| !listing.backups.is_empty())
         };
+        let has_genesis = self.data_dir.has_genesis();
         Ok(match (is_used, peer) {
             (true, Some(_)) => self.advice(Some(Problem::NoGenesis), Step::FindBackup),
             (true, None) => self.advice(Some(Problem::NoIdentity), Step::ImportKey),
+            (false, Some(peer)) if !has_genesis && !is_new(peer) => {
+                self.advice(Some(Problem::NotRestored), Step::FindBackup)
+            }
             (false, _) if has_others() => self.advice(Some(Problem::OtherKey), Step::ImportKey),
-            (false, _) => self.advice(None, self.plain_start()),
+            (false, _) => {
+                self.advice((!has_genesis).then_some(Problem::NoNetwork), self.plain_start())
+            }
         })
     }
 
@@ -240,13 +260,21 @@ impl Site<'_> {
             (_, Some(place)) => (trouble, self.restore_from(place, &catalogs)),
             (Some(Problem::Damaged), None) => (trouble, Step::FindBackup),
             (Some(Problem::Missing | Problem::Empty), None) if is_founder => {
-                (trouble, Step::FindBackup)
+                match self.hidden_game(genesis, peer, keypair) {
+                    Some(target) => (Some(Problem::HidesGame), Step::Restore(Some(target.place()))),
+                    None => (trouble, Step::FindBackup),
+                }
             }
             (_, None) => {
                 advice.stray = stray(&catalogs, self.data_dir, origin, height)?;
                 (None, self.start(genesis, origin, &mut advice)?)
             }
         };
+        if is_founder && advice.trouble != Some(Problem::HidesGame) {
+            let mut unused = catalogs.iter().filter(|catalog| catalog.backups.is_empty());
+            advice.other_game =
+                unused.find_map(|it| OtherGame::find(it.target, Some(genesis), peer, keypair));
+        }
         Ok(advice)
     }
 
@@ -300,6 +328,7 @@ impl Site<'_> {
         let hosts = is_game(self.data_dir) || node.state().game(&origin.peer).is_some();
         let validators = node.validator_endpoints();
         advice.validators = validators.contains_key(&origin.peer).then_some(validators.len());
+        advice.needs_peers = advice.validators != Some(1);
         let is_waiting = advice.validators.is_some_and(|count| count <= MAX_WITHOUT_RECOVERY);
         let accepts_loss = is_waiting && !(hosts && is_loss_accepted(self.data_dir));
         Ok(Step::Start(Start { hosts, accepts_loss }))
@@ -309,15 +338,15 @@ impl Site<'_> {
         Step::Start(Start { hosts: is_game(self.data_dir), accepts_loss: false })
     }
 
-    fn advice(&self, trouble: Option<Problem>, step: Step) -> Advice {
-        let unconfigured = self.remembered.as_ref().filter(|_| self.configured.is_none());
+    pub(super) fn advice(&self, trouble: Option<Problem>, step: Step) -> Advice {
         Advice {
             trouble,
             step,
             effect: None,
             validators: None,
             stray: None,
-            unconfigured: unconfigured.map(|target| target.place()),
+            other_game: None,
+            needs_peers: false,
             unreachable: Vec::new(),
             is_sole: false,
             was_played: files::bytes_in(&self.data_dir.game_backups()) > 0,

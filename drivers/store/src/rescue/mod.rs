@@ -3,16 +3,21 @@
 //! That is the repaired journal, or else the highest intact backup of the journal's branch, followed
 //! by the later blocks that are still readable in a damaged journal.
 //!
-//! Commands use a [`Site`], which gives the [`Advice`] for a stopped game and restores it, and a
+//! Commands use a [`Guide`], which chooses the next step for a stopped game and restores it, and a
 //! [`Staging`] directory to move it.
 
 mod advice;
+mod commands;
 mod compat;
+mod guide;
+mod markers;
 mod moving;
+mod other_game;
 mod secrets;
 mod site;
 #[cfg(test)]
 mod tests;
+mod words;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,10 +29,13 @@ use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
 
 pub use self::advice::{Advice, Key, Problem, Start, Step};
+pub use self::commands::{Refusal, Report, Request};
 #[expect(deprecated, reason = "released paths")]
 pub use self::compat::{Rescue, Trouble, find_genesis};
+pub use self::guide::{ASK_FRIENDS, Guide, Notice};
 pub use self::moving::{ImportError, Imported, Move, Staging, portable};
 pub use self::site::{Restored, Site, remember_target};
+pub use self::words::{Shell, grouped};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};
 use crate::data_dir::DataDir;
 use crate::journal::{

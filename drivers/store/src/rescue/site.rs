@@ -10,9 +10,10 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 
 use super::secrets::Secrets;
-use super::{ACCEPTED, Effect, Plan, Problem};
+use super::{ACCEPTED, Effect, Plan, Problem, is_game, markers};
 use crate::backup::attachment::BACKUP_TARGET;
 use crate::backup::{self, Backup, BackupError, Directory, Records, Target, Unusable};
+use crate::data_dir::layout::PRIVACY_UNKNOWN;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::journal::{self, JournalError, Origin, Recovery};
 use crate::{access, files};
@@ -40,6 +41,8 @@ pub struct Restored {
     pub files: Vec<String>,
     /// Whether the network may have been private, although no key was found.
     pub is_privacy_unknown: bool,
+    /// Whether the restored blocks are newer than every copy of the other files.
+    pub are_files_stale: bool,
 }
 
 impl<'a> Site<'a> {
@@ -49,8 +52,8 @@ impl<'a> Site<'a> {
             let place = configured.and_then(|target| std::path::absolute(target.place()).ok());
             place.is_some_and(|place| place == path)
         };
-        let text = data_dir.read(BACKUP_TARGET).ok().flatten();
-        let path = text.as_deref().map(|text| Path::new(text.trim_end_matches('\n')));
+        let place = backup::location::remembered(data_dir);
+        let path = place.as_deref().map(Path::new);
         let path = path.filter(|path| path.read_dir().is_ok() && !is_configured(path));
         let local = Directory::new(&data_dir.game_backups());
         Self { data_dir, now, local, configured, remembered: path.map(Directory::new) }
@@ -72,8 +75,10 @@ impl<'a> Site<'a> {
             let read = |backup: Backup| {
                 Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
             };
-            let own =
+            let mut own =
                 self.own_backups(backup::list_with_key(target, keypair, None)?, keypair.peer())?;
+            // A network without blocks must not hide a game.
+            own.sort_by_key(|backup| backup.newest.0 > 0);
             if let Some(genesis) = own.into_iter().rev().find_map(read) {
                 return Ok(Some(genesis));
             }
@@ -110,7 +115,8 @@ impl<'a> Site<'a> {
             None => Problem::of_journal(self.data_dir, genesis, origin)?,
         };
         // The keys come first, so that a crash cannot leave a public network behind.
-        let mut restored = self.restore_secrets(genesis, keypair, link, dry_run)?;
+        let basis = plan.as_ref().and_then(Plan::basis);
+        let mut restored = self.restore_secrets(genesis, keypair, link, basis, dry_run)?;
         if self.data_dir.genesis().is_err() {
             let name = "genesis";
             self.write(name, &genesis.encode(), dry_run)?;
@@ -126,19 +132,43 @@ impl<'a> Site<'a> {
         Ok(Restored { effect: plan.map(|plan| plan.effect), unresolved, ..restored })
     }
 
-    /// Restores only the files that accompany backups, such as a private network's keys.
+    /// Restores only the files that accompany backups, such as a private network's keys. `basis` is
+    /// the chain of backups that is about to replace the journal.
     pub fn restore_secrets(
         &self,
         genesis: &Genesis,
         keypair: &Keypair,
         link: Option<&RoutedTicket>,
+        basis: Option<(&dyn Target, &[Backup])>,
         dry_run: bool,
     ) -> Result<Restored, BackupError> {
         let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        let Secrets { files, is_privacy_unknown } = Secrets::find(self, origin, keypair, link)?;
+        let Secrets { mut files, is_privacy_unknown, are_files_stale } =
+            Secrets::find(self, origin, keypair, link, basis)?;
+        // After a crash, `peers` without a genesis would pass for a relay's directory.
+        let peers = files.iter().position(|(name, _)| name == "peers");
+        if let Some(index) = peers.filter(|_| !dry_run && !self.data_dir.has_genesis()) {
+            files.insert(index, ("genesis".into(), genesis.encode()));
+        }
         files.iter().try_for_each(|(name, bytes)| self.write(name, bytes, dry_run))?;
         let files = files.into_iter().map(|(name, _)| name).collect();
-        Ok(Restored { effect: None, unresolved: None, files, is_privacy_unknown })
+        if !dry_run {
+            self.record_doubt(is_privacy_unknown)?;
+        }
+        // The record of the game's target is missing with the attachments.
+        let has_record = self.data_dir.directory().join(BACKUP_TARGET).exists();
+        if let Some((source, _)) = basis.filter(|_| is_privacy_unknown && !has_record)
+            && !markers::is_local(self.data_dir, &source.place())
+        {
+            let record = markers::full_place(&source.place()) + "\n";
+            self.write(BACKUP_TARGET, record.as_bytes(), dry_run)?;
+        }
+        Ok(Restored { effect: None, unresolved: None, files, is_privacy_unknown, are_files_stale })
+    }
+
+    fn record_doubt(&self, is_privacy_unknown: bool) -> Result<(), BackupError> {
+        markers::set(self.data_dir, PRIVACY_UNKNOWN, is_privacy_unknown)
+            .map_err(BackupError::at(self.data_dir.directory(), "write to"))
     }
 
     fn write(&self, name: &str, bytes: &[u8], dry_run: bool) -> Result<(), BackupError> {
@@ -153,6 +183,32 @@ impl<'a> Site<'a> {
         written.map_err(BackupError::at(&path, "write"))
     }
 
+    /// Rebuilds the journal from a new backup of it, unless it was just restored. That records the
+    /// loss of the votes that the key has cast on another computer.
+    pub(super) fn forget_votes(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+    ) -> Result<(), Unusable> {
+        let home = self.data_dir.directory();
+        let subject = backup::Subject::new(home, genesis, keypair);
+        let origin = subject.origin();
+        if self.node_without_votes(genesis, origin)?.is_some() {
+            return Ok(());
+        }
+        // A game keeps the backup, which a repetition needs after a crash. Others have their peers.
+        let scratch = home.join("take-back.unfinished");
+        let temporary = Directory::new(&scratch);
+        let target = if is_game(self.data_dir) { &self.local } else { &temporary };
+        let mut catalog = backup::Catalog::open(target, origin, self.now)?;
+        let created = subject.create(&mut catalog, None)?;
+        let chain = catalog.verify(&created, keypair)?.chain;
+        backup::Restore::plan(home, (target, &chain), keypair, true)?.run()?;
+        files::ignore_missing(files::remove_dir_all(&scratch))
+            .map_err(BackupError::at(&scratch, "remove"))?;
+        Ok(self.accept_loss(genesis, origin)?)
+    }
+
     /// Lets a sole validator vote from a restored journal: it has nobody to ask for its lost votes.
     pub(super) fn accept_loss(&self, genesis: &Genesis, origin: Origin) -> Result<(), BackupError> {
         let node = self.node_without_votes(genesis, origin)?;
@@ -163,13 +219,19 @@ impl<'a> Site<'a> {
         Ok(())
     }
 
-    /// Makes the data directory [a game's](super::is_game), if the key hosts one in its restored
+    /// Makes the data directory [a game's](is_game), if the key hosts one in its restored
     /// journal.
     pub fn mark_game(&self, genesis: &Genesis, origin: Origin) -> Result<(), BackupError> {
         let node = self.node_without_votes(genesis, origin)?;
         if node.is_some_and(|node| node.state().game(&origin.peer).is_some()) {
             let path = self.data_dir.game_backups();
             files::create_subdirectory(&path).map_err(BackupError::at(&path, "create"))?;
+        }
+        // Up to 0.5.0, the backups of other public nodes had no attachment.
+        if !is_game(self.data_dir) && markers::is_privacy_unknown(self.data_dir) {
+            let forgotten = markers::set(self.data_dir, BACKUP_TARGET, false);
+            forgotten.map_err(BackupError::at(self.data_dir.directory(), "write to"))?;
+            self.record_doubt(false)?;
         }
         Ok(())
     }
@@ -194,12 +256,10 @@ impl<'a> Site<'a> {
     }
 }
 
-/// Records the `directory` to which a game is backed up. Commands that are not given it can then
-/// still notice that the data directory is an old copy.
-pub fn remember_target(data_dir: &DataDir, directory: &Path) -> Result<(), DataDirError> {
-    let path = std::path::absolute(directory)
-        .map_err(|source| DataDirError::Io { path: directory.to_owned(), source })?;
-    let text = format!("{}\n", path.display());
+/// Records the directory or bucket to which a game is backed up. Commands that are not given it can
+/// then still notice that the data directory is an old copy.
+pub fn remember_target(data_dir: &DataDir, place: &Path) -> Result<(), DataDirError> {
+    let text = markers::full_place(&place.to_string_lossy()) + "\n";
     if data_dir.read(BACKUP_TARGET).is_ok_and(|known| known.as_ref() == Some(&text)) {
         return Ok(());
     }

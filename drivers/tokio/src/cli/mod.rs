@@ -24,9 +24,11 @@ use std::process::ExitCode;
 
 use bitcraps_host::api::{CauseCode, Code, RequestError, table_named};
 use bitcraps_host::log;
+use bitcraps_host::net::tcp::wait_for_addresses;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::runtime::RunError;
 
 use self::args::game::GameCommand;
 use self::args::{Cli, Command, TableNames};
@@ -91,7 +93,7 @@ const fn prints_stream(command: &Command) -> bool {
 
 /// Executes the command. `tables` lists the table names that must be resolved first.
 fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
-    shell::set_data_dir(cli.global.data_dir.as_deref());
+    shell::set_paths(cli.global.data_dir.as_deref(), cli.global.config.as_deref());
     if let Command::Config(asked) = cli.command {
         return configuration::run(asked, cli.flags(), output);
     }
@@ -131,7 +133,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     let done = done.map_err(|error| {
         // A bucket needs the runtime.
         let _runtime = runtime.enter();
-        advice::explain_stopped(&config, error)
+        advice::explain(&config, error)
     });
     // Blocking tasks that are still running have no state left to save.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
@@ -173,7 +175,21 @@ async fn table_numbers(client: &Client, names: &[String]) -> anyhow::Result<BTre
     Ok(table_numbers)
 }
 
+/// Waits for the addresses on which `command` listens. No signal handler is installed yet, so a
+/// signal ends the wait.
+async fn wait_to_listen(command: &Command, config: &Settings) -> Result<(), RunError> {
+    let web = match command {
+        Command::Host(_) | Command::Node(_) | Command::Join(_) => config.web.value,
+        Command::Relay(_) => None,
+        _ => return Ok(()),
+    };
+    let addresses = [config.monitor.value, config.listen.value, web];
+    let waited = wait_for_addresses(&addresses, config.listen_wait.value, tokio::time::sleep).await;
+    waited.map_err(|(at, source)| RunError::Listen { at, source })
+}
+
 async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow::Result<()> {
+    wait_to_listen(&command, &config).await?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let session = Session { client: Client::new(data_dir.directory()), output };
     match command {
@@ -208,8 +224,15 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
         Command::Break(arguments) => game::plan::take_break(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
         Command::Game(GameCommand::Tool(command)) => game::run(&session, command).await,
-        Command::Game(GameCommand::Restore { target, link, dry_run }) => {
-            host::rescue::run(&config, target.as_deref(), link.as_deref(), dry_run, output)
+        Command::Game(GameCommand::Restore { target, link, take_back, dry_run }) => {
+            host::rescue::run(
+                &config,
+                target.as_deref(),
+                link.as_deref(),
+                take_back,
+                dry_run,
+                output,
+            )
         }
         Command::Game(GameCommand::Export { file }) => host::moving::export(&config, &file, output),
         Command::Game(GameCommand::Import { file }) => host::moving::import(&config, &file, output),
@@ -223,7 +246,7 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
         Command::Network(command) => {
             network::run(&data_dir, &session, command, change::Consent::Prompt).await
         }
-        Command::Key(command) => key::run(&data_dir, command, output),
+        Command::Key(command) => key::run(&config, command, output),
         Command::Store(command) => store::run(&config, &session, command).await,
         Command::Backup(command) => backup::run(&config, command, output),
         Command::Audit(command) => audit::run(&data_dir, command, output),

@@ -7,8 +7,12 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::Context as _;
+use bitcraps_host::rescue;
+use bitcraps_protocol::time::BlockTime;
 use clap::CommandFactory as _;
 use clap_complete::Shell;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 
 use super::args::Cli;
 use super::output::{Output, aside, write_stdout};
@@ -18,10 +22,36 @@ const NAME: &str = "bitcraps";
 
 /// The command prefix used in hints, including `--data-dir` if it was given.
 static COMMAND_PREFIX: OnceLock<String> = OnceLock::new();
+/// The arguments `--data-dir` and `--config`.
+static PATHS: OnceLock<[Option<PathBuf>; 2]> = OnceLock::new();
 
-/// Records the `--data-dir` argument for [`pasteable`].
-pub(super) fn set_data_dir(directory: Option<&Path>) {
+/// Records the arguments `--data-dir` and `--config` for [`pasteable`] and [`notation`].
+pub(super) fn set_paths(directory: Option<&Path>, config: Option<&Path>) {
     COMMAND_PREFIX.get_or_init(|| start(directory));
+    PATHS.get_or_init(|| [directory, config].map(|path| path.map(Path::to_owned)));
+}
+
+/// Returns the notation of commands that run with the same data directory and configuration file.
+pub(super) fn notation() -> rescue::Shell {
+    let [data_dir, config] = PATHS.get().cloned().unwrap_or_default();
+    let config = config.map(|path| format!(" --config {}", quoted(&path))).unwrap_or_default();
+    let program = format!("{}{config}", start(None));
+    rescue::Shell { program, data_dir, quote: |text| quoted(Path::new(text)), time: local_time }
+}
+
+/// Returns this process's command without the flag `omitted`, unless it has a gateway's token or
+/// cannot take further flags.
+pub(super) fn typed_without(omitted: &str) -> Option<String> {
+    let words = env::args_os().skip(1).filter(|word| word != omitted).map(|word| {
+        let word = word.to_str().filter(|word| *word != "--" && !word.contains("token="))?;
+        sys::quote(word).filter(|_| !word.contains(char::is_control))
+    });
+    Some(format!("{} {}", start(None), words.collect::<Option<Vec<_>>>()?.join(" ")))
+}
+
+fn local_time(time: BlockTime) -> String {
+    let time = Timestamp::from_millisecond(time.as_millis().cast_signed()).unwrap_or_default();
+    time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string()
 }
 
 /// Replaces `bitcraps` in hints such as "take a seat with: bitcraps sit 1" with a command that runs
@@ -35,11 +65,17 @@ pub(super) fn pasteable(text: &str) -> Cow<'_, str> {
 }
 
 fn with_start<'a>(text: &'a str, start: &str) -> Cow<'a, str> {
-    if start == NAME || text.contains("--data-dir") {
+    if start == NAME {
         return text.into();
     }
-    let text = text.replace(": bitcraps ", &format!(": {start} "));
-    text.replace("`bitcraps ", &format!("`{start} ")).into()
+    let complete = |line: &str| {
+        if line.contains("--data-dir") {
+            return line.to_owned();
+        }
+        let line = line.replace(": bitcraps ", &format!(": {start} "));
+        line.replace("`bitcraps ", &format!("`{start} "))
+    };
+    text.split_inclusive('\n').map(complete).collect()
 }
 
 /// Returns the shell-quoted command prefix for the node in `directory`.
@@ -68,8 +104,8 @@ fn is_found(program: &Path, paths: &OsStr) -> bool {
 
 fn quoted(path: &Path) -> String {
     let text = path.to_string_lossy();
-    // Paths have no characters that cannot be quoted.
-    sys::quote(&text).unwrap_or_else(|| text.to_string())
+    // The terminal would not show such text as the shell reads it.
+    sys::quote(&text).filter(|_| !text.contains(char::is_control)).unwrap_or_else(|| "DIR".into())
 }
 
 /// Opens a link in the default browser.
@@ -108,9 +144,16 @@ mod tests {
         assert_eq!(hint, "take a seat with: bitcraps --data-dir '/home/a/my node' sit 1");
         let complete = "start one with: bitcraps node --data-dir /x";
         assert_eq!(with_start(complete, &start), complete);
+        let both = format!("{complete}\ntake a seat with: bitcraps sit 1");
+        assert_eq!(with_start(&both, &start), format!("{complete}\n{hint}"));
         let for_others = "each of them runs:\n  bitcraps network upgrade";
         assert_eq!(with_start(for_others, &start), for_others);
         assert_eq!(with_start("a table called bitcraps", &start), "a table called bitcraps");
+    }
+
+    #[test]
+    fn path_that_cannot_be_quoted_becomes_a_placeholder() {
+        assert_eq!(["/x; ls #\0", "/x\nls"].map(|path| quoted(Path::new(path))), ["DIR"; 2]);
     }
 
     #[test]

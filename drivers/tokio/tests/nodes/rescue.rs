@@ -13,18 +13,18 @@ use crate::cluster::{free_place, until};
 use crate::night::{Terminal, chips, roll};
 use crate::support::dealt_validator;
 
-async fn quit(mut host: Terminal) {
+pub(crate) async fn quit(mut host: Terminal) {
     host.types("quit").await;
     assert!(host.process.wait().await.unwrap().success());
 }
 
-async fn standings(host: &Terminal) -> Vec<(String, u64, u64, i128)> {
+pub(crate) async fn standings(host: &Terminal) -> Vec<(String, u64, u64, i128)> {
     host.runs(&["standings", "--overall"]).await;
     chips(&host.client.game(&host.key().await).await.unwrap())
 }
 
 /// Plays a few rolls with two friends, and the last hand.
-async fn play_night(host: &mut Terminal, directory: &Path, table: u32) {
+pub(crate) async fn play_night(host: &mut Terminal, directory: &Path, table: u32) {
     let link = host.link().await;
     let friends = ["anna", "ben"].map(|name| Terminal::join(directory, name, &link, &[]));
     for friend in &friends {
@@ -110,7 +110,7 @@ async fn game_survives_a_deleted_journal_and_a_move() {
     assert!(fails(&new, &["game", "import", file]).await.contains("has a key or a game"));
 
     fs::remove_file(&path).unwrap();
-    assert!(fails(&old, &["game", "export", file]).await.contains("already exported"));
+    assert!(fails(&old, &["game", "export", file]).await.contains("was exported"));
     let height = json(&new, &["game", "export", file])["height"].clone();
     answer(&old, &["game", "import", file]).await;
     assert_eq!(json(&old, &["store", "check"])["newest_block"], height);
@@ -188,7 +188,7 @@ async fn private_game_returns_from_its_second_disk() {
     let laptop = Laptop::new();
     let Laptop { home, second, .. } = &laptop;
     let mut host = laptop.host(&["--private", "--backup", second]);
-    let note = host.prints("in case this disk is lost").await;
+    let note = [host.prints("After a loss").await, host.prints("Then restore").await];
     let link = host.link().await;
     let friend = Terminal::join(laptop.temporary.path(), "anna", &link, &[]);
     friend.prints("your name is").await;
@@ -211,8 +211,7 @@ async fn private_game_returns_from_its_second_disk() {
         fs::rename(file.path(), file.path().with_file_name(renamed)).unwrap();
     }
 
-    let commands: Vec<_> = note.split('`').skip(1).step_by(2).collect();
-    let [_, import, restore] = commands[..] else { panic!("{note}") };
+    let [import, restore] = note.each_ref().map(|line| last_advice(line, "with: "));
     shell(&format!("echo {phrase} | {import}"));
     let mistyped = fails(home, &["game", "restore", "--target", "not-mounted"]).await;
     assert!(mistyped.contains("no backup of this key in"), "{mistyped}");

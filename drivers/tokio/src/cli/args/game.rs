@@ -39,10 +39,13 @@ pub(crate) enum GameCommand {
         /// Also use the backups in this directory or bucket [default: the `backup` setting]
         #[arg(long, value_name = "TARGET")]
         target: Option<String>,
-        /// Also take the network key and the invitation from the game's link; for backups from
-        /// 0.4.0 or earlier, which lack them
+        /// Also take the network key and the invitation from the game's link; for backups
+        /// without their `.files`
         #[arg(long)]
         link: Option<String>,
+        /// Let an exported game start here again; only if the other computer will never run it
+        #[arg(long)]
+        take_back: bool,
         /// Only show what would be restored and lost
         #[arg(long)]
         dry_run: bool,

@@ -74,6 +74,9 @@ pub(crate) enum Key {
     /// Restore the identity from its recovery phrase
     #[command(after_help = IMPORT_HELP)]
     Import {
+        /// Replace the identity file of the same key, if its passphrase is forgotten
+        #[arg(long)]
+        replace: bool,
         #[command(flatten)]
         new: NewPassphrase,
     },

@@ -24,7 +24,7 @@ pub(super) mod unseat;
 use std::cell::Cell;
 
 use anyhow::bail;
-use bitcraps_host::rescue::{Start, is_loss_accepted};
+use bitcraps_host::rescue::{ASK_FRIENDS, Start, is_loss_accepted};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -76,7 +76,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let has_started = watch::Sender::new(false);
     let prepare = |identity: &Identity| {
         let start = Start { hosts: true, accepts_loss: host.accept_lost_journal };
-        advice::check_start(&config, &identity.keypair, start)?;
+        advice::start(&config, &identity.keypair, start, host.private)?;
         if !data_dir.has_genesis() {
             create_network(&data_dir, identity, &name, host.private)?;
         }
@@ -87,7 +87,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     let work = async |running: &Running| {
         node::warn_if_abstaining(running);
         if is_restored {
-            aside(advice::ASK_FRIENDS);
+            aside(ASK_FRIENDS);
         }
         let is_halted = watch::Sender::new(false);
         let is_new = Cell::new(false);
@@ -160,12 +160,6 @@ fn network_name(data_dir: &DataDir, host: &Host) -> anyhow::Result<String> {
             "{directory} holds the network \"{}\": omit the name to host there, or choose another \
              --data-dir for a new network",
             plain(&name)
-        )));
-    }
-    if host.private && data_dir.keys()?.keys.is_empty() {
-        bail!(Usage(format!(
-            "the network in {directory} is not private, and that cannot change: omit --private, or \
-             choose another --data-dir for a new network"
         )));
     }
     Ok(name)

@@ -1,13 +1,14 @@
 //! `game export` and `game import`: moves a game to another computer in one gzipped tar file, with a
 //! full backup and the files that are not in the chain.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
+use bitcraps_host::data_dir::layout;
 use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{ImportError, Imported, Key, Move, Staging, Start, portable};
+use bitcraps_host::rescue::{ImportError, Imported, Key, Staging, Start, portable};
 use bitcraps_host::{Identity, backup, files};
 use bitcraps_tokio::backup::unix_seconds;
 use bitcraps_tokio::config::Settings;
@@ -22,28 +23,21 @@ use crate::cli::exit::{Unsafe, Usage};
 use crate::cli::operate::backup::identity;
 use crate::cli::output::{Output, aside, grouped, plain};
 
-/// The name of the first entry, which is empty.
-const FORMAT: &str = "bitcraps-game-1";
-
 const OWN_EXPORT: &str = "warning: this file has the game as it left this computer. If it has been \
     played elsewhere since, do not start it here, which would undo those nights: export it there, \
     and import that new file first";
 
 pub(crate) fn export(config: &Settings, file: &Path, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
-    if Move::of(&data_dir) == Some(Move::Exported) {
-        bail!(Unsafe(format!(
-            "this game was already exported. If it has not run elsewhere, delete {} and try again",
-            data_dir.moved_marker().display()
-        )));
-    }
-    advice::check_move(&data_dir)?;
+    advice::check_move(config)?;
     let genesis = data_dir.genesis()?;
     let keypair = identity(&data_dir)?.keypair;
-    advice::check_start(config, &keypair, Start { hosts: true, accepts_loss: false })?;
     let _lock = Lock::take(data_dir.directory())?;
+    let start = Start { hosts: true, accepts_loss: false };
+    advice::warn(&advice::consult(config, |guide| guide.check_start(&keypair, start))?);
+    let is_sealed = Identity::outside(data_dir.directory())?.is_some_and(|key| key.is_sealed);
     let staging = Staging::new(&data_dir)?;
-    let (created, mut paths) = staging.export(&genesis, &keypair, unix_seconds())?;
+    let (created, paths) = staging.export(&genesis, &keypair, unix_seconds())?;
 
     let shown = file.display();
     let out = match files::private().write(true).create_new(true).open(file) {
@@ -52,21 +46,29 @@ pub(crate) fn export(config: &Settings, file: &Path, output: Output) -> anyhow::
         }
         out => out.with_context(|| format!("cannot create {shown}"))?,
     };
-    let format = staging.path().join(FORMAT);
-    paths.insert(0, (FORMAT.into(), format.clone()));
-    if let Err(error) = fs::write(format, []).and_then(|()| pack(out, &paths)) {
+    if let Err(error) = pack(out, &paths) {
         // The write error matters more.
         let _ = files::remove_file(file);
         return Err(error).context(format!("cannot write {shown}"));
     }
     staging.finish_export()?;
-    // Releases up to 0.5.0 refuse an export with a file that they do not know.
-    if !config.remove_dealers.value {
+    if !config.remove_dealers.value && data_dir.removes_dealers().unwrap_or(true) {
         aside(
             "note: settings do not move: start once with --remove-dealers off on the new computer",
         );
     }
-    let view = json!({ "file": shown.to_string(), "height": created.newest.0 });
+    if is_sealed {
+        aside(
+            "note: your passphrase protects the keys in the file, but not the history of play. The \
+             import needs that passphrase, and a release after 0.5.0. For an older one, run \
+             `game restore --take-back` and `key unseal` here, and export again",
+        );
+        for (name, _) in paths.iter().filter(|(name, _)| layout::is_unsealed_secret(name)) {
+            aside(&format!("warning: the secret file {name} is too large, and is not encrypted"));
+        }
+    }
+    let view =
+        json!({ "file": shown.to_string(), "height": created.newest.0, "sealed": is_sealed });
     output.answer(&view, || {
         format!(
             "exported \"{}\" up to block {} to {shown}; it no longer starts on this computer\nThe \
@@ -100,12 +102,12 @@ pub(crate) fn import(config: &Settings, file: &Path, output: Output) -> anyhow::
     if is_own_export {
         aside(OWN_EXPORT);
     }
-    let next = advice::examine(config, Key::Open(&keypair))?;
-    advice::warn(&next);
+    let next = advice::consult(config, |guide| guide.next(Key::Open(&keypair)))?;
+    advice::warn(&next.warnings);
     let name = plain(&genesis.name.to_string());
-    output.answer(&json!({ "name": name, "height": height.0 }), || {
+    output.answer(&json!({ "name": name, "height": height.0, "next": next.to_string() }), || {
         let height = grouped(height.0);
-        format!("imported \"{name}\" up to block {height}\n{}", advice::words(config, &next))
+        format!("imported \"{name}\" up to block {height}\n{next}")
     })
 }
 
@@ -145,7 +147,9 @@ fn unpack(input: File, directory: &Path) -> anyhow::Result<()> {
     let mut archive = tar::Archive::new(GzDecoder::new(input));
     let mut entries = archive.entries()?;
     let first = entries.next().context("it is empty")??;
-    ensure!(&*first.path_bytes() == FORMAT.as_bytes(), "it has another format");
+    let format = Staging::FORMATS.into_iter().find(|name| &*first.path_bytes() == name.as_bytes());
+    let format = format.context("it has another format, perhaps of a later release")?;
+    extract(first, &directory.join(format))?;
     for entry in entries {
         let entry = entry?;
         let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();

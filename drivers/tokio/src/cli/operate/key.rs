@@ -1,7 +1,6 @@
 //! `key …`: the node's identity, its validator card, passphrase and recovery phrase.
 
 use std::io::{self, IsTerminal as _};
-use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::Identity;
@@ -11,12 +10,14 @@ use bitcraps_host::saved_text::decoded;
 use bitcraps_host::user_file;
 use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
 use crate::cli::args::{Key, NewPassphrase};
 use crate::cli::exit::Usage;
+use crate::cli::host::advice;
 use crate::cli::output::{Output, aside};
 
 const PHRASE_BYTES: u64 = 1024;
@@ -39,7 +40,8 @@ struct CardView {
     address: String,
 }
 
-pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::Result<()> {
+pub(crate) fn run(config: &Settings, command: Key, output: Output) -> anyhow::Result<()> {
+    let data_dir = &DataDir::new(&config.data_dir.value);
     let directory = data_dir.directory();
     match command {
         Key::Card => card(data_dir, output),
@@ -87,7 +89,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
             let view = PhraseView { address: identity.address().to_string(), phrase: &phrase };
             output.answer(&view, || phrase.to_string())
         }
-        Key::Import { new } => import(directory, &new, output),
+        Key::Import { new, replace } => import(config, &new, replace, output),
     }
 }
 
@@ -101,7 +103,12 @@ fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
     output.answer(&view, || view.card.clone())
 }
 
-fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Result<()> {
+fn import(
+    config: &Settings,
+    new: &NewPassphrase,
+    replace: bool,
+    output: Output,
+) -> anyhow::Result<()> {
     let mut phrase = Zeroizing::new(String::with_capacity(PHRASE_BYTES as usize));
     if io::stdin().is_terminal() {
         aside("type the 24 words, then press Enter:");
@@ -124,14 +131,18 @@ fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Resu
         (None, given) => given,
     };
     let bits = ProofOfWork::DEFAULT_BITS;
-    let identity = Identity::import(directory, &phrase, bits, passphrase.as_ref())?;
+    let identity = advice::consult(config, |guide| {
+        guide.import_key(&phrase, bits, passphrase.as_ref(), replace)
+    })?;
     if passphrase.is_none() {
         aside("the identity has no passphrase; set one with: bitcraps key seal");
     }
-    if !DataDir::new(directory).has_genesis() {
-        aside("If this key hosted a game, restore it with: bitcraps game restore --target DIR");
+    print_identity(&identity, passphrase.is_some(), output)?;
+    if let Some(notice) = advice::if_stopped(config) {
+        advice::warn(&notice.warnings);
+        aside(&notice.to_string());
     }
-    print_identity(&identity, passphrase.is_some(), output)
+    Ok(())
 }
 
 fn has_letters(text: &str) -> bool {
@@ -217,6 +228,12 @@ fn store(
     output: Output,
 ) -> anyhow::Result<()> {
     identity.store(data_dir.directory(), passphrase, Cost::RECOMMENDED)?;
+    if passphrase.is_some() {
+        aside(
+            "If you forget the passphrase, only the recovery phrase opens the key and its backups. \
+             Write it down now: bitcraps key export",
+        );
+    }
     print_identity(identity, passphrase.is_some(), output)
 }
 

@@ -3,11 +3,12 @@
 use bitcraps_host::api::{
     ApplicantView, ApplicationView, CauseCode, ConditionView, DiagnosticView, ReasonView,
 };
+use bitcraps_tokio::data_dir::DataDir;
 use jiff::ZonedDateTime;
 use serde::Serialize;
 
 use crate::cli::exit::Stopped;
-use crate::cli::host::game;
+use crate::cli::host::{advice, game};
 use crate::cli::network::{self, rotate, validators};
 use crate::cli::output::labels::Labels;
 use crate::cli::output::{absence, diagnosis, words};
@@ -22,6 +23,8 @@ struct View<'a> {
     /// The rules version to which the validators can upgrade.
     upgrade: Option<u32>,
     diagnostics: &'a [DiagnosticView],
+    /// The risks to a game's backups and privacy, with their remedies.
+    warnings: &'a [String],
 }
 
 /// Prints the node's status, and fails if the node has halted.
@@ -38,7 +41,9 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let changes = changes.as_ref();
     // Relays and older releases have none.
     let diagnostics = session.client.diagnostics().await.unwrap_or_default();
+    let warnings = advice::guide(&DataDir::new(session.client.data_dir())).reminders();
     let view = View {
+        warnings: &warnings,
         diagnostics: &diagnostics,
         condition: &condition,
         applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
@@ -106,6 +111,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_reported(&it.part)) {
             text.push_str(&format!("{part} is failing: {reason}; {next}\n"));
         }
+        text.extend(warnings.iter().map(|warning| format!("warning: {warning}\n")));
         text
     })?;
     let cause = condition.halt_cause.map(|name| CauseCode::HALTED.with(name));

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::journal::{self, Findings, Repair};
 use bitcraps_host::lock::Lock;
+use bitcraps_host::rescue::Problem;
 use bitcraps_protocol::event::Record;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_tokio::config::Settings;
@@ -77,8 +78,8 @@ pub(crate) async fn run(
 
 /// Describes a game's trouble with its next step. A journal may be intact and still lack the game.
 fn game_trouble(config: &Settings) -> Option<String> {
-    let advice = advice::if_stopped(config).filter(|advice| advice.trouble.is_some())?;
-    Some(advice::words(config, &advice))
+    let notice = advice::if_stopped(config)?;
+    (notice.trouble? != Problem::NoNetwork).then(|| notice.to_string())
 }
 
 fn check(data_dir: &DataDir, game_trouble: Option<String>, output: Output) -> anyhow::Result<()> {

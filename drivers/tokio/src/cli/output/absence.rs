@@ -92,6 +92,7 @@ pub(crate) fn advice(view: &ConditionView) -> String {
         "this node reaches {here} of {} validators, and {} are needed: nothing becomes final, and \
          all chips stay as of block {}\n  \
          if they are offline: check the connection and start them; play then resumes\n  \
+         if they run, but this node lacks their addresses: restart it with --peers HOST:PORT\n  \
          if a machine is lost: restore its key elsewhere from its 24 words, with `key import`\n  \
          if their keys are lost: this network cannot continue. Carry all balances over to a new \
          one: bitcraps network successor --help\n",

@@ -13,6 +13,7 @@ pub(crate) mod words;
 use std::io::{self, IsTerminal as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+pub(crate) use bitcraps_host::rescue::grouped;
 use bitcraps_host::sys::output::{self, Stream};
 use bitcraps_host::user_text;
 pub(crate) use bitcraps_host::user_text::line as plain;
@@ -130,18 +131,6 @@ pub(crate) fn padded(text: &str, width: usize) -> String {
     let text = plain(text);
     let gap = width.saturating_sub(ratatui::text::Span::raw(&text).width());
     text + &" ".repeat(gap)
-}
-
-pub(crate) fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 /// Formats a net result with its sign: `+1,200` or `-5`.

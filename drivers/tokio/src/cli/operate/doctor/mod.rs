@@ -86,6 +86,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
                 ..check
             }));
             stall::amend(&condition, &mut checks);
+            checks.extend(advice::warning_checks(&advice::guide(&data_dir).reminders()));
         }
         Err(error) => {
             let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
@@ -122,9 +123,13 @@ fn stopped_role(config: &Settings, data_dir: &DataDir) -> Role {
 }
 
 fn words(health: &HealthView) -> String {
-    let line = |check: &CheckView| match &check.next {
-        None => format!("ok     {}: {}", check.name, check.state),
-        Some(next) => format!("FAIL   {}: {}\n       {next}", check.name, check.state),
+    let line = |CheckView { name, state, next, .. }: &CheckView| {
+        let text = match (next, state.strip_prefix("warning: ")) {
+            (Some(next), _) => format!("FAIL   {name}: {state}\n{next}"),
+            (None, Some(warning)) => format!("warn   {name}: {warning}"),
+            (None, None) => format!("ok     {name}: {state}"),
+        };
+        text.replace('\n', "\n       ")
     };
     health.checks.iter().map(line).collect::<Vec<_>>().join("\n")
 }

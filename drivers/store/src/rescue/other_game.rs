@@ -1,0 +1,106 @@
+//! Backups of another game than the data directory's, as after a `host` that preceded the restore.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+
+use super::{Site, highest_block};
+use crate::backup::{self, Backup, BackupError, Catalog, Target};
+use crate::data_dir::AUDIT_DIRECTORY;
+use crate::data_dir::layout::{self, GROUP_LINK, Scope};
+use crate::history;
+use crate::journal::{self, Aside, Origin};
+
+/// A game with blocks that a target has, and the data directory does not.
+#[derive(Debug)]
+pub(super) struct OtherGame {
+    pub(super) place: String,
+    pub(super) peer: PeerId,
+    pub(super) has_own_key: bool,
+    /// Its highest backup, if the key has several games there.
+    pub(super) name: Option<String>,
+}
+
+impl OtherGame {
+    /// Looks in `target` for a network other than `genesis` and its predecessor, by preference for
+    /// one of `peer`.
+    pub(super) fn find(
+        target: &dyn Target,
+        genesis: Option<&Genesis>,
+        peer: PeerId,
+        keypair: Option<&Keypair>,
+    ) -> Option<Self> {
+        let listing = match keypair {
+            Some(keypair) => backup::list_with_key(target, keypair, None),
+            None => backup::list(target),
+        };
+        let mut backups = listing.ok()?.backups;
+        backups.retain(|backup| backup.newest > Height(0));
+        #[cfg(test)]
+        if super::tests::flaw::Flaw::DirectoryGenesisWins.is_on() {
+            backups.retain(|backup| backup.origin.peer != peer);
+        }
+        let predecessor = genesis.and_then(Genesis::inheritance).map(|it| it.network);
+        let known = [genesis.map(Genesis::network), predecessor];
+        let others = backups.iter().filter(|it| !known.contains(&Some(it.origin.network)));
+        let best = others.max_by_key(|it| (it.origin.peer == peer, it.newest))?;
+        let has_own_key = best.origin.peer == peer;
+        let is_rival = |it: &Backup| it.origin.peer == peer && it.origin != best.origin;
+        let name = (has_own_key && backups.iter().any(is_rival)).then(|| best.name.clone());
+        Some(Self { place: target.place(), peer: best.origin.peer, has_own_key, name })
+    }
+}
+
+impl Site<'_> {
+    /// Returns a target with a game of `peer` that may take the place of the directory's network,
+    /// because `peer` has founded that alone, and nothing shows that it ever had a block.
+    pub(super) fn hidden_game(
+        &self,
+        genesis: &Genesis,
+        peer: PeerId,
+        keypair: Option<&Keypair>,
+    ) -> Option<&dyn Target> {
+        let home = self.data_dir.directory();
+        let directory = journal::directory(home);
+        let origin = Origin { network: genesis.network(), peer };
+        let is_empty = |target| {
+            let catalog = Catalog::open_with_key(target, origin, keypair, self.now);
+            catalog.is_ok_and(|catalog| catalog.height() == Height(0))
+        };
+        let is_unused = genesis.validators.iter().all(|card| card.address.peer == peer)
+            && genesis.inheritance().is_none()
+            && !home.join(GROUP_LINK).exists()
+            && highest_block(&directory, origin).ok()? == Height(0)
+            && Aside::Damaged.list(&directory).ok()?.is_empty()
+            && history::indexed_height(home, origin.network) == Height(0)
+            && self.targets().into_iter().all(is_empty);
+        let has_game = |target: &&dyn Target| {
+            OtherGame::find(*target, Some(genesis), peer, keypair).is_some_and(|it| it.has_own_key)
+        };
+        // The local backups leave with the network.
+        self.targets().into_iter().skip(1).filter(|_| is_unused).find(has_game)
+    }
+
+    /// Moves the files of the directory's network away, and returns their place. With `dry_run`, it
+    /// only checks that it can.
+    pub(super) fn set_network_aside(&self, dry_run: bool) -> Result<PathBuf, BackupError> {
+        let home = self.data_dir.directory();
+        let directory = journal::directory(home);
+        // The audit log is signed for its network, and no other can continue it.
+        let names: BTreeSet<_> = layout::names(Scope::Network).chain([AUDIT_DIRECTORY]).collect();
+        let mut names = Vec::from_iter(names);
+        names.retain(|name| home.join(name) != directory && home.join(name).exists());
+        // While the genesis is there, another restore moves the rest.
+        names.sort_by_key(|name| home.join(name) == self.data_dir.genesis_path());
+        let aside = journal::replaced_path(&directory);
+        journal::check_move_aside(&directory, &names).map_err(BackupError::at(&aside, "create"))?;
+        if !dry_run {
+            let moved = journal::move_aside(&directory, &names, &aside);
+            moved.map_err(BackupError::at(&aside, "create"))?;
+        }
+        Ok(aside)
+    }
+}
