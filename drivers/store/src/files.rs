@@ -188,6 +188,8 @@ pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// Like [`fs::rename`]. On Windows it waits briefly for programs such as virus scanners, and fails
 /// if this process has either path open, or a file below it.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
+    #[cfg(test)]
+    quota::change()?;
     #[cfg(windows)]
     return windows::rename(from.as_ref(), to.as_ref());
     #[cfg(not(windows))]
@@ -196,11 +198,15 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
 
 /// Like [`fs::remove_file`]. On Windows it waits briefly for other programs to close the file.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
+    #[cfg(test)]
+    quota::change()?;
     retry_while_in_use(|| fs::remove_file(&path))
 }
 
 /// Like [`fs::remove_dir_all`]. On Windows it waits briefly for other programs to close the files.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    #[cfg(test)]
+    quota::change()?;
     retry_while_in_use(|| fs::remove_dir_all(&path))
 }
 
@@ -323,7 +329,7 @@ pub(crate) fn unfinished(path: &Path) -> PathBuf {
     name.into()
 }
 
-/// Lets a test fill the disk of its thread.
+/// Lets a test fill the disk of its thread, or end its writes as a kill would.
 #[cfg(test)]
 pub(crate) mod quota {
     use std::cell::Cell;
@@ -333,6 +339,18 @@ pub(crate) mod quota {
     thread_local! {
         /// The bytes that can still be written.
         pub(crate) static FREE: Cell<usize> = const { Cell::new(usize::MAX) };
+        /// The renames and removals before the kill, or `None` after it.
+        pub(crate) static CHANGES: Cell<Option<usize>> = const { Cell::new(Some(usize::MAX)) };
+    }
+
+    /// Counts a rename or a removal. After the kill all fail, so that nothing is cleaned up.
+    pub(super) fn change() -> io::Result<()> {
+        CHANGES.set(CHANGES.get().and_then(|changes| changes.checked_sub(1)));
+        if CHANGES.get().is_some() {
+            return Ok(());
+        }
+        FREE.set(0);
+        Err(io::Error::other("the process was killed"))
     }
 
     /// Reserves space for `bytes`, or writes those that fit and fails.

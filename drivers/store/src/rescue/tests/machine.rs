@@ -6,9 +6,10 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, View};
+use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::consensus::JournalState;
-use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Label};
 use bitcraps_protocol::identity::{Address, Epoch, Keypair, ProofOfWork};
 use bitcraps_protocol::journal::Entry;
@@ -47,15 +48,20 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) fn new(parent: &Path, name: &str, key: u8) -> Self {
+        let machine =
+            Self::found(DataDir::new(&parent.join(name)), name, Keypair::from_seed([key; 32]));
+        journal::prepare(&machine.journal()).unwrap();
+        machine
+    }
+
+    /// Founds a network in `data_dir`. The key votes only if the directory shows that it is new.
+    pub(super) fn found(data_dir: DataDir, name: &str, keypair: Keypair) -> Self {
         let address = |keypair: &Keypair| Address { peer: keypair.peer(), proof: ProofOfWork(0) };
-        let keypair = Keypair::from_seed([key; 32]);
         let cards = vec![ValidatorCard::new(&keypair, ProofOfWork(0))];
         let chips = vec![(address(&keypair), Chips(1_000_000))];
         let time = BlockTime(START_SECONDS * 1000);
         let genesis = Genesis::new(Text::new(name).unwrap(), cards, chips, time, 0).unwrap();
-        let data_dir = DataDir::new(&parent.join(name));
         data_dir.adopt(&genesis).unwrap();
-        journal::prepare(&journal::directory(data_dir.directory())).unwrap();
         Self {
             data_dir,
             genesis,
@@ -103,6 +109,31 @@ impl Machine {
         let parent = |header: &&Header| self.blocks.get(&header.parent.hash);
         let headers = std::iter::successors(self.blocks.get(&tip.hash()), parent);
         headers.map(|header| (header.height, header.hash())).collect()
+    }
+
+    /// Returns whether `block` is `tip` or one of its ancestors.
+    pub(super) fn leads_to(&self, tip: &Header, block: &Header) -> bool {
+        self.ancestry(tip).get(&block.height) == Some(&block.hash())
+    }
+
+    /// Returns the last block of the running node.
+    pub(super) fn tip(&self) -> Header {
+        *self.running.as_ref().unwrap().0.header()
+    }
+
+    /// Makes the running node the host of a game, unless it is one.
+    pub(super) fn host_game(&mut self) {
+        let (mut node, mut journal) = self.running.take().unwrap();
+        if node.state().game(&self.keypair.peer()).is_none() {
+            let name = self.genesis.name.clone();
+            let open = Operation::OpenTable { name, rules: Rules::default(), bank: Chips(50_000) };
+            self.finalize(&mut node, &mut journal, &open).unwrap();
+            let table = node.state().tables().next().expect("the table opens").0;
+            let start = Operation::Game(GameOperation::StartNight { table, buy_in: Chips(100) });
+            self.finalize(&mut node, &mut journal, &start).unwrap();
+            assert!(node.state().game(&self.keypair.peer()).is_some(), "the night does not start");
+        }
+        self.running = Some((node, journal));
     }
 
     /// Starts the node if needed, and makes payments. Returns whether all became final.
@@ -181,6 +212,15 @@ impl Machine {
     fn pay(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), Box<dyn Error>> {
         self.payments += 1;
         let transfer = Operation::Transfer { to: self.friend, amount: Chips(self.payments) };
+        self.finalize(node, journal, &transfer)
+    }
+
+    fn finalize(
+        &mut self,
+        node: &mut Node,
+        journal: &mut Journal,
+        operation: &Operation,
+    ) -> Result<(), Box<dyn Error>> {
         let mut is_submitted = false;
         for _ in 0..1000 {
             let unix_ms = START_SECONDS * 1000 + self.now.as_micros() / 1000;
@@ -188,7 +228,7 @@ impl Machine {
             node.handle(self.now, Event::Tick);
             self.persist(node, journal)?;
             if !is_submitted {
-                is_submitted = node.submit(self.now, Command::Operate(transfer.clone())).is_ok();
+                is_submitted = node.submit(self.now, Command::Operate(operation.clone())).is_ok();
                 self.persist(node, journal)?;
             }
             if is_submitted && node.status().waiting_transactions == 0 {
@@ -196,7 +236,7 @@ impl Machine {
             }
             self.now = node.deadline().expect("it has not halted").max(self.now);
         }
-        panic!("the payment does not become final: {:?}", node.status());
+        panic!("{operation:?} does not become final: {:?}", node.status());
     }
 
     fn persist(&mut self, node: &mut Node, journal: &mut Journal) -> Result<(), Box<dyn Error>> {

@@ -1,5 +1,7 @@
 //! Backup, repair and restore with the journals of a real validator.
 
+mod copies;
+pub(super) mod flaw;
 mod machine;
 mod model;
 

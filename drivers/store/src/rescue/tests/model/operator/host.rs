@@ -1,0 +1,381 @@
+//! The person at the keyboard. After the opening of a night, the host types the first printed
+//! command whose condition holds, and adds only the values of `DIR`, `FILE` and `LINK`.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use bitcraps_api::ticket::{Invitation, Ticket};
+
+use super::super::{DAY, pick};
+use super::delete;
+use super::oracle::{Best, Files};
+use super::program::{Exit, Output, Program, guide, network_key, quote};
+use crate::data_dir::DataDir;
+use crate::journal;
+use crate::rescue::tests::files_in;
+use crate::rescue::tests::machine::Machine;
+use crate::rescue::{clear_acceptance, is_game};
+
+/// More commands than the worst night needs.
+const MAX_COMMANDS: usize = 20;
+/// The secret of the game's network keys.
+const SECRET: u8 = 7;
+/// Parts of the conditions that never hold: the host wants the game back, with its backups.
+const UNWANTED: [&str; 8] = [
+    "to play with bots",
+    "to join friends",
+    "to set up several",
+    "if it played in another's game",
+    "if other nodes have the blocks",
+    "otherwise",
+    "to end them",
+    "see what switching",
+];
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Night {
+    pub(super) opening: Opening,
+    /// Whether the usual command is `host`, and not `node`. The next three fields are its flags.
+    pub(super) hosts: bool,
+    pub(super) accepts_loss: bool,
+    pub(super) names_backup: bool,
+    pub(super) names_private: bool,
+    /// Whether the host types the usual command after the first restore, without reading its
+    /// output, and ignores a warning about `--backup`.
+    pub(super) is_hasty: bool,
+    /// Whether a guest still has the last link.
+    pub(super) has_link: bool,
+    /// Whether the host can get an export from the other computer.
+    pub(super) has_other_computer: bool,
+    /// Whether the schedule makes a full backup and prunes.
+    pub(super) is_late: bool,
+    pub(super) rotates_key: bool,
+    pub(super) removes_dealers: bool,
+    /// The number of renames and removals after which the stop is killed.
+    pub(super) kill: Option<usize>,
+}
+
+/// The commands that the host types before reading anything. Those with `Key` first import the
+/// recovery phrase, if the directory has no identity.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Opening {
+    #[default]
+    Status,
+    /// The usual command.
+    Habit,
+    KeyAndHabit,
+    /// The `host` of 0.5.0, which founds a network in which an imported key cannot vote.
+    KeyAndOldHost,
+    /// `game restore` without `--target`.
+    KeyAndRestore,
+}
+
+pub(super) struct Host {
+    pub(super) program: Program,
+    pub(super) second: PathBuf,
+    /// The disk from which the second one was copied. It is kept until the next night.
+    pub(super) old_disk: PathBuf,
+    /// The data directory on the other computer.
+    other: DataDir,
+    is_private: bool,
+    night: Night,
+    /// The version of the network key in the last link.
+    key: u32,
+    /// The commands that were run tonight, each with the directory as it was then.
+    tried: BTreeSet<(String, Listing)>,
+}
+
+/// The entries of a directory, with the contents of its files.
+type Listing = Vec<(PathBuf, Option<Vec<u8>>)>;
+
+/// A printed command, with its placeholders filled in.
+struct Suggestion {
+    label: String,
+    command: String,
+    /// The next line, without its "Then", if it continues this one.
+    then: Option<String>,
+}
+
+impl Host {
+    pub(super) fn new(root: &Path, is_private: bool) -> Self {
+        // The spaces expose a path that is not quoted.
+        Self {
+            program: Program::new(Machine::new(root, "my laptop", 1)),
+            second: root.join("second disk"),
+            old_disk: root.join("old disk"),
+            other: DataDir::new(&root.join("my desktop")),
+            is_private,
+            night: Night { hosts: true, names_backup: true, ..Night::default() },
+            key: 0,
+            tried: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn first_night(&mut self) {
+        self.run("key import");
+        journal::prepare(&self.program.machine.journal()).unwrap();
+        self.program.transcript.clear();
+        self.rotate_key();
+        self.run(&self.habit());
+        self.play();
+    }
+
+    /// Gets the game to run, checks it, and plays. Returns `false` if it is lost for good.
+    pub(super) fn night(&mut self, night: Night) -> bool {
+        self.program.now += if night.is_late { 40 * DAY } else { 60 };
+        self.program.transcript.push(format!("# {night:?}"));
+        let mut best = self.best();
+        self.program.note("old copy", best.is_behind());
+        // With the flag, the host would choose an older journal or a new start on purpose.
+        let accepts_loss = night.accepts_loss && best.has_blocks() && !best.is_behind();
+        self.night = Night { accepts_loss, ..night };
+        // Nothing can tell a directory that has lost only its keys from that of a public game.
+        let looks_public = self.program.home().join("group-link").exists() && !best.has_key();
+        let started = self.follow_advice(&mut best);
+
+        let old = self.program.oracle.copies(&self.old_disk);
+        let has_spare = night.has_link || old.iter().any(|copy| copy.key.is_some());
+        let keys = self.program.machine.data_dir.keys().unwrap().keys;
+        let is_exposed = self.is_private && keys.is_empty();
+        let Some(output) = started else {
+            let is_lost = !best.has_blocks() || is_exposed && !best.has_key() && !has_spare;
+            assert!(is_lost, "the advice gives up at block {}", best.own.max(best.backed_up));
+            return false;
+        };
+        if is_exposed {
+            let is_accepted = output.contains(".files") && !best.has_key() && !has_spare;
+            assert!(looks_public || is_accepted, "the game has become public");
+            return false;
+        }
+        let is_own = |key: &_| (1..=self.key).any(|version| *key == network_key(version, SECRET));
+        assert!(keys.iter().all(is_own), "the game has the key of another network");
+        self.program.oracle.check(&self.program.machine, &best);
+        let is_backed_up = self.program.jobs.iter().any(|(_, place)| *place == self.second);
+        let is_warned = night.is_hasty && output.contains(&quote(&self.second));
+        assert!(is_backed_up || is_warned, "the backups to the second disk end in silence");
+        self.play();
+        delete(&self.old_disk);
+        true
+    }
+
+    /// Returns the output of the start that the host is content with, or `None` at a dead end.
+    fn follow_advice(&mut self, best: &mut Best) -> Option<String> {
+        self.tried.clear();
+        let mut skips_output = self.night.is_hasty;
+        let mut text = self.open();
+        if self.program.is_foreign() {
+            // Only files that were left without a journal and a game may be abandoned.
+            best.copies = self.program.oracle.copies(&self.second);
+        }
+        for _ in 0..MAX_COMMANDS {
+            let mut next = self.choose(&text);
+            if self.program.machine.running.is_some() {
+                let is_public = Files::of(&self.program.machine.data_dir).key.is_none();
+                self.program.note("forgotten --private", self.is_private && is_public);
+                self.program.note("forgotten --backup", self.program.jobs.len() < 2);
+                if next.is_none() {
+                    return Some(text);
+                }
+                self.program.stop(None);
+            }
+            next = next.or_else(|| self.ask_again());
+            let Suggestion { label, command, then } = next?;
+            let attempt = (command.clone(), self.listing());
+            let output = self.program.run(&command);
+            text = output.text;
+            if matches!(output.exit, Exit::Interrupted | Exit::LockedOut) {
+                continue;
+            }
+            if self.program.machine.running.is_none() {
+                assert!(!label.ends_with("continue with"), "the advised start does not vote");
+                self.tried.extend([attempt, (command.clone(), self.listing())]);
+            }
+            if output.exit == Exit::Failure {
+                continue;
+            }
+            if command.contains(" game import ") {
+                *best = self.best();
+            } else if command.contains(&format!("--target {}", quote(&self.old_disk))) {
+                best.copies.extend(self.program.oracle.copies(&self.old_disk));
+                self.program.note("missing .files, found again", true);
+            }
+            if let Some(then) = then {
+                text = then;
+            } else if skips_output && command.contains(" restore ") && self.program.has_game() {
+                skips_output = false;
+                self.night.accepts_loss = false;
+                text = self.run(&self.habit()).text;
+            }
+        }
+        panic!("the advice goes in circles");
+    }
+
+    /// Types the night's opening, and returns its last output.
+    fn open(&mut self) -> String {
+        let Night { opening, names_backup, names_private, .. } = self.night;
+        let is_empty = files_in(self.program.home()).is_empty();
+        let has_identity = self.program.home().join("identity").exists();
+        if !has_identity && !matches!(opening, Opening::Status | Opening::Habit) {
+            self.run("key import");
+        }
+        let arguments = match opening {
+            Opening::Status => "status".into(),
+            Opening::KeyAndOldHost if is_empty => {
+                let keypair = self.program.machine.keypair.clone();
+                let backup = names_backup.then_some(self.second.as_path());
+                self.program.found(keypair, false, self.is_private && names_private, backup);
+                self.program.note("host of 0.5.0 before game restore", true);
+                "status".into()
+            }
+            Opening::Habit | Opening::KeyAndHabit | Opening::KeyAndOldHost => self.habit(),
+            Opening::KeyAndRestore => {
+                self.program.note("forgotten --target", is_empty);
+                "game restore".into()
+            }
+        };
+        self.run(&arguments).text
+    }
+
+    fn habit(&self) -> String {
+        let Night { hosts, accepts_loss, names_backup, names_private, .. } = self.night;
+        let backup = format!("--backup {}", quote(&self.second));
+        let words = [
+            Some(if hosts { "host" } else { "node" }),
+            accepts_loss.then_some("--accept-lost-journal"),
+            names_backup.then_some(backup.as_str()),
+            (hosts && names_private && self.is_private).then_some("--private"),
+        ];
+        words.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    }
+
+    /// Asks `status`. In another game, which knows nothing of the lost one, the host then turns to
+    /// the note that every start with `--backup` has printed.
+    fn ask_again(&mut self) -> Option<Suggestion> {
+        let status = self.run("status").text;
+        let guide = guide(&self.program.machine.data_dir, self.program.now);
+        let note = guide.after_loss(self.second.to_str().unwrap()).replace("\nThen", "\n");
+        self.choose(&status).or_else(|| self.choose(&note).filter(|_| self.program.is_foreign()))
+    }
+
+    /// Returns the first command in `text` that applies, and has not been tried in vain.
+    fn choose(&self, text: &str) -> Option<Suggestion> {
+        let listing = self.listing();
+        let lines: Vec<_> = text.lines().collect();
+        lines.iter().enumerate().find_map(|(index, line)| {
+            let (label, rest) = line.rsplit_once(": bitcraps ").filter(|it| self.holds(it.0))?;
+            let is_new = |it: &String| !self.tried.contains(&(it.clone(), listing.clone()));
+            let command = self.fill_in(&format!("bitcraps {rest}")).into_iter().find(is_new)?;
+            let then = lines.get(index + 1).and_then(|next| next.strip_prefix("Then"));
+            Some(Suggestion { label: label.to_lowercase(), command, then: then.map(Into::into) })
+        })
+    }
+
+    /// Returns whether the words before a command apply. Unknown ones are no condition.
+    fn holds(&self, label: &str) -> bool {
+        let label = label.to_lowercase();
+        let has_game = self.program.has_game();
+        let conditions = [
+            ("was private", self.is_private && has_game),
+            ("private link", self.is_private && has_game),
+            ("`.files`", has_game),
+            ("was public", !self.is_private),
+            ("the game that you want", !has_game),
+            ("continue with", !self.program.is_foreign()),
+            ("start it with", !self.program.is_foreign()),
+            ("to resume those backups", !self.night.is_hasty),
+            ("to move it back", self.night.has_other_computer),
+        ];
+        !label.starts_with("then")
+            && !UNWANTED.iter().any(|words| label.contains(words))
+            && conditions.iter().all(|(words, holds)| *holds || !label.contains(words))
+    }
+
+    /// Returns `command` with each value that the host knows for its placeholder.
+    fn fill_in(&self, command: &str) -> Vec<String> {
+        let (start, last) = command.rsplit_once(' ').unwrap();
+        let disks = [&self.second, &self.old_disk].into_iter().filter(|disk| disk.exists());
+        let values = match last {
+            "DIR" => disks.map(|disk| quote(disk)).collect(),
+            "FILE" => self.program.exports.iter().rev().map(|export| quote(&export.0)).collect(),
+            "LINK" => Vec::from_iter(self.night.has_link.then(|| self.link())),
+            _ => vec![last.to_owned()],
+        };
+        values.iter().map(|value| format!("{start} {value}")).collect()
+    }
+
+    fn link(&self) -> String {
+        let genesis = &self.program.machine.genesis;
+        let ticket = Ticket {
+            network: genesis.network(),
+            name: genesis.name.clone(),
+            hints: Default::default(),
+            table: None,
+            voucher: None,
+            key: self.is_private.then(|| network_key(self.key, SECRET)),
+            work_bits: 0,
+        };
+        Invitation { ticket, milestone: None }.to_string()
+    }
+
+    fn play(&mut self) {
+        let Night { is_late, rotates_key, removes_dealers, kill, .. } = self.night;
+        if is_late {
+            self.program.run_schedules();
+        }
+        if rotates_key {
+            self.rotate_key();
+        }
+        let Program { machine, oracle, .. } = &mut self.program;
+        if is_game(&machine.data_dir) {
+            machine.host_game();
+        }
+        assert!(machine.play(1, false), "it does not play");
+        oracle.close_night(&machine.data_dir, machine.tip(), removes_dealers);
+        if kill.is_none() {
+            clear_acceptance(&machine.data_dir).unwrap();
+        }
+        self.program.stop(kill);
+    }
+
+    fn rotate_key(&mut self) {
+        if self.is_private {
+            self.key += 1;
+            self.program.machine.data_dir.adopt_key(network_key(self.key, SECRET)).unwrap();
+        }
+    }
+
+    pub(super) fn move_game(&mut self) {
+        let file = self.second.with_file_name(format!("export {}", self.program.exports.len()));
+        if self.run(&format!("game export {}", quote(&file))).exit == Exit::Success {
+            self.switch();
+            self.import(0);
+        }
+    }
+
+    /// Imports the file at `index` from the newest.
+    pub(super) fn import(&mut self, index: usize) {
+        if let Some((file, ..)) = pick(self.program.exports.clone(), index) {
+            self.run(&format!("game import {}", quote(&file)));
+        }
+    }
+
+    pub(super) fn switch(&mut self) {
+        std::mem::swap(&mut self.program.machine.data_dir, &mut self.other);
+    }
+
+    /// Types a command from memory, in the directory that was used last.
+    pub(super) fn run(&mut self, arguments: &str) -> Output {
+        let line = format!("bitcraps --data-dir {} {arguments}", quote(self.program.home()));
+        self.program.run(&line)
+    }
+
+    fn best(&self) -> Best {
+        self.program.oracle.best(&self.program.machine, &self.second)
+    }
+
+    fn listing(&self) -> Listing {
+        let paths = files_in(self.program.home()).into_iter();
+        paths.map(|path| (path.clone(), fs::read(path).ok())).collect()
+    }
+}

@@ -1,0 +1,453 @@
+//! The model's `bitcraps`. It parses a command line, and makes the calls that the real program
+//! makes to this crate. A command knows only its own flags and the disks, and an unknown one
+//! panics.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use bitcraps_api::phrase;
+use bitcraps_api::ticket::RoutedTicket;
+use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::keyring::NetworkKey;
+use bitcraps_protocol::wire::{decode, encode};
+
+use super::copy_directory;
+use super::oracle::{Files, Oracle};
+use crate::backup::{self, Catalog, Directory, Restore, Schedule, Target};
+use crate::data_dir::DataDir;
+use crate::files::quota::{CHANGES, FREE};
+use crate::identity::{Cost, IdentityError, Passphrase};
+use crate::journal::Repair;
+use crate::rescue::tests::contents;
+use crate::rescue::tests::machine::{Machine, START_SECONDS};
+use crate::rescue::{
+    Guide, ImportError, Key, Move, Request, Shell, Site, Staging, Start, is_game, is_loss_accepted,
+    remember_target,
+};
+use crate::{Identity, files};
+
+type Printed = Result<String, Box<dyn Error>>;
+
+pub(super) struct Program {
+    /// The game's node, with the data directory of the last command.
+    pub(super) machine: Machine,
+    pub(super) oracle: Oracle,
+    /// The backup targets of the last start, the local one first.
+    pub(super) jobs: Vec<(Schedule, PathBuf)>,
+    /// The fate of the next restore or import.
+    pub(super) interruption: Option<Interruption>,
+    /// The exported files, each with the state that it must bring back.
+    pub(super) exports: Vec<(PathBuf, Header, Files)>,
+    pub(super) now: u64,
+    pub(super) transcript: Vec<String>,
+    /// The [`SITUATIONS`](super::SITUATIONS) since the last night.
+    pub(super) reached: BTreeSet<&'static str>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Interruption {
+    /// The process dies after this many renames and removals.
+    Kill(usize),
+    /// It can write only this many bytes.
+    FullDisk(usize),
+}
+
+pub(super) struct Output {
+    pub(super) text: String,
+    pub(super) exit: Exit,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Exit {
+    Success,
+    Failure,
+    LockedOut,
+    Interrupted,
+}
+
+#[derive(Default)]
+struct Arguments<'a> {
+    words: Vec<&'a str>,
+    flags: BTreeMap<&'a str, &'a str>,
+}
+
+impl Program {
+    pub(super) fn new(machine: Machine) -> Self {
+        Self {
+            machine,
+            oracle: Oracle::default(),
+            jobs: Vec::new(),
+            interruption: None,
+            exports: Vec::new(),
+            now: START_SECONDS,
+            transcript: Vec::new(),
+            reached: BTreeSet::new(),
+        }
+    }
+
+    /// Runs a command. If it starts the game, and that votes, the machine is left running.
+    pub(super) fn run(&mut self, line: &str) -> Output {
+        self.now += 1;
+        self.transcript.push(format!("$ {line}"));
+        let mut arguments = Arguments::parse(line);
+        let home = arguments.flags.remove("--data-dir").expect("the command names its directory");
+        let data_dir = DataDir::new(Path::new(home));
+        self.machine.data_dir = data_dir.clone();
+        let place = arguments.flags.remove("--backup");
+        let backup = place.map(|place| Directory::new(Path::new(place)));
+        let guide = Guide {
+            backup: backup.as_ref().map(|target| target as _),
+            flags: Vec::from_iter(place.map(|place| ("--backup", place.to_owned()))),
+            typed_host: (arguments.words == ["host"])
+                .then(|| line.replace(" --accept-lost-journal", "")),
+            ..guide(&data_dir, self.now)
+        };
+        let printed = self.dispatch(&guide, &mut arguments);
+        assert!(arguments.flags.is_empty(), "unknown flags: {:?}", arguments.flags);
+        self.note("killed restore or import", CHANGES.get().is_none());
+        let (text, exit) = match (Interruption::end(), printed) {
+            (true, _) => (String::new(), Exit::Interrupted),
+            (false, Ok(text)) => (text, Exit::Success),
+            (false, Err(error)) => match error.downcast_ref() {
+                Some(IdentityError::NeedsPassphrase { .. }) => {
+                    (format!("{error}\n{}", guide.locked_out()), Exit::LockedOut)
+                }
+                _ => (error.to_string(), Exit::Failure),
+            },
+        };
+        self.transcript.push(format!("[{exit:?}] {text}"));
+        Output { text, exit }
+    }
+
+    fn dispatch(&mut self, guide: &Guide<'_>, arguments: &mut Arguments<'_>) -> Printed {
+        let mut flag = |name: &str| arguments.flags.remove(name);
+        let directory = |place: &str| Directory::new(Path::new(place));
+        match arguments.words[..] {
+            ["status"] => status(guide),
+            [command @ ("host" | "node")] => {
+                let hosts = command == "host";
+                let start = Start { hosts, accepts_loss: flag("--accept-lost-journal").is_some() };
+                self.start(guide, start, hosts && flag("--private").is_some())
+            }
+            ["key", "import"] => {
+                let replace = flag("--replace").is_some();
+                guide.import_key(&phrase::of(&self.machine.keypair.seed()), 0, None, replace)?;
+                self.note("forgotten passphrase", replace);
+                status(guide)
+            }
+            ["game", "restore"] => {
+                let target = flag("--target").map(directory);
+                let link = flag("--link").map(|link| link.parse::<RoutedTicket>().unwrap());
+                let request = Request {
+                    target: target.as_ref().map(|target| target as _),
+                    link: link.as_ref(),
+                    take_back: flag("--take-back").is_some(),
+                    ..Request::default()
+                };
+                let keypair = identity(guide.data_dir)?;
+                self.interrupt();
+                let report = guide.restore(&keypair, request)?;
+                self.note("game taken back", request.take_back);
+                self.note("missing .files, replaced by a link", link.is_some());
+                Ok(with_warnings(&report.warnings, &report.text))
+            }
+            ["backup", "restore", name] => {
+                let target = directory(flag("--target").expect("the command names its target"));
+                self.restore_backup(guide, &target, name, flag("--replace").is_some())
+            }
+            ["game", "export", file] => self.export(guide, Path::new(file)),
+            ["game", "import", file] => self.import(guide, Path::new(file)),
+            ["store", "repair"] => {
+                let genesis = guide.data_dir.genesis().ok();
+                Repair::plan(guide.data_dir, genesis.as_ref(), None).unwrap().run(false).unwrap();
+                status(guide)
+            }
+            _ => panic!("unknown command: {:?}", arguments.words),
+        }
+    }
+
+    fn start(&mut self, guide: &Guide<'_>, start: Start, is_private: bool) -> Printed {
+        let data_dir = guide.data_dir;
+        guide.check_move()?;
+        let (Identity { keypair, .. }, is_new) = Identity::load_or_create(self.home(), 0, None)?;
+        if start.hosts && !data_dir.has_genesis() && !is_game(data_dir) {
+            self.note("host before key import", is_new);
+            self.note("host before game restore", !is_new);
+        }
+        let applies = start.hosts || guide.backup.is_some() || guide.is_concerned();
+        let warnings = if applies { guide.start(&keypair, start, is_private)? } else { Vec::new() };
+        let place = guide.backup.map(|target| PathBuf::from(target.place()));
+        if start.hosts && !data_dir.has_genesis() {
+            self.found(keypair, start.accepts_loss, is_private, place.as_deref());
+        } else if self.has_game() {
+            // An old copy may sign a view again; the simulator checks the core's defence.
+            self.machine.signed.clear();
+            let accepts_loss = start.accepts_loss || start.hosts && is_loss_accepted(data_dir);
+            if self.machine.play(0, accepts_loss) && start.hosts {
+                begin_hosting(data_dir);
+            }
+            let local = is_game(data_dir).then(|| (Schedule::GAME, data_dir.game_backups()));
+            self.jobs = local.into_iter().chain(place.map(|it| (Schedule::NODE, it))).collect();
+        }
+        Ok(with_warnings(&warnings, ""))
+    }
+
+    /// Founds another network, which runs until the host sees that it is not the game.
+    pub(super) fn found(
+        &self,
+        keypair: Keypair,
+        accepts_loss: bool,
+        is_private: bool,
+        backup: Option<&Path>,
+    ) {
+        let data_dir = &self.machine.data_dir;
+        if is_private {
+            data_dir.adopt_key(network_key(1, 8)).unwrap();
+        }
+        let mut other = Machine::found(data_dir.clone(), &self.now.to_string(), keypair);
+        backup.iter().for_each(|place| remember_target(data_dir, place).unwrap());
+        if other.play(0, accepts_loss) {
+            other.host_game();
+            begin_hosting(data_dir);
+        }
+        other.running = None;
+        let local = is_game(data_dir).then(|| data_dir.game_backups());
+        for place in local.as_deref().into_iter().chain(backup) {
+            Schedule::NODE.finish(other.subject(), &Directory::new(place), self.now).unwrap();
+        }
+    }
+
+    /// Makes the running game's scheduled backups, and prunes.
+    pub(super) fn run_schedules(&mut self) {
+        self.now += 1;
+        for (schedule, place) in &mut self.jobs {
+            schedule.run(self.machine.subject(), &Directory::new(place), self.now, |_| {}).unwrap();
+            self.oracle.record(&self.machine, &self.machine.tip(), place, self.now);
+        }
+    }
+
+    /// Stops the running game and backs it up, unless a `kill` comes first.
+    pub(super) fn stop(&mut self, kill: Option<usize>) {
+        self.now += 1;
+        let tip = self.machine.tip();
+        self.machine.running = None;
+        self.transcript.push(format!("# stops at block {}", tip.height));
+        kill.map(Interruption::Kill).into_iter().for_each(Interruption::begin);
+        for (schedule, place) in &self.jobs {
+            let result = schedule.finish(self.machine.subject(), &Directory::new(place), self.now);
+            assert!(result.is_ok() || kill.is_some(), "{result:?}");
+            self.oracle.record(&self.machine, &tip, place, self.now);
+        }
+        self.note("killed stop", Interruption::end());
+    }
+
+    fn restore_backup(
+        &mut self,
+        guide: &Guide<'_>,
+        target: &dyn Target,
+        name: &str,
+        replace: bool,
+    ) -> Printed {
+        let data_dir = guide.data_dir;
+        let keypair = identity(data_dir)?;
+        let named = backup::list(target)?.backups.into_iter().find(|backup| backup.name == name);
+        let named = named.expect("the named backup exists");
+        let intact = Catalog::open(target, named.origin, self.now)?.verify(&named, &keypair)?;
+        let genesis = &intact.verified.genesis;
+        let basis = (target, &intact.chain[..]);
+        let plan = Restore::plan(data_dir.directory(), basis, &keypair, replace)?;
+        let site = Site::new(data_dir, Some(target), self.now);
+        self.interrupt();
+        site.restore_secrets(genesis, &keypair, None, Some(basis), false)?;
+        data_dir.adopt(genesis)?;
+        plan.run()?;
+        site.mark_game(genesis, named.origin)?;
+        let notice = guide.after_replacement(&keypair, target)?;
+        Ok(with_warnings(&notice.warnings, &notice.to_string()))
+    }
+
+    /// A directory stands for the archive.
+    fn export(&mut self, guide: &Guide<'_>, file: &Path) -> Printed {
+        guide.check_move()?;
+        let genesis = guide.data_dir.genesis()?;
+        let keypair = identity(guide.data_dir)?;
+        guide.check_start(&keypair, Start { hosts: true, accepts_loss: false })?;
+        let tip = self.machine.stored_tip().filter(|tip| tip.height > Height(0));
+        let tip = tip.ok_or("there is nothing to move")?;
+        fs::create_dir(file).unwrap();
+        let staging = Staging::new(guide.data_dir).unwrap();
+        for (name, path) in staging.export(&genesis, &keypair, self.now).unwrap().1 {
+            fs::copy(path, file.join(name)).unwrap();
+        }
+        self.oracle.record(&self.machine, &tip, staging.path(), self.now);
+        staging.finish_export().unwrap();
+        self.exports.push((file.to_owned(), tip, Files::of(guide.data_dir)));
+        Ok(String::new())
+    }
+
+    fn import(&mut self, guide: &Guide<'_>, file: &Path) -> Printed {
+        let &(_, tip, files) = self.exports.iter().find(|export| export.0 == file).unwrap();
+        let before = self.machine.stored_tip().filter(|tip| tip.height > Height(0));
+        let has_left = Move::of(guide.data_dir) == Some(Move::Exported);
+        let journal = contents(&self.machine.journal());
+        let own = Identity::outside(self.home())?.map(|own| own.address.peer);
+        let staging = Staging::new(guide.data_dir).unwrap();
+        copy_directory(file, staging.path());
+        self.interrupt();
+        let machine = &self.machine;
+        let imported = staging.import(&machine.keypair, own, self.now);
+        let is_kept = before.is_none_or(|before| machine.leads_to(&tip, &before));
+        match &imported {
+            Ok(imported) => {
+                assert_eq!(machine.stored_tip(), Some(tip));
+                assert!(is_kept, "the import undoes blocks");
+                let is_unchanged = has_left && before == Some(tip);
+                assert!(imported.is_own_export || !is_unchanged, "it does not warn");
+                self.oracle.check_files(machine, &tip, &[files], None);
+            }
+            Err(ImportError::Occupied | ImportError::Outdated(_)) => {
+                assert!(contents(&machine.journal()) == journal, "the journal has changed");
+                let is_newest = machine.blocks.values().all(|block| block.height <= tip.height);
+                let continues = is_kept && before.is_some_and(|before| before != tip);
+                let local = || self.oracle.best(machine, &guide.data_dir.game_backups()).backed_up;
+                let is_needed = is_newest && continues && local() < tip.height;
+                assert!(!is_needed, "the newest file is refused");
+            }
+            Err(error) => assert!(FREE.get() == 0, "{error}"),
+        }
+        imported?;
+        status(guide)
+    }
+
+    /// Seals the identity, if it is open, with a passphrase that no command is given.
+    pub(super) fn seal(&self) {
+        if let Ok(Some(identity)) = Identity::load(self.home(), None) {
+            let passphrase = Passphrase::new("forgotten".to_owned().into()).unwrap();
+            let cost = Cost { memory_kib: 8, passes: 1, lanes: 1 };
+            identity.store(self.home(), Some(&passphrase), cost).unwrap();
+        }
+    }
+
+    fn interrupt(&mut self) {
+        self.interruption.take().into_iter().for_each(Interruption::begin);
+    }
+
+    pub(super) fn note(&mut self, situation: &'static str, is_reached: bool) {
+        self.reached.extend(is_reached.then_some(situation));
+    }
+
+    pub(super) fn home(&self) -> &Path {
+        self.machine.data_dir.directory()
+    }
+
+    /// Returns whether the directory has another key or network, which the host sees by its name.
+    pub(super) fn is_foreign(&self) -> bool {
+        let Machine { data_dir, genesis, keypair, .. } = &self.machine;
+        Identity::outside(self.home()).unwrap().is_some_and(|it| it.address.peer != keypair.peer())
+            || data_dir.genesis().is_ok_and(|own| own.network() != genesis.network())
+    }
+
+    pub(super) fn has_game(&self) -> bool {
+        self.machine.data_dir.has_genesis() && !self.is_foreign()
+    }
+}
+
+impl Interruption {
+    fn begin(self) {
+        match self {
+            Self::Kill(changes) => CHANGES.set(Some(changes)),
+            Self::FullDisk(bytes) => FREE.set(bytes),
+        }
+    }
+
+    /// Lifts the limits, and returns whether one was reached.
+    pub(super) fn end() -> bool {
+        CHANGES.set(Some(usize::MAX));
+        FREE.replace(usize::MAX) == 0
+    }
+}
+
+impl<'a> Arguments<'a> {
+    fn parse(line: &'a str) -> Self {
+        let split = |(index, part): (usize, &'a str)| match index % 2 {
+            0 => part.split_whitespace().collect(),
+            _ => vec![part],
+        };
+        let mut words = line.split('"').enumerate().flat_map(split);
+        assert_eq!(words.next(), Some("bitcraps"));
+        let mut parsed = Self::default();
+        while let Some(word) = words.next() {
+            if word.starts_with("--") {
+                let has_value = ["--data-dir", "--backup", "--target", "--link"].contains(&word);
+                let value =
+                    if has_value { words.next().expect("the flag has a value") } else { "" };
+                assert_eq!(parsed.flags.insert(word, value), None, "{word} is repeated");
+            } else {
+                parsed.words.push(word);
+            }
+        }
+        parsed
+    }
+}
+
+/// Returns the guide of a command whose only flag is `--data-dir`.
+pub(super) fn guide(data_dir: &DataDir, now: u64) -> Guide<'_> {
+    let shell = Shell {
+        program: "bitcraps".into(),
+        data_dir: Some(data_dir.directory().to_owned()),
+        quote: |word| quote(Path::new(word)),
+        time: |time| time.as_millis().to_string(),
+    };
+    Guide {
+        data_dir,
+        backup: None,
+        flags: Vec::new(),
+        typed_host: None,
+        has_peers: false,
+        now,
+        shell,
+    }
+}
+
+pub(super) fn quote(path: &Path) -> String {
+    format!("\"{}\"", path.display())
+}
+
+pub(super) fn network_key(version: u32, secret: u8) -> NetworkKey {
+    decode(&encode(&(version, [secret; 32])), 64).unwrap()
+}
+
+fn status(guide: &Guide<'_>) -> Printed {
+    if !guide.is_concerned() {
+        guide.data_dir.genesis()?;
+        return Ok(format!("no node is running; start it with: {}", guide.shell.command("node")));
+    }
+    let keypair = identity(guide.data_dir);
+    let key = match (&keypair, Identity::outside(guide.data_dir.directory())?) {
+        (Ok(keypair), _) => Key::Open(keypair),
+        (Err(_), Some(outside)) => Key::Sealed(outside.address.peer),
+        (Err(_), None) => Key::Missing,
+    };
+    let notice = guide.next(key)?;
+    Ok(with_warnings(&notice.warnings, &notice.to_string()))
+}
+
+fn identity(data_dir: &DataDir) -> Result<Keypair, Box<dyn Error>> {
+    Ok(Identity::load(data_dir.directory(), None)?.ok_or("there is no identity")?.keypair)
+}
+
+/// Starts the local backups, and replaces a link whose secret is lost.
+fn begin_hosting(data_dir: &DataDir) {
+    files::create_subdirectory(&data_dir.game_backups()).unwrap();
+    if data_dir.read("group-link").unwrap().is_none() {
+        data_dir.write("group-link", b"new\n").unwrap();
+    }
+}
+
+fn with_warnings(warnings: &[String], text: &str) -> String {
+    let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
+    warnings.chain([text.to_owned()]).collect::<Vec<_>>().join("\n")
+}
