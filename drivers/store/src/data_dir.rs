@@ -34,7 +34,7 @@ const VERIFIED: &str = "backup-verified";
 const GAME_BACKUPS: &str = "game-backups";
 const MOVED: &str = "moved";
 /// The read limit for small text files.
-const TEXT_BYTES: u64 = 16 * 1024;
+const TEXT_BYTES: u64 = 64 * 1024;
 /// The maximum number of peers remembered across runs.
 const MAX_REMEMBERED: usize = 16;
 /// The maximum number of redeemed invitations on record.
@@ -414,7 +414,7 @@ impl DataDir {
         self.write(RECEIVED, lines.as_bytes())
     }
 
-    /// Reads up to 16 KiB of the text file `name`; `None` if it does not exist.
+    /// Reads up to 64 KiB of the text file `name`; `None` if it does not exist.
     #[doc(hidden)]
     pub fn read(&self, name: &str) -> Result<Option<String>, DataDirError> {
         let path = self.path.join(name);

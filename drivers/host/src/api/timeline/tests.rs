@@ -26,6 +26,17 @@ fn skew_stops_and_unset_clocks_record_nothing() {
 }
 
 #[test]
+fn full_timeline_is_read_back() {
+    let starts: Vec<_> = (0..300).map(|start| (FAST + start, NOW + start * HOUR)).collect();
+    let timeline = after(&starts);
+    assert_eq!(timeline.segments.len(), MAX_SEGMENTS);
+    let home = tempfile::tempdir().unwrap();
+    let data_dir = DataDir::new(home.path());
+    timeline.store(&data_dir).unwrap();
+    assert_eq!(Timeline::load(&data_dir), timeline);
+}
+
+#[test]
 fn slow_block_time_is_predicted_until_it_is_right_again() {
     let timeline = after(&[(FAST, NOW), (FAST + 9 * HOUR, NOW + 10 * HOUR)]);
     assert_eq!(timeline, after(&[(FAST, NOW)]));
