@@ -65,11 +65,19 @@ async fn ctrl_c_ends_the_wait_for_a_hanging_target() {
     let notice = format!("still comparing the journal with the backups in {target}");
     host.prints(&notice).await;
     interrupt(&mut host).await;
-    let mut status = command(&host.home, &["status"]).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(status.stderr.take().unwrap()).lines();
-    let line = timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap();
-    assert!(line.starts_with(&notice), "{line}");
-    status.kill().await.unwrap();
+    let listing = format!("still listing the backups in {target}");
+    let waits = [
+        (&["status"][..], &notice),
+        (&["backup", "list", "--target", &target], &listing),
+        (&["game", "restore"], &listing),
+    ];
+    for (arguments, notice) in waits {
+        let mut process = command(&host.home, arguments).stderr(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(process.stderr.take().unwrap()).lines();
+        let line = timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap();
+        assert!(line.starts_with(notice), "{line}");
+        process.kill().await.unwrap();
+    }
 
     fs::remove_file(pipe).unwrap();
     let (_, advice) = warning.split_once("run: ").unwrap();

@@ -15,6 +15,7 @@ use serde::Serialize;
 use super::advice;
 use crate::cli::exit::Usage;
 use crate::cli::operate::backup::identity;
+use crate::cli::operate::backup_wait;
 use crate::cli::output::{Output, aside};
 
 /// The result of `game restore`.
@@ -50,6 +51,9 @@ pub(crate) fn run(
     let data_dir = DataDir::new(&config.data_dir.value);
     let keypair = identity(&data_dir)?.keypair;
     let _lock = Lock::take(data_dir.directory())?;
+    let remembered = backup::location::remembered(&data_dir);
+    let places = [place.or(config.backup.value.as_deref()), remembered.as_deref()];
+    places.into_iter().flatten().for_each(backup_wait::reach);
     let target = advice::open(config, place)?;
     let link = link.map(str::parse::<RoutedTicket>).transpose();
     let link = link.map_err(|error| Usage(format!("the link {error}")))?;

@@ -22,7 +22,7 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 
 use self::attachment::AttachmentView;
-use super::key;
+use super::{backup_wait, key};
 use crate::cli::args::{Backup as Command, BackupTarget};
 use crate::cli::exit::{No, Usage, sentence};
 use crate::cli::host::{advice, rescue};
@@ -268,9 +268,9 @@ pub(crate) fn warn_of_target(config: &Settings, flag: Option<&str>) {
 }
 
 fn target_of(config: &Settings, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
-    warn_of_target(config, place.target.as_deref());
-    let configured = config.backup.value.as_ref();
-    let place = place.target.as_ref().or(configured);
+    let given = place.target.as_deref();
+    let place = given.or(config.backup.value.as_deref()).inspect(|it| backup_wait::reach(it));
+    warn_of_target(config, given);
     let of_game = DataDir::new(&config.data_dir.value).game_backups();
     if place.is_none() && of_game.exists() {
         return Ok(Box::new(Directory::new(&of_game)));

@@ -2,11 +2,12 @@
 //! server does without Wi-Fi, so a wait that lasts names it, and Ctrl-C ends it.
 
 use std::future::pending;
+use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{io, thread};
 
-use bitcraps_host::backup::location;
+use bitcraps_host::backup::{self, Directory, location};
 use bitcraps_tokio::backup::{Backups, FINAL_TIMEOUT};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
@@ -28,18 +29,32 @@ const COMPARISON_DELAY: Duration = Duration::from_secs(3);
 
 /// Runs `compare`, which blocks while it reads the target, and names the target if that lasts.
 pub(crate) fn comparing<T>(config: &Settings, compare: impl FnOnce() -> T) -> T {
-    let (_is_running, ended) = mpsc::channel::<()>();
-    if let Some(place) = target(config) {
-        thread::spawn(move || {
-            if ended.recv_timeout(COMPARISON_DELAY) == Err(RecvTimeoutError::Timeout) {
-                aside(&format!(
-                    "still comparing the journal with the backups in {place}. If that target does \
-                     not respond, reconnect or unmount it; Ctrl-C cancels"
-                ));
-            }
-        });
-    }
+    let activity = "comparing the journal with";
+    let _is_running = target(config).map(|place| name_if_slow(activity, place));
     compare()
+}
+
+/// Waits until the directory `place` responds, and names it if that lasts. A bucket has timeouts.
+pub(crate) fn reach(place: &str) {
+    if !place.contains("://") {
+        let _is_running = name_if_slow("listing", place.to_owned());
+        // The command that follows reports any error.
+        let _ = backup::list(&Directory::new(Path::new(place)));
+    }
+}
+
+/// Names `place` after a delay, unless the result is dropped first.
+fn name_if_slow(activity: &'static str, place: String) -> mpsc::Sender<()> {
+    let (is_running, ended) = mpsc::channel();
+    thread::spawn(move || {
+        if ended.recv_timeout(COMPARISON_DELAY) == Err(RecvTimeoutError::Timeout) {
+            aside(&format!(
+                "still {activity} the backups in {place}. If that target does not respond, \
+                 reconnect or unmount it; Ctrl-C cancels"
+            ));
+        }
+    });
+    is_running
 }
 
 /// Like [`comparing`], for a start, which has taken over the signals. A request to stop ends the

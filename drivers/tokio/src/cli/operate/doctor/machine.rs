@@ -15,6 +15,7 @@ use bitcraps_tokio::data_dir::DataDir;
 
 use super::{Finding, check};
 use crate::cli::exit::sentence;
+use crate::cli::operate::backup_wait;
 
 /// The minimum free disk space; a month of play can use this much.
 const MIN_FREE_BYTES: u64 = 2_000_000_000;
@@ -97,6 +98,9 @@ fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView
     // A running node may have another working directory, and knows whether that has changed.
     let life = running.and_then(|condition| condition.life.as_ref());
     let is_in_place = life.is_some_and(|it| it.reasons.iter().all(|it| it.part != "backup-target"));
+    if let Some(place) = &config.backup.value {
+        backup_wait::reach(place);
+    }
     let location =
         config.backup_location().map(|it| if is_in_place { it.as_recorded() } else { it });
     if let Some(Concern { reason, next }) = location.as_ref().and_then(|it| it.concern()) {
