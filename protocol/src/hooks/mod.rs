@@ -179,6 +179,14 @@ pub enum Flaw {
 pub enum LaterFlaw {
     /// The timer of a key generation starts at a record's stale block time, and never restarts.
     TimerIgnoresRecords,
+    /// A validator whose finalize vote went only to an aggregator never broadcasts its coin share.
+    SharesStayWithGatherer,
+    /// A restored validator waits for ever for an older release to join its jump.
+    NoJumpFallback,
+    /// A validator proposes and votes for rolls although it holds a pending complaint.
+    ComplaintIgnored,
+    /// A validator that refuses a roll for a complaint does not send that to the others.
+    ComplaintNotSpread,
 }
 
 /// The settings of a simulated node. The default behaves like a real one.

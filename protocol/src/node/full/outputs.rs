@@ -3,6 +3,7 @@
 use alloc::format;
 
 use super::Node;
+use super::dice::Recipients;
 use crate::beacon;
 use crate::chain::{BlockError, Slot};
 use crate::consensus::halt::{Halt, HaltCause};
@@ -36,12 +37,13 @@ impl Node {
                 self.actions.push(Action::Persist { position, record });
             }
             consensus::Output::Broadcast { message, attempt } => {
-                let packet = Packet::of_agreement(epoch, self.attach_share(message));
+                let packet =
+                    Packet::of_agreement(epoch, self.attach_share(message, Recipients::All));
                 self.broadcast(&packet, Attempt(attempt));
             }
             consensus::Output::Send { link, message } => self.send_in_epoch(link, epoch, message),
             consensus::Output::Hand { link, vote } => {
-                let agreement = self.attach_share(Message::Vote(vote));
+                let agreement = self.attach_share(Message::Vote(vote), Recipients::Gatherer);
                 self.unicast(link, &Packet::of_agreement(epoch, agreement));
             }
             consensus::Output::SendIn { link, epoch, message } => {

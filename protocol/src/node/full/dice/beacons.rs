@@ -50,6 +50,12 @@ impl Beacons {
         self.by_key.values_mut().for_each(|beacon| beacon.hurry(now));
     }
 
+    pub(super) fn set_unicast(&mut self, key: DiceKeyId, view: View, is_unicast: bool) {
+        if let Some(beacon) = self.by_key.get_mut(&key) {
+            beacon.set_unicast(view, is_unicast);
+        }
+    }
+
     pub(super) fn poll(&mut self) -> Option<(DiceKeyId, beacon::Output)> {
         self.by_key.iter_mut().find_map(|(key, beacon)| Some((*key, beacon.poll()?)))
     }

@@ -14,13 +14,20 @@ use crate::chain::{Chain, Offence, RecordPoolError, TableId};
 use crate::consensus::{Message, Proposal, Statement, Vote, Voters};
 use crate::craps::{Dice, Round};
 use crate::event::{Fault, LinkId, Notice};
-use crate::hooks::Flaw;
+use crate::hooks::{Flaw, LaterFlaw};
 use crate::identity::Epoch;
 use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::{Agreement, Packet};
 use crate::time::Time;
 use beacons::Beacons;
 use keygen::KeyGenerator;
+
+/// The recipients of a vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Recipients {
+    All,
+    Gatherer,
+}
 
 /// The dice components, as the rest of the node sees them.
 #[derive(Debug)]
@@ -163,7 +170,7 @@ impl Node {
     }
 
     /// R1: attaches this node's coin share to its finalize vote for a block with rolls.
-    pub(super) fn attach_share(&mut self, message: Message) -> Agreement {
+    pub(super) fn attach_share(&mut self, message: Message, to: Recipients) -> Agreement {
         let has_rolls = |header: &&Header| header.commitments.has_rolls;
         if self.hooks.has(Flaw::ShareOnNotarize)
             && let Message::Vote(vote) | Message::Proposal(Proposal { vote, .. }) = &message
@@ -187,6 +194,9 @@ impl Node {
                 if self.hooks.has(Flaw::CoinByHeight) { View(header.height.0) } else { view };
             let share = self.dice.beacons.vote_for_rolls(self.now, &self.chain, view, &block);
             if let Some((key, share)) = share {
+                let is_unicast = to == Recipients::Gatherer
+                    && !self.hooks.has_later(LaterFlaw::SharesStayWithGatherer);
+                self.dice.beacons.set_unicast(key, view, is_unicast);
                 return Agreement::Finalize { vote: *vote, key, share };
             }
         }
