@@ -7,6 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::time::Instant;
 
+use bitcraps_protocol::simulation::Flaws;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
@@ -372,11 +373,12 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
 }
 
 /// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.
-fn test_isolated(world: &World) -> Result<(), Violation> {
+fn test_isolated(world: &mut World) -> Result<(), Violation> {
     let (seed, at) = (world.run_config.seed, world.now.as_micros());
     let failure = |message| Violation { at, check: Check::Differential, place: None, message };
-    if world.events >= COMPONENT_TEST_EVENTS {
-        isolated::test_components(seed).map_err(failure)?;
+    let flaws = crate::canary::component_flaws(&world.run_config.flaws);
+    if world.events >= COMPONENT_TEST_EVENTS || flaws != Flaws::NONE {
+        world.count(isolated::test_components_with(flaws, seed).map_err(failure)?);
     }
     if world.events >= CONFORMANCE_TEST_EVENTS {
         isolated::test_conformance(seed).map_err(failure)?;

@@ -7,7 +7,7 @@ use super::execute::Execution;
 use super::{Chain, rules};
 use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
-use crate::hooks::LimitGroup;
+use crate::hooks::{LaterFlaw, LimitGroup};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
@@ -146,13 +146,16 @@ impl Chain {
     /// The pending complaints that keep rolls out of blocks, however old the key is. Earlier rules
     /// give every leader a turn before a key comes into force.
     fn blocking_complaints(&self) -> impl Iterator<Item = &VerifiedRecord> {
-        let applies = self.has_policies && self.state().rules() >= rules::TIMED_STAGES;
+        let applies = self.has_policies
+            && self.state().rules() >= rules::TIMED_STAGES
+            && !self.terms.hooks.has_later(LaterFlaw::ComplaintIgnored);
         self.records.complaints().filter(move |_| applies)
     }
 
     /// One such complaint, which is enough to keep a leader from proposing rolls.
     pub(crate) fn blocking_complaint(&self) -> Option<&SignedRecord> {
-        self.blocking_complaints().next().map(VerifiedRecord::signed)
+        let is_spread = !self.terms.hooks.has_later(LaterFlaw::ComplaintNotSpread);
+        self.blocking_complaints().next().filter(|_| is_spread).map(VerifiedRecord::signed)
     }
 
     /// Whether a block that has not run yet could include such a complaint. Its rolls would be

@@ -19,6 +19,7 @@ mod filling;
 mod flooding;
 mod forge;
 mod games;
+mod kept_shares;
 mod mutants;
 mod near_misses;
 pub(crate) mod overload;
@@ -161,6 +162,8 @@ pub struct Hostile {
     rules: Vec<(&'static str, Rule)>,
     /// Whether it has no strategy, and sends nothing.
     is_silent: bool,
+    /// Whether it passes on no coin share, and is otherwise honest.
+    keeps_shares: bool,
     scenario: Option<Scenario>,
     /// The peers that receive each twin's messages, by view.
     rounds: BTreeMap<View, Round>,
@@ -292,6 +295,7 @@ impl Hostile {
             forger,
             rules,
             is_silent: strategies.is_empty() && scenario.is_none() && !is_player,
+            keeps_shares: false,
             scenario,
             rounds: BTreeMap::new(),
             extensions: Extensions::default(),
@@ -455,7 +459,10 @@ impl Hostile {
         self.inner.iter_mut().find_map(Node::observation)
     }
 
-    fn hear(&mut self, now: Time, incoming: Incoming, decisions: &mut Decisions) {
+    fn hear(&mut self, now: Time, mut incoming: Incoming, decisions: &mut Decisions) {
+        if self.keeps_shares {
+            kept_shares::discard_share(&mut incoming);
+        }
         let mut heard = None;
         let mut is_large = false;
         match incoming.heard() {
@@ -498,6 +505,9 @@ impl Hostile {
 
     fn say(&mut self, now: Time, copy: usize, outgoing: Outgoing, decisions: &mut Decisions) {
         self.follow_epoch();
+        if self.keeps_shares {
+            return self.say_without_share(now, outgoing);
+        }
         if self.is_silent {
             return self.followed("kept silent");
         }

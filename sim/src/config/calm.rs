@@ -6,7 +6,8 @@ use bitcraps_protocol::chain::rules;
 use super::{DiceKeySource, LinkConfig, RunConfig, Script, root};
 use crate::latency::Latency;
 
-const SCRIPTS: [Script; 3] = [Script::Waits, Script::Outage, Script::AbsentValidator];
+const SCRIPTS: [Script; 4] =
+    [Script::Waits, Script::Outage, Script::AbsentValidator, Script::KeptShares];
 
 /// The slowest link plus the slowest disk with which no view of a calm run times out.
 const MAX_HOP_US: u64 = 60_000;
@@ -45,7 +46,7 @@ impl RunConfig {
     }
 
     /// Returns the calm run that follows this drawn one: always for a sole validator, and for a
-    /// quarter of the others.
+    /// third of the others.
     #[doc(hidden)]
     pub fn calm_run(&self) -> Option<Self> {
         let rng = &mut root(self.seed).fork("drawn calm run");
@@ -54,9 +55,11 @@ impl RunConfig {
             0 | 1 => (Script::Waits, self.nodes.min(nodes)),
             2 | 3 => (Script::Outage, nodes),
             4 => (Script::AbsentValidator, nodes),
+            5 | 6 => (Script::KeptShares, MAX_VALIDATORS),
             _ => return None,
         };
-        let mut config = Self { nodes, stand_in: script != Script::Waits, ..self.calmed(script) };
+        let mut config =
+            Self { nodes, stand_in: script != Script::Waits, ..self.clone() }.calmed(script);
         (config.players, config.light) = if script == Script::Waits { (4, 3) } else { (0, 0) };
         config.snapshot_blocks = [0, 24][rng.below(2) as usize];
         config.link.clear = true;
@@ -73,12 +76,15 @@ impl RunConfig {
     }
 
     /// Keeps only the options that the bounds allow for, and those that a calm run ignores.
-    fn calmed(&self, script: Script) -> Self {
+    pub(crate) fn calmed(&self, script: Script) -> Self {
         let base = Self::default();
+        let keeps_shares = script == Script::KeptShares;
         let latency = self.link.latency.clone();
         Self {
             seed: self.seed,
             nodes: self.nodes,
+            byzantine: if keeps_shares { self.tolerated() } else { 0 },
+            gathers_from: keeps_shares.then_some(1),
             players: self.players,
             light: self.light,
             stand_in: self.stand_in,

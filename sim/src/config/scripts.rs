@@ -41,6 +41,8 @@ pub enum Script {
     RestoredQuorum,
     /// Hostile validators propose changes that resemble those which honest ones approve by themselves
     NearMisses,
+    /// Instead of faults and a workload, measures the dice while hostile aggregators keep coin shares
+    KeptShares,
 }
 
 /// Its name on the command line and in files.

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::Runner;
 use crate::checks::Check;
-use crate::config::{DiceKeySource, Faults, LinkConfig, RunConfig, Workload};
+use crate::config::{DiceKeySource, Faults, LinkConfig, RunConfig, Script, Workload};
 use crate::failure::{FailedRun, Replayed};
 use crate::run::Watch;
 
@@ -57,6 +57,10 @@ struct Setting {
     gathers: bool,
     dice_key: DiceKeySource,
     rules: Option<u32>,
+    /// The script of a calm run, which replaces the other conditions except the size.
+    script: Option<Script>,
+    /// Whether the flaw is also injected into component tests.
+    in_components: bool,
 }
 
 const CALM: Setting = Setting {
@@ -71,6 +75,8 @@ const CALM: Setting = Setting {
     gathers: false,
     dice_key: DiceKeySource::Dealer,
     rules: None,
+    script: None,
+    in_components: false,
 };
 const ROUGH: Setting = Setting { late: true, cuts: 3, ..CALM };
 const CRASHES: Setting = Setting { crashes: 12, ..ROUGH };
@@ -78,6 +84,7 @@ const CRASHES: Setting = Setting { crashes: 12, ..ROUGH };
 const CHANGES: Setting = Setting { changes: 3, ..CALM };
 /// Validators lose their journals while views fail, around the ends of epochs.
 const LOSSES: Setting = Setting { nodes: 7, changes: 3, wipes: 2, ..ROUGH };
+const COMPONENTS: Setting = Setting { in_components: true, ..CALM };
 
 const fn canary(flaw: Flaw, name: &'static str, within: u64, setting: Setting) -> Canary {
     Canary { flaw, name, within, setting }
@@ -189,21 +196,35 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
     canary(Flaw::Unpaced, "unpaced", 10, Setting { strategies: &["payment-flood"], ..CALM }),
 ];
 
+const fn later(name: &'static str, setting: Setting) -> AnyCanary {
+    AnyCanary { name, within: 10, setting, is_about_dice: false }
+}
+
 /// The canaries of the [`LaterFlaw`]s.
-const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[(
-    LaterFlaw::TimerIgnoresRecords,
-    AnyCanary {
-        name: "timer-ignores-records",
-        within: 10,
-        setting: Setting {
-            strategies: &["no-deal"],
-            dice_key: DiceKeySource::Chain,
-            rules: Some(rules::TIMED_STAGES),
-            ..CALM
-        },
-        is_about_dice: false,
-    },
-)];
+const LATER_CANARIES: &[(LaterFlaw, AnyCanary)] = &[
+    (
+        LaterFlaw::TimerIgnoresRecords,
+        later(
+            "timer-ignores-records",
+            Setting {
+                strategies: &["no-deal"],
+                dice_key: DiceKeySource::Chain,
+                rules: Some(rules::TIMED_STAGES),
+                ..CALM
+            },
+        ),
+    ),
+    (
+        LaterFlaw::SharesStayWithGatherer,
+        later(
+            "shares-stay-with-gatherer",
+            Setting { nodes: 7, script: Some(Script::KeptShares), ..CALM },
+        ),
+    ),
+    (LaterFlaw::NoJumpFallback, later("no-jump-fallback", COMPONENTS)),
+    (LaterFlaw::ComplaintIgnored, later("complaint-ignored", COMPONENTS)),
+    (LaterFlaw::ComplaintNotSpread, later("complaint-not-spread", COMPONENTS)),
+];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.
 pub const DECISIONS: usize = 20;
@@ -259,8 +280,17 @@ pub fn all() -> impl Iterator<Item = AnyCanary> {
 /// Adds the flaws with these names to `flaws`.
 pub(crate) fn inject(flaws: Flaws, names: &[String]) -> Flaws {
     let flaws = names.iter().filter_map(|name| flaw(name)).fold(flaws, Flaws::and);
-    let later = LATER_CANARIES.iter().filter(|(_, it)| names.iter().any(|name| name == it.name));
-    later.map(|(flaw, _)| *flaw).fold(flaws, Flaws::and_later)
+    later_canaries(names).map(|(flaw, _)| *flaw).fold(flaws, Flaws::and_later)
+}
+
+/// Returns those of the flaws with these names that component tests are meant to catch.
+pub(crate) fn component_flaws(names: &[String]) -> Flaws {
+    let canaries = later_canaries(names).filter(|(_, it)| it.setting.in_components);
+    canaries.map(|(flaw, _)| *flaw).fold(Flaws::NONE, Flaws::and_later)
+}
+
+fn later_canaries(names: &[String]) -> impl Iterator<Item = &(LaterFlaw, AnyCanary)> {
+    LATER_CANARIES.iter().filter(|(_, it)| names.iter().any(|name| name == it.name))
 }
 
 impl Canary {
@@ -329,7 +359,7 @@ impl AnyCanary {
         let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
         let Setting { changes, gathers, dice_key, rules, .. } = self.setting;
         let base = RunConfig::default();
-        RunConfig {
+        let config = RunConfig {
             seed,
             nodes,
             players: if changes > 0 { nodes } else { 0 },
@@ -351,7 +381,8 @@ impl AnyCanary {
             },
             workload: Workload { every_ms: 40, mix: [4, 4, 4, 3, 0], ..Workload::default() },
             ..base
-        }
+        };
+        self.setting.script.map(|script| config.calmed(script)).unwrap_or(config)
     }
 
     /// See [`Canary::trial`].

@@ -100,6 +100,7 @@ const MORE_STATES: &[&str] = &[
     "dealer's removal approved automatically",
     "dealer's removal left to the owners",
     "offered the receipt of a pending roll",
+    "roll with a pending complaint",
     // Automatic proposals and approvals.
     "automatic vote checked",
     "near miss of a removal",
@@ -113,11 +114,13 @@ const MORE_STATES: &[&str] = &[
     "restored validator accused",
     "quorum restored",
     "validator went back after a fast clock",
+    "restore beside an older release",
     // Deferred and aggregated votes.
     "late vote contradicted",
     "deferred vote forged",
     "nullification gathered",
     "gathered nullify vote broadcast",
+    "gathered share broadcast",
     // Fallbacks that succeeded.
     "key fetched through a relay",
     "epoch ends fetched through a relay",
@@ -186,6 +189,7 @@ const MORE_STATES: &[&str] = &[
     "wait for a light newcomer",
     "wait for an unconfirmed key",
     "wait for a change without a validator",
+    "wait for shares that an aggregator kept",
 ];
 
 fn states() -> impl Iterator<Item = &'static str> {

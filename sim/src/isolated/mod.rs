@@ -3,6 +3,8 @@
 mod components;
 mod conformance;
 
+use bitcraps_protocol::simulation::Flaws;
+
 use crate::config::root;
 pub(crate) use components::fixture::{Identity, decided};
 
@@ -11,7 +13,16 @@ pub const COMPONENT_GROUPS: u64 = components::GROUPS.len() as u64;
 
 /// Runs the component tests that `seed` selects. Returns the first failure.
 pub fn test_components(seed: u64) -> Result<(), String> {
-    components::run(seed, &root(seed).fork("components"))
+    test_components_with(Flaws::NONE, seed).map(drop)
+}
+
+/// Like [`test_components`], but with flaws only the test that takes them runs. Returns its name.
+pub(crate) fn test_components_with(flaws: Flaws, seed: u64) -> Result<&'static str, String> {
+    let rng = root(seed).fork("components");
+    if flaws == Flaws::NONE {
+        components::run(seed, &rng)?;
+    }
+    components::run_with(flaws, seed, &rng)
 }
 
 /// Runs the conformance tests that `seed` selects. Returns the first failure.

@@ -90,6 +90,9 @@ impl World {
             {
                 hostile.strand_rolls_of(victim.keypair.peer(), self.owners.first_rules);
             }
+            if self.run_config.has_script(Script::KeptShares) {
+                hostile.keep_shares(self.owners.first_rules);
+            }
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;

@@ -284,6 +284,7 @@ fn every_example_scenario_plays_and_has_its_scripted_faults() {
         ("waits", json!({"wait for a roll after a restart": 3})),
         ("outage", json!({"wait for a roll after the quorum's return": 1})),
         ("absent-validator", json!({"wait for a change without a validator": 1})),
+        ("kept-shares", json!({"wait for shares that an aggregator kept": 3})),
     ];
     let (shell, directory) =
         (Shell::new(), Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));

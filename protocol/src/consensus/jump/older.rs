@@ -6,6 +6,7 @@ use core::time::Duration;
 use super::policy::is_agreed;
 use crate::block::ValidatorIndex;
 use crate::consensus::{Consensus, Input};
+use crate::hooks::LaterFlaw;
 use crate::identity::Epoch;
 use crate::link::LinkId;
 use crate::time::Time;
@@ -61,7 +62,8 @@ impl Consensus {
         let mut fallback = pending.unwrap_or(Fallback { since: self.now, is_disputed: false });
         fallback.is_disputed |=
             self.jump.joint.offers.all().count() + 1 >= self.validators.quorum();
-        self.needs_fallback().then_some(fallback)
+        let is_enabled = !self.validators.hooks().has_later(LaterFlaw::NoJumpFallback);
+        (is_enabled && self.needs_fallback()).then_some(fallback)
     }
 
     /// Whether a quorum runs, but cannot jump because of an older release.

@@ -410,7 +410,11 @@ impl NetworkOptions {
     /// Chooses the strategies, and gives those that were named what they need.
     fn set_strategies(&self, config: &mut RunConfig) {
         if self.strategies.is_empty() {
-            if config.strategies.is_empty() && !self.base_sets("/strategies") {
+            if config.has_script(Script::KeptShares) {
+                // The script is the attack.
+                config.byzantine = config.tolerated();
+                config.gathers_from = self.gathers_from.or(Some(1));
+            } else if config.strategies.is_empty() && !self.base_sets("/strategies") {
                 config.draw_strategies();
             }
             return;

@@ -8,7 +8,7 @@ use bitcraps_protocol::consensus::{
     Certificate, Entry, Input, JournalState, Message, Nullification, Output, Statement,
     ViewRequest, ViewResponse,
 };
-use bitcraps_protocol::identity::{Domain, Signature};
+use bitcraps_protocol::identity::{Context, Domain, Keypair, Signature};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use serde::Serialize;
@@ -281,6 +281,19 @@ pub(super) fn view_response(
 ) -> ViewResponse {
     let signature = sign(it, voter, &Payload::ViewResponse(requester, nonce, view));
     convert(&(requester, nonce, voter, view, signature))
+}
+
+/// Signs a validator's response to a request.
+pub(crate) fn response_to(
+    request: &ViewRequest,
+    voter: ValidatorIndex,
+    key: &Keypair,
+    context: &Context,
+    view: View,
+) -> ViewResponse {
+    let (requester, nonce, _): (ValidatorIndex, Hash, Signature) = convert(request);
+    let payload = encode(&Payload::ViewResponse(requester, nonce, view));
+    convert(&(requester, nonce, voter, view, key.sign(Domain::Recovery, context, &payload)))
 }
 
 fn sign(it: &Harness, signer: ValidatorIndex, payload: &Payload) -> Signature {

@@ -25,6 +25,8 @@ use std::fmt::Debug;
 
 use bitcraps_protocol::rng::Rng;
 
+pub(super) use amnesia::response_to;
+
 /// The result of a test: a description of the first broken rule.
 type Outcome<T = ()> = Result<T, String>;
 

@@ -24,6 +24,7 @@ pub(super) const BRISK: Timer = timer("brisk interval", 200);
 pub(super) const VOTE_RETRY: Timer = timer("retransmission of votes", 500);
 pub(super) const OFFER: Timer = timer("offer of pending transactions", 1_000);
 pub(super) const BLOCK_REQUEST: Timer = timer("request for a missed block", 250);
+pub(super) const SHARE_REQUEST: Timer = timer("wait for missing shares", 500);
 pub(super) const KEY_STEP: Timer = timer("step of key generation", 1);
 pub(super) const KEY_STAGE: Timer = timer("timer of a stage of key generation", 5_000);
 // `protocol/docs/epochs.md`
@@ -48,7 +49,7 @@ pub(super) const HANDSHAKE: u32 = 5;
 #[must_use]
 pub(super) struct Bound {
     message: Duration,
-    /// A vote's way to the disk and to the other validators.
+    /// A vote's way to the disk and to the other validators, perhaps through an aggregator.
     vote: Duration,
     terms: Vec<(u32, Timer)>,
 }
@@ -58,7 +59,8 @@ impl Bound {
     pub(super) fn new(config: &RunConfig) -> Self {
         let link = config.link.latency.most();
         let job = u64::from(config.offloading) * SIGNATURES_MICROS;
-        let vote = config.disk.most() + u64::from(config.nodes > 1) * link;
+        let hops = u64::from(config.nodes > 1) + u64::from(config.gathers_from.is_some());
+        let vote = config.disk.most() + hops * link;
         Self {
             message: Duration::from_micros(link + job),
             vote: Duration::from_micros(vote),

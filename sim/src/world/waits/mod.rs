@@ -4,6 +4,7 @@
 //! has no workload, and only the fault that its script injects, so each wait has a known path and a
 //! tight [`Bound`].
 
+mod aggregation;
 mod bound;
 mod changes;
 mod outages;
@@ -53,6 +54,8 @@ pub(crate) fn run(world: &mut World) -> Option<Outcome> {
         calm.quorum_outage()
     } else if script == Script::AbsentValidator {
         calm.absent_validator()
+    } else if script == Script::KeptShares {
+        calm.kept_shares()
     } else {
         calm.evening()
     })

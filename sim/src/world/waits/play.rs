@@ -24,7 +24,7 @@ pub(super) struct Seat {
 }
 
 impl Seat {
-    fn table(self, world: &World) -> &Table {
+    pub(super) fn table(self, world: &World) -> &Table {
         let state = world.state_seen_by(self.player).expect("the player's node runs");
         &state.table(self.table).expect("the table stays open").table
     }

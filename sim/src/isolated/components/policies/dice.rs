@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, bail};
 use bitcraps_protocol::beacon::generation::{
-    self, Attest, Deal, Generation, Participant, Record, Statement, Step,
+    self, Attest, Deal, Generation, Participant, Record, SignedRecord, Statement, Step,
 };
 use bitcraps_protocol::beacon::{CoinId, CoinProof, DiceKeyId, SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{ValidatorIndex, View};
@@ -166,10 +166,21 @@ impl Stage {
             sealed[usize::from(self.index_in(run, victim)?.0)] = sealed[usize::from(index.0)];
             deal.sealed = List::new(sealed)?;
         }
-        self.publish(run, member, Statement::Deal(Box::new(deal)))
+        let signed = self.sign_record(run, member, Statement::Deal(Box::new(deal)))?;
+        Ok(self.chain.submit_record(signed)?)
     }
 
     fn attest(&mut self, run: &Generation, member: usize, dealer: Option<usize>) -> Result<()> {
+        Ok(self.chain.submit_record(self.attestation(run, member, dealer)?)?)
+    }
+
+    /// Signs a member's attestation, which may complain about a dealer.
+    pub(super) fn attestation(
+        &self,
+        run: &Generation,
+        member: usize,
+        dealer: Option<usize>,
+    ) -> Result<SignedRecord> {
         let network = self.chain.network();
         let mut complaints = Vec::new();
         if let Some(dealer) = dealer {
@@ -181,14 +192,18 @@ impl Stage {
             );
         }
         let attest = Attest { deals: run.deals_hash(network), complaints: List::new(complaints)? };
-        self.publish(run, member, Statement::Attest(attest))
+        self.sign_record(run, member, Statement::Attest(attest))
     }
 
-    fn publish(&mut self, run: &Generation, member: usize, statement: Statement) -> Result<()> {
+    fn sign_record(
+        &self,
+        run: &Generation,
+        member: usize,
+        statement: Statement,
+    ) -> Result<SignedRecord> {
         let author = self.index_in(run, member)?;
         let record = Record { epoch: run.epoch, version: run.version, author, statement };
-        let signed = record.sign(&self.members[member].keypair, self.chain.network());
-        Ok(self.chain.submit_record(signed)?)
+        Ok(record.sign(&self.members[member].keypair, self.chain.network()))
     }
 
     fn index_in(&self, run: &Generation, member: usize) -> Result<ValidatorIndex> {

@@ -1,5 +1,5 @@
 //! Checks the wait for the attestations of a dice key (F6) to the millisecond, for a network's first
-//! key and a later one.
+//! key and a later one, and the refusal of rolls for a pending complaint.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use bitcraps_protocol::consensus::{Message, Statement};
 use bitcraps_protocol::craps::{Bet, Round};
 use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::simulation::Simulation;
+use bitcraps_protocol::simulation::{Flaws, Packet, Simulation};
 use bitcraps_protocol::time::BlockTime;
 
 use super::super::{one_in, pick, same};
@@ -71,6 +71,37 @@ pub(crate) fn test(rng: &mut Rng) -> Result<()> {
         None => test.stage.pass(cast[1], &test.stage.change(&[], &[], None))?,
     }
     test.follow_key(rng).context("a later key")
+}
+
+/// From rules 5 on, a pending complaint stops the rolls under an old key, and a refusal spreads it.
+pub(crate) fn pending_complaint(flaws: Flaws, rng: &mut Rng) -> Result<()> {
+    let version = pick(rng, &[rules::REDRAW, rules::TIMED_STAGES, rules::NEWEST, rules::NEWEST]);
+    let simulation = Simulation { flaws, makes_no_key: true, ..stand_in() };
+    let mut stage = Stage::new(pick(rng, &[4, 4, 7]), version, simulation, rng)?;
+    let mut others = stage.others();
+    shuffle(&mut others, rng);
+    let dealer = others[0];
+    let victim = others[1];
+    stage.generate(&Deviations::spoilt(dealer, victim))?;
+    stage.wait_until(stage.clock.plus_millis(LEADER_MS * (1 + rng.below(10))))?;
+    let shooter = stage.players()[0];
+    let table = stage.table_with_bet(shooter, shooter, Bet::Pass)?;
+    let roll = Operation::Roll { table, round: Round(1) };
+    let links = others.iter().map(|it| stage.link(*it, version)).collect::<Result<Vec<_>>>()?;
+    stage.expect_support("a roll before the complaint", shooter, &roll, true)?;
+
+    let complaint = stage.attestation(stage.key()?, victim, Some(dealer))?;
+    stage.send(&Packet::KeyGeneration(complaint.clone()))?;
+    stage.sent_records.clear();
+    if version < rules::TIMED_STAGES {
+        stage.await_turn()?;
+        let block = stage.block_with(Some((shooter, &roll)), None)?;
+        return same("it votes for a roll under rules 4", stage.votes_for(block)?, true);
+    }
+    stage.expect_support("a roll while it holds a complaint", shooter, &roll, false)?;
+    let missed = links.iter().filter(|it| !stage.sent_records.contains(&(**it, complaint.clone())));
+    same("the validators that lack the complaint after its refusal", missed.count(), 0)?;
+    same("it votes for a block without a roll", stage.votes_for_empty_block()?, true)
 }
 
 impl Test {

@@ -102,6 +102,13 @@ impl Stage {
             .any(|it| matches!(it, Statement::Notarize { .. }) && it.view() == view))
     }
 
+    /// Whether the node votes for an empty block at its next opportunity.
+    pub(super) fn votes_for_empty_block(&mut self) -> Result<bool> {
+        self.await_turn()?;
+        let block = self.block_with(None, None)?;
+        self.votes_for(block)
+    }
+
     /// Shows the node that the view of the last proposal has failed.
     pub(super) fn nullify(&mut self) -> Result<()> {
         let view = View(self.view.0 - 1);

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use bitcraps_protocol::beacon::generation::SignedRecord;
 use bitcraps_protocol::beacon::{DiceKeyId, ShareSecret};
 use bitcraps_protocol::block::{Header, Parent, ValidatorIndex, View};
 use bitcraps_protocol::chain::{
@@ -16,11 +17,11 @@ use bitcraps_protocol::chain::{
 };
 use bitcraps_protocol::consensus::{
     Block, Decided, Finalization, Justification, Message, Notarization, Request, Statement, Status,
-    Vote,
+    ViewRequest, Vote,
 };
 use bitcraps_protocol::event::{Event, LinkId, Record};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{Node, Setup};
+use bitcraps_protocol::node::{JournalState, Node, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Agreement, Outgoing, Packet, Simulation, To};
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -73,6 +74,10 @@ pub(super) struct Stage {
     /// The node's votes in this epoch, and its proposals.
     pub(super) votes: Vec<Statement>,
     pub(super) proposed: Vec<Block>,
+    /// The node's last request for the views of the others.
+    pub(super) view_request: Option<ViewRequest>,
+    /// The key generation records that it has sent to single neighbours.
+    pub(super) sent_records: Vec<(LinkId, SignedRecord)>,
     greetings: BTreeMap<usize, u32>,
     notarization: Option<Notarization>,
     simulation: Simulation,
@@ -93,7 +98,8 @@ impl Stage {
         let genesis = genesis(&members, validators, |_| RICH)?;
         let own = if validators < 4 { validators } else { rng.below(validators as u64) as usize };
         let simulation = Simulation { clear_links: true, holds_outgoing: true, ..simulation };
-        let (rig, source) = boot(&genesis, &members[own], &simulation, Vec::new(), rng)?;
+        let (rig, source) =
+            boot(&genesis, &members[own], &simulation, Vec::new(), JournalState::Known, rng)?;
         let mut stage = Self {
             chain: Chain::new(&genesis),
             genesis,
@@ -112,6 +118,8 @@ impl Stage {
             pending: Vec::new(),
             votes: Vec::new(),
             proposed: Vec::new(),
+            view_request: None,
+            sent_records: Vec::new(),
             greetings: BTreeMap::new(),
             notarization: None,
             simulation,
@@ -125,9 +133,13 @@ impl Stage {
 
     /// Restarts the node, which forgets the requested upgrade and the greetings.
     pub(super) fn restart(&mut self, rng: &mut Rng) -> Result<()> {
+        self.restart_with(JournalState::Known, rng)
+    }
+
+    pub(super) fn restart_with(&mut self, past: JournalState, rng: &mut Rng) -> Result<()> {
         let journal = std::mem::take(&mut self.rig.journal);
         (self.rig, self.source) =
-            boot(&self.genesis, &self.members[self.own], &self.simulation, journal, rng)?;
+            boot(&self.genesis, &self.members[self.own], &self.simulation, journal, past, rng)?;
         self.rig.machine.set_dealer_removal(self.removes_dealers);
         self.requested = None;
         self.greetings.clear();
@@ -145,6 +157,12 @@ impl Stage {
 
     /// Links a member for a moment, in which it announces these rules.
     pub(super) fn greet(&mut self, member: usize, version: u32) -> Result<()> {
+        let link = self.link(member, version)?;
+        self.rig.disconnect(link)
+    }
+
+    /// Links a member, which announces these rules.
+    pub(super) fn link(&mut self, member: usize, version: u32) -> Result<LinkId> {
         let link = self.rig.connect(&self.members[member])?;
         let at_least = View(u64::MAX - u64::from(version - 1));
         let greeting = Message::Request(Request::Notarization { at_least });
@@ -152,7 +170,7 @@ impl Stage {
         if self.validators().contains(&member) {
             self.greetings.insert(member, version);
         }
-        self.rig.disconnect(link)
+        Ok(link)
     }
 
     pub(super) fn send(&mut self, packet: &Packet) -> Result<()> {
@@ -205,8 +223,13 @@ impl Stage {
     pub(super) fn take_submitted(&mut self) -> Result<Vec<Operation>> {
         let mut operations = Vec::new();
         while let Some(Outgoing { to, message }) = self.rig.machine.outgoing() {
-            let (To::Everybody { .. }, Ok(packet)) = (to, Packet::decode(&message)) else {
-                continue;
+            let packet = match (to, Packet::decode(&message)) {
+                (To::Everybody { .. }, Ok(packet)) => packet,
+                (To::Link(link), Ok(Packet::KeyGeneration(signed))) => {
+                    self.sent_records.push((link, signed));
+                    continue;
+                }
+                _ => continue,
             };
             match packet {
                 Packet::Transaction(signed) => {
@@ -231,6 +254,7 @@ impl Stage {
                 | Packet::InEpoch { agreement: Agreement::Consensus(message), .. } => match message
                 {
                     Message::Vote(vote) => self.votes.push(vote.statement),
+                    Message::Inquiry(request) => self.view_request = Some(request),
                     Message::Proposal(proposal) => self.proposed.push(proposal.block),
                     _ => {}
                 },
@@ -443,10 +467,12 @@ fn boot(
     own: &Identity,
     simulation: &Simulation,
     journal: Vec<Record>,
+    past: JournalState,
     rng: &mut Rng,
 ) -> Result<(Rig<Node>, LinkId)> {
     let setup = Setup::new(genesis.clone(), own.keypair.clone(), own.address.proof, rng.bytes32());
-    let mut node = Node::simulated(setup, simulation, Time::ZERO, journal.clone())?;
+    let mut node =
+        Node::simulated(Setup { past, ..setup }, simulation, Time::ZERO, journal.clone())?;
     node.begin_with_newest_rules();
     let mut rig = Rig::new(node, genesis.network());
     rig.journal = journal;
