@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 
+use super::address_pattern::{self, glob};
 use super::reputation::Host;
 use crate::identity::PeerId;
 use crate::link::Endpoint;
@@ -14,10 +15,15 @@ pub const PATTERN_BYTES: usize = 128;
 
 /// A pattern for peers or addresses: `peer:` and the hexadecimal digits of a key, or `address:` and
 /// a host in its transport's form, without a port. `*` matches any text.
-#[derive(Clone, Debug, PartialEq, Eq)]
+///
+/// A host may also be a range such as `10.0.0.0/8` or `2001:db8::/32`. IP addresses match in any
+/// spelling, and an IPv4-mapped address matches as IPv4.
+#[derive(Clone)]
 pub struct Pattern {
     of: Of,
     text: String,
+    /// A pointer, so that a program that parses no patterns, such as the page, omits the matcher.
+    matcher: fn(&str, &[u8]) -> bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,14 +67,14 @@ impl Access {
 
 impl Pattern {
     fn matches_peer(&self, peer: PeerId) -> bool {
-        self.of == Of::Peer && matches(self.text.as_bytes(), peer.to_string().as_bytes())
+        self.of == Of::Peer && (self.matcher)(&self.text, peer.to_string().as_bytes())
     }
 
     fn matches_host(&self, host: &Host) -> bool {
         // These addresses hold keys, which anyone can grind to look like a host. Only `*` matches.
         let is_keyed = matches!(host.endpoint().transport, Endpoint::IROH | Endpoint::PAGE);
         let name: &[u8] = if is_keyed { &[] } else { host.name() };
-        self.of == Of::Address && matches(self.text.as_bytes(), name)
+        self.of == Of::Address && (self.matcher)(&self.text, name)
     }
 }
 
@@ -88,7 +94,25 @@ impl FromStr for Pattern {
             Of::Address => true,
         };
         let is_sound = fits && !rest.is_empty() && rest.len() <= PATTERN_BYTES;
-        is_sound.then(|| Self { of, text: rest.to_string() }).ok_or(PatternError)
+        let matcher: fn(&str, &[u8]) -> bool = match of {
+            Of::Peer => |pattern, key| glob(pattern.as_bytes(), key),
+            Of::Address => address_pattern::matches_host,
+        };
+        is_sound.then(|| Self { of, text: rest.to_string(), matcher }).ok_or(PatternError)
+    }
+}
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.of == other.of && self.text == other.text
+    }
+}
+
+impl Eq for Pattern {}
+
+impl fmt::Debug for Pattern {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Pattern").field("of", &self.of).field("text", &self.text).finish()
     }
 }
 
@@ -102,31 +126,6 @@ impl fmt::Display for Pattern {
     }
 }
 
-/// Whether `text` matches `pattern`. Takes at most the product of their lengths, since only the
-/// last star is ever retried.
-fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut at, mut here) = (0, 0);
-    let mut star: Option<(usize, usize)> = None;
-    while here < text.len() {
-        match pattern.get(at) {
-            Some(b'*') => {
-                star = Some((at, here));
-                at += 1;
-            }
-            Some(byte) if *byte == text[here] => {
-                at += 1;
-                here += 1;
-            }
-            Some(_) | None => {
-                let Some((of, from)) = star else { return false };
-                star = Some((of, from + 1));
-                (at, here) = (of + 1, from + 1);
-            }
-        }
-    }
-    pattern[at..].iter().all(|byte| *byte == b'*')
-}
-
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
@@ -135,24 +134,6 @@ mod tests {
 
     fn pattern(text: &str) -> Pattern {
         text.parse().unwrap()
-    }
-
-    #[test]
-    fn star_matches_any_text_and_the_rest_is_literal() {
-        for (pattern, text, expected) in [
-            ("", "", true),
-            ("*", "", true),
-            ("*", "anything", true),
-            ("10.*", "10.1.2.3", true),
-            ("10.*", "110.1.2.3", false),
-            ("*.example.com", "a.example.com", true),
-            ("*.example.com", "a.example.com.org", false),
-            ("a*b*c", "a1b2b3c", true),
-            ("a*b*c", "a1b2b3", false),
-            ("ab", "a", false),
-        ] {
-            assert_eq!(matches(pattern.as_bytes(), text.as_bytes()), expected, "{pattern} {text}");
-        }
     }
 
     #[test]
@@ -171,8 +152,11 @@ mod tests {
     fn only_a_lone_star_matches_an_address_that_holds_a_key() {
         for transport in [Endpoint::IROH, Endpoint::PAGE] {
             let host = Host::of(&Endpoint { transport, bytes: Bytes::from_static(b"10.0.0.1") });
-            let patterns = ["address:10.*", "address:*.1", "address:*"];
-            assert_eq!(patterns.map(|it| pattern(it).matches_host(&host)), [false, false, true]);
+            let patterns = ["address:10.*", "address:*.1", "address:10.0.0.0/8", "address:*"];
+            assert_eq!(
+                patterns.map(|it| pattern(it).matches_host(&host)),
+                [false, false, false, true]
+            );
         }
     }
 }

@@ -7,6 +7,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
+use core::cmp::Ordering;
 use core::fmt;
 use core::time::Duration;
 
@@ -44,8 +45,9 @@ const OF_ADDRESS: u32 = 10;
 /// An address's penalty for a likely accident.
 const ACCIDENT: u32 = 2;
 
-/// An address that can be banned: an endpoint without its port.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// An address that can be banned: an endpoint without its port. An IPv4 address equals the mapped
+/// form in which a dual-stack socket reports it.
+#[derive(Clone, Debug)]
 pub(super) struct Host {
     transport: u8,
     name: Bytes,
@@ -72,7 +74,33 @@ impl Host {
     pub(super) fn name(&self) -> &[u8] {
         &self.name
     }
+
+    /// The value by which hosts are compared.
+    fn key(&self) -> (u8, &[u8]) {
+        let mapped = self.name.strip_prefix(b"[::ffff:").and_then(|it| it.strip_suffix(b"]"));
+        (self.transport, mapped.unwrap_or(&self.name))
+    }
 }
+
+impl Ord for Host {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(&other.key())
+    }
+}
+
+impl PartialOrd for Host {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Host {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Host {}
 
 /// The subject of a ban.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -347,6 +375,26 @@ mod tests {
         assert!(reputation.refuses_host(at(59), &host("a:9")));
         assert!(!reputation.refuses_host(at(60), &host("a:9")));
         assert!(!reputation.refuses_host(at(0), &host("b:9")));
+    }
+
+    #[test]
+    fn ipv4_address_and_its_mapped_form_share_points_and_bans() {
+        let mut reputation = Reputation::new(Access::default());
+        let forms = ["10.0.0.1:1", "[::ffff:10.0.0.1]:2"].map(host);
+        for form in forms.iter().cycle().take(10) {
+            reputation.blame(at(0), None, form, false, Fault::Handshake);
+        }
+        assert!(forms.iter().all(|form| reputation.refuses_host(at(0), form)));
+        assert!(!reputation.refuses_host(at(0), &host("[::ffff:10.0.0.2]:2")));
+    }
+
+    #[test]
+    fn allowed_range_overrides_a_denied_one_on_a_dual_stack_listener() {
+        let allow = vec!["address:10.1.0.0/16".parse().unwrap()];
+        let deny = vec!["address:10.*".parse().unwrap()];
+        let reputation = Reputation::new(Access { allow, deny });
+        assert!(reputation.refuses_host(at(0), &host("[::ffff:10.2.0.1]:1")));
+        assert!(!reputation.refuses_host(at(0), &host("[::ffff:10.1.0.1]:1")));
     }
 
     #[test]
