@@ -78,6 +78,9 @@ impl Mesh {
                     |_| Hint::of(bytes),
                     |peers| Neighbourhood::of(peers.iter().copied()),
                 );
+                if self.plumtree.neighbourhood_at(link).is_none() {
+                    return self.park_neighbours(link, hears);
+                }
                 broadcast::Input::Neighbours { link, hears }
             }
             Packet::Payload(message) => {
@@ -98,6 +101,29 @@ impl Mesh {
             }
         };
         self.tell_plumtree(now, input);
+    }
+
+    /// Excludes a link from broadcasts.
+    pub(super) fn mute(&mut self, now: Time, link: LinkId) {
+        if let Some(hears) = self.plumtree.neighbourhood_at(link).cloned() {
+            self.park_neighbours(link, hears);
+        }
+        self.tell_plumtree(now, broadcast::Input::LinkDown { link });
+    }
+
+    /// Includes a link in broadcasts again, with the last neighbour list of its peer.
+    pub(super) fn unmute(&mut self, now: Time, link: LinkId) {
+        let Some(peer) = self.links.get_mut(&link).and_then(|it| it.peer_mut()) else { return };
+        let Some(hears) = peer.parked_neighbours.take() else { return };
+        let peer = peer.address.peer;
+        self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra: false });
+        self.tell_plumtree(now, broadcast::Input::Neighbours { link, hears });
+    }
+
+    fn park_neighbours(&mut self, link: LinkId, hears: Neighbourhood) {
+        if let Some(peer) = self.links.get_mut(&link).and_then(|it| it.peer_mut()) {
+            peer.parked_neighbours = Some(hears);
+        }
     }
 
     /// Charges a link for announcing or requesting this many messages; returns whether it is

@@ -185,7 +185,7 @@ impl Schedule {
     }
 
     /// Records that a link was established. Among more than a few, others tend to follow. The delay
-    /// also lets the node's greeting go first, before which the peer may ignore a list.
+    /// also lets the node's greeting go first, before which 0.5.0 may ignore a list.
     pub(super) fn added(&mut self, now: Time, neighbours: usize) {
         self.changed(if neighbours > FEW_LINKS { now + self.interval } else { now });
     }

@@ -97,6 +97,27 @@ fn in_a_full_mesh_nothing_is_relayed() {
 }
 
 #[test]
+fn a_neighbour_list_from_before_or_during_a_quiet_time_prevents_relaying() {
+    for is_quiet_first in [true, false] {
+        let mut cluster = MeshCluster::new(3);
+        cluster.join(0, 1);
+        let ((_, link), _) = cluster.join(1, 2);
+        if is_quiet_first {
+            cluster.input(1, Input::Quiet { link });
+        }
+        cluster.join(0, 2);
+        cluster.pass(Duration::from_secs(1));
+        cluster.input(1, Input::Quiet { link });
+        cluster.input(1, Input::Loud { link });
+        for author in [0, 1] {
+            cluster.forget();
+            cluster.say(author, 0, "vote");
+            assert_eq!(cluster.frames.len(), 2, "{is_quiet_first}, {author}");
+        }
+    }
+}
+
+#[test]
 fn ring_delivers_each_broadcast_once() {
     let mut cluster = MeshCluster::new(6);
     (0..6).for_each(|node| cluster.join_all(node, [(node + 1) % 6]));

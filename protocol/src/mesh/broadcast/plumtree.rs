@@ -274,6 +274,11 @@ impl Plumtree {
         }
     }
 
+    /// The neighbourhood of this link's peer, if the link takes part in broadcasts.
+    pub(in crate::mesh) fn neighbourhood_at(&self, link: LinkId) -> Option<&Neighbourhood> {
+        self.edges.get(&link).map(|edge| &edge.hears)
+    }
+
     /// This link's peer, if it is a validator.
     pub(in crate::mesh) fn validator_at(&self, link: LinkId) -> Option<PeerId> {
         self.edges.get(&link).map(|edge| edge.peer).filter(|peer| self.validators.contains(peer))
