@@ -12,7 +12,7 @@ use bitcraps_sim::world::{FirstRoll, World};
 use super::print::seconds;
 
 /// The most characters of a phase that are shown: it may list hundreds of nodes.
-const PHASE_CHARS: usize = 70;
+const PHASE_CHARS: usize = 100;
 
 thread_local! {
     /// Progress of the run on this thread.
@@ -115,7 +115,7 @@ impl Progress {
                 tally.bets.values().sum::<u64>()
             ),
         };
-        let phase: String = world.phase().chars().take(PHASE_CHARS).collect();
+        let phase = shorten(&world.phase());
         self.print(&format!(
             "{} {goal}  height {}  view {}  {} events  {phase}",
             seconds(now),
@@ -156,5 +156,33 @@ impl Progress {
         if self.terminal {
             let _ = write!(io::stderr(), "\r\x1b[K");
         }
+    }
+}
+
+/// Omits the middle of a long phase, because its reason comes last.
+fn shorten(phase: &str) -> String {
+    let length = phase.chars().count();
+    if length <= PHASE_CHARS {
+        return phase.to_owned();
+    }
+    let start = phase.chars().take(PHASE_CHARS / 2 - 1);
+    start.chain(['…']).chain(phase.chars().skip(length - PHASE_CHARS / 2)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_phase_keeps_its_reason() {
+        let roll = "recovery: node 127 has not settled round 12 at table 20: at its height 278, the \
+                    coin is missing";
+        assert_eq!(shorten(roll), roll);
+        let nodes = Vec::from_iter(0..128);
+        assert_eq!(
+            shorten(&format!("recovery: nodes {nodes:?} have no share of a dice key")),
+            "recovery: nodes [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10\
+             …3, 124, 125, 126, 127] have no share of a dice key"
+        );
     }
 }
