@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bitcraps_protocol::chain::rules;
+use bitcraps_sim::config::{RunConfig, Scheduler};
 use bitcraps_sim::run::RunReport;
 use bitcraps_sim::swarm::{self, Summary};
 use bitcraps_sim::tested::Tested;
@@ -76,7 +78,8 @@ impl Merge {
         for path in &self.files {
             add_file(&mut groups, path)?;
         }
-        let mut swarms: Vec<Assessment<'_>> = groups.into_iter().map(Group::judge).collect();
+        let mut swarms: Vec<Assessment<'_>> =
+            join_releases(groups).into_iter().map(Group::judge).collect();
         let has_runs = swarms.iter().any(Assessment::has_runs);
         swarms.iter_mut().for_each(|swarm| swarm.results.is_partial = self.partial && has_runs);
         let summary = total(&swarms);
@@ -144,6 +147,32 @@ fn add_file<'a>(groups: &mut Vec<Group<'a>>, path: &'a Path) -> anyhow::Result<(
     Ok(())
 }
 
+/// Joins the shards of one swarm that different releases ran. Their scenarios differ even for the
+/// same options, because each release has its own defaults and draws.
+fn join_releases(groups: Vec<Group<'_>>) -> Vec<Group<'_>> {
+    let mut joined: Vec<Group<'_>> = Vec::new();
+    for group in groups {
+        let Some(swarm) = joined.iter_mut().find(|swarm| swarm.is_completed_by(&group)) else {
+            joined.push(group);
+            continue;
+        };
+        print_warning(&format!(
+            "{} and {} are from different releases, and count as one swarm: make sure that they \
+             had the same options",
+            swarm.name(),
+            group.name()
+        ));
+        swarm.files.extend(group.files);
+        for (shard, last) in group.plans {
+            swarm.plans.entry(shard).and_modify(|it| *it = last.max(*it)).or_insert(last);
+        }
+        swarm.failed_in.extend(group.failed_in);
+        swarm.vacuous.extend(group.vacuous);
+        swarm.reports.extend(group.reports);
+    }
+    joined
+}
+
 /// Recognises a shard that does not record its range by its evenly spaced seeds. Only the seeds
 /// between its first two are required, because a budget may have ended the other shards earlier.
 fn guess_plan(seeds: impl Iterator<Item = u64>) -> Option<(Shard, u64)> {
@@ -165,6 +194,36 @@ impl<'a> Group<'a> {
             && same_seed.is_none_or(|other| other.config == report.config)
     }
 
+    /// Whether `other` has further seeds of the same range and network, from another release.
+    fn is_completed_by(&self, other: &Self) -> bool {
+        let overlaps = |one: &Shard| {
+            other.plans.keys().any(|it| it.range.0 <= one.range.1 && one.range.0 <= it.range.1)
+        };
+        let versions = |group: &Self| Tested::of(group.reports.values().flatten()).versions;
+        let is_drawn = self.requested.as_ref().is_some_and(|it| it.among_drawn.is_some());
+        self.scenario.is_some()
+            && other.scenario.is_some()
+            && self.requested == other.requested
+            && self.plans.keys().any(overlaps)
+            && !other.reports.keys().any(|seed| self.reports.contains_key(seed))
+            && versions(self).is_disjoint(&versions(other))
+            && (is_drawn || self.network() == other.network())
+    }
+
+    /// Returns the configuration of its runs, without the parts that their seed or release chose.
+    fn network(&self) -> Option<RunConfig> {
+        let mut config = self.reports.values().flatten().next()?.config.clone();
+        config.seed = 0;
+        config.strategies.clear();
+        config.rules = config.rules.min(Some(rules::REDRAW));
+        config.scheduler = Scheduler::Sequential;
+        Some(config)
+    }
+
+    fn name(&self) -> String {
+        listed(self.files.iter().map(|path| path.display()), self.files.len() as u64)
+    }
+
     fn add(&mut self, Record { report, context }: Record, path: &'a Path) {
         let Context { requested, swarm, vacuous } = context;
         self.scenario = swarm.map(|origin| origin.scenario);
@@ -178,8 +237,8 @@ impl<'a> Group<'a> {
     }
 
     fn judge(self) -> Assessment<'a> {
+        let name = self.name();
         let Self { requested, files, plans, reports, failed_in, vacuous, .. } = self;
-        let name = listed(files.iter().map(|path| path.display()), files.len() as u64);
         let missing = match reports.is_empty() {
             true => vec![format!("{name} has no report")],
             false => shards::missing(&plans, &reports.keys().copied().collect()),

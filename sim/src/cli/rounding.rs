@@ -5,12 +5,18 @@ use std::path::Path;
 use anyhow::ensure;
 use bitcraps_sim::config::RunConfig;
 
-/// Fails if a number in `file` looks rounded and the run does not have the recorded digest.
+/// Fails if a number in `file` looks rounded and the run does not have the recorded digest. Only
+/// warns if another `version` recorded it, whose digests differ anyway.
 pub(super) fn check(
     file: &Path,
     config: &RunConfig,
+    version: Option<&str>,
     has_recorded_digest: impl FnOnce() -> bool,
 ) -> anyhow::Result<()> {
+    if version != Some(bitcraps_sim::VERSION) {
+        warn(file, config);
+        return Ok(());
+    }
     let Some(cause) = config.rounded_number() else { return Ok(()) };
     ensure!(
         has_recorded_digest(),

@@ -130,7 +130,9 @@ impl Run {
         if let (Some(file), Some(base)) = (self.flags.file(), &options.base) {
             // Options that change the configuration also change the digest.
             match base.digest().filter(|_| config == base.config) {
-                Some(digest) => rounding::check(file, &config, || outcome.report.digest == digest)?,
+                Some(digest) => rounding::check(file, &config, base.version(), || {
+                    outcome.report.digest == digest
+                })?,
                 None if config.rounded_number() == base.config.rounded_number() => {
                     rounding::warn(file, &config);
                 }

@@ -89,7 +89,7 @@ impl Replay {
         }))?;
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
         let is_same = outcome.report.digest == saved.digest;
-        rounding::check(&self.file, &saved.config, || is_same)?;
+        rounding::check(&self.file, &saved.config, saved.version.as_deref(), || is_same)?;
         print_line(&comparison(saved.check, check, is_same, summary.verdict()))?;
         let version = saved.version.as_deref().unwrap_or("an unrecorded version");
         if version != bitcraps_sim::VERSION {
@@ -172,7 +172,7 @@ impl Shrink {
         })?;
         let out = self.out.as_deref().unwrap_or(&self.file);
         files::check(None, &[Some(out)])?;
-        rounding::check(&self.file, &failure.config, || {
+        rounding::check(&self.file, &failure.config, failure.version.as_deref(), || {
             failure.replay(Watch::default()).1.report.digest == failure.digest
         })?;
         let before = failure.decisions.len();

@@ -15,8 +15,8 @@ const MAX_LINKS: u64 = 700_000;
 /// Maximum number of full nodes of such a network.
 const MAX_FULL_NODES: usize = 4_000;
 
-/// Maximum number of links of any other network. Only thousands of relays can exceed it.
-const MAX_RELAYED_LINKS: u64 = 10_000_000;
+/// Number of links above which any other network gets a warning. Only thousands of relays exceed it.
+const MANY_LINKS: u64 = 10_000_000;
 
 impl RunConfig {
     /// Returns the nodes that start with chips, if the genesis has room for all of them. Every other
@@ -39,14 +39,11 @@ impl RunConfig {
             u16::try_from(nodes).is_ok(),
             "a network has at most 65535 nodes, not {nodes}: lower --players or --relays"
         );
-        let links = self.max_links();
+        // Earlier releases ran such a network, given enough memory.
         if !self.exceeds_genesis() {
-            ensure!(
-                links <= MAX_RELAYED_LINKS,
-                "{links} links need too much memory: lower --relays"
-            );
             return Ok(());
         }
+        let links = self.max_links();
         let full = self.full_node_count();
         ensure!(
             full <= MAX_FULL_NODES,
@@ -70,10 +67,18 @@ impl RunConfig {
         Ok(())
     }
 
+    /// Returns a warning if a valid network may exhaust the memory.
+    #[doc(hidden)]
+    pub fn size_warning(&self) -> Option<String> {
+        let links = self.max_links();
+        (links > MANY_LINKS)
+            .then(|| format!("up to {links} links may exhaust the memory: lower --relays"))
+    }
+
     /// Estimates the number of links from above, without drawing them.
     fn max_links(&self) -> u64 {
         let full = self.full_node_count() as u64;
-        let mesh = full * (full - 1) / 2;
+        let mesh = full * full.saturating_sub(1) / 2;
         let backbone = match self.topology {
             Topology::Full | Topology::Radio { .. } => mesh,
             Topology::Star => full,

@@ -202,7 +202,7 @@ mod tests {
             (r#"{"players": 65535, "light": 65535}"#, "lower --players or --relays"),
             (r#"{"players": 10000}"#, "light nodes with --light"),
             (r#"{"players": 3000}"#, "use --topology small-world"),
-            (r#"{"nodes": 500, "relays": 60000}"#, "lower --relays"),
+            (r#"{"players": 3000, "topology": "ring", "relays": 2000}"#, "lower --relays"),
             (r#"{"players": 3000, "light": 3000, "private": true}"#, "omit --private"),
             (r#"{"timeline": [[1, {"wipe": {"place": 4}}]]}"#, "the nodes are 0 to 3"),
         ] {
@@ -215,7 +215,9 @@ mod tests {
             r#"{"players": 3000, "topology": "ring"}"#,
             r#"{"nodes": 128, "players": 9872, "light": 9672}"#,
         ] {
-            RunConfig::from_json(json).unwrap();
+            assert_eq!(RunConfig::from_json(json).unwrap().size_warning(), None);
         }
+        let relayed = RunConfig::from_json(r#"{"nodes": 500, "relays": 60000}"#).unwrap();
+        assert!(relayed.size_warning().unwrap().ends_with("lower --relays"));
     }
 }

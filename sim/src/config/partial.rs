@@ -7,6 +7,7 @@ use bitcraps_api::parse_error::describe;
 use bitcraps_api::saved_text::{repeated_key_warning, scalar, single_value};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
+use bitcraps_protocol::chain::rules;
 use serde::de::{self, IgnoredAny, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -31,6 +32,7 @@ pub struct PartialConfig {
     pub config: RunConfig,
     given: Value,
     digest: Option<String>,
+    version: Option<String>,
     is_drawn: bool,
     repeated_key: Option<String>,
 }
@@ -41,6 +43,7 @@ impl PartialConfig {
         let text = text.trim_start_matches('\u{feff}');
         let (mut given, repeated_key) = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
+        let version = given["version"].as_str().map(str::to_owned);
         let is_drawn = digest.is_some() && may_be_drawn(&given);
         if let Some(config) = given.get_mut("config") {
             given = config.take();
@@ -50,7 +53,7 @@ impl PartialConfig {
         convert_scalars(&mut given);
         // A complete file from an earlier version must not get today's defaults for newer fields.
         if let Ok(config) = RunConfig::deserialize(&given) {
-            return Ok(Self { config, given, digest, is_drawn, repeated_key });
+            return Ok(Self { config, given, digest, version, is_drawn, repeated_key });
         }
         let mut whole = serde_json::to_value(RunConfig::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
@@ -66,7 +69,7 @@ impl PartialConfig {
             anyhow!("{}: {}", error.path(), describe(error.inner()))
                 .context("invalid configuration")
         })?;
-        Ok(Self { config, given, digest, is_drawn, repeated_key })
+        Ok(Self { config, given, digest, version, is_drawn, repeated_key })
     }
 
     /// Returns warnings about the parts of the file that have no effect.
@@ -87,9 +90,23 @@ impl PartialConfig {
         self.digest.as_deref()
     }
 
+    /// Returns the [version](crate::VERSION) that made the recorded run, if the file names it.
+    pub fn version(&self) -> Option<&str> {
+        self.version.as_deref()
+    }
+
     /// Whether the configuration was drawn from its seed, by this release or possibly by another.
     pub(super) fn is_drawn(&self) -> bool {
-        self.is_drawn || self.config == RunConfig::drawn(self.config.seed)
+        let mut drawn = RunConfig::drawn(self.config.seed);
+        if self.is_drawn || self.config == drawn {
+            return true;
+        }
+        // As 0.5.0 drew it.
+        if drawn.rules >= Some(rules::REDRAW) {
+            drawn.rules = Some(rules::REDRAW);
+            drawn.upgrade_ms = None;
+        }
+        self.config == drawn
     }
 
     /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
@@ -145,6 +162,8 @@ struct Envelope<C, D = C> {
     #[serde(default)]
     digest: D,
     #[serde(default)]
+    version: D,
+    #[serde(default)]
     requested: Option<Requested>,
     #[serde(default)]
     vacuous: Vec<String>,
@@ -169,7 +188,8 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
     let mut fields: Fields = serde_json::from_str(text).context(wrong)?;
     let is_nested = fields.contains_key("config");
     if is_nested {
-        serde_json::from_str::<Envelope<JsonSize>>(text)?;
+        let sizes: Envelope<JsonSize> = serde_json::from_str(text).context(wrong)?;
+        [sizes.config, sizes.digest, sizes.version].iter().try_for_each(JsonSize::check)?;
         fields = serde_json::from_str::<Envelope<Fields, IgnoredAny>>(text).context(wrong)?.config;
     }
     if let Some(name) = fields.keys().find(|name| !field_names().contains(&name.as_str())) {
@@ -179,7 +199,7 @@ fn parse_large(text: &str) -> anyhow::Result<Value> {
         let envelope: Envelope<Value> = serde_json::from_str(text).context(wrong)?;
         return Ok(serde_json::to_value(envelope)?);
     }
-    serde_json::from_str::<JsonSize>(text)?;
+    serde_json::from_str::<JsonSize>(text)?.check()?;
     serde_json::from_str(text).context("this is not JSON")
 }
 
@@ -236,7 +256,9 @@ mod tests {
     fn a_large_file_is_parsed_only_if_it_has_a_configuration() {
         let items = format!("[{}0]", r#"{"a":1},"#.repeat(TEXT_BYTES / 8));
         let saved = format!(r#"{{"config": {{"nodes": 7}}, "digest": "d", "decisions": {items}}}"#);
-        let kept = json!({"config": {"nodes": 7}, "digest": "d", "requested": null, "vacuous": []});
+        let kept = json!({
+            "config": {"nodes": 7}, "digest": "d", "version": null, "requested": null, "vacuous": []
+        });
         assert_eq!(parse(&saved).unwrap().0, kept);
         let padded = format!(r#"{{"nodes": 7{}}}"#, " ".repeat(TEXT_BYTES));
         assert_eq!(parse(&padded).unwrap().0, json!({"nodes": 7}));
@@ -248,11 +270,26 @@ mod tests {
 
     #[test]
     fn a_configuration_that_would_exhaust_the_memory_is_refused() {
-        let config = format!(r#"{{"timeline": [{}0]}}"#, "{},".repeat(1 << 19));
+        let config = format!(r#"{{"timeline": [{}0]}}"#, "{},".repeat(1 << 20));
         for text in [format!(r#"{{"config": {config}}}"#), config] {
             let error = parse(&text).unwrap_err().to_string();
-            assert!(error.starts_with("it is too large for a configuration"), "{error}");
+            assert!(error.starts_with("it needs about 1409 MB of memory"), "{error}");
         }
+    }
+
+    #[test]
+    fn a_long_timeline_that_fits_in_memory_is_accepted() {
+        let events = r#"[1,{"restart":{"place":1}}],"#.repeat(250_000);
+        serde_json::from_str::<JsonSize>(&format!("[{events}0]")).unwrap().check().unwrap();
+    }
+
+    #[test]
+    fn a_configuration_that_0_5_0_drew_with_rules_4_counts_as_drawn() {
+        let drawn = (1..100).map(RunConfig::drawn).find(|it| it.rules == Some(rules::NEWEST));
+        let old = RunConfig { rules: Some(rules::REDRAW), ..drawn.unwrap() };
+        let is_drawn = |it| PartialConfig::from_json(&json!(it).to_string()).unwrap().is_drawn();
+        assert!(is_drawn(old.clone()));
+        assert!(!is_drawn(RunConfig { blocks: old.blocks + 1, ..old }));
     }
 
     #[test]

@@ -1,12 +1,14 @@
-//! Estimates the memory that JSON would take as a [`serde_json::Value`], without building one.
+//! Refuses input that would exhaust the memory. There is no fixed limit, because whatever fits stays
+//! valid.
 
 use std::fmt;
 
-use serde::de::{Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use anyhow::ensure;
+use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-/// The limit, which allows a timeline of about 200,000 events.
-const MAX_BYTES: usize = 320 << 20;
+/// The memory that input may take without asking the system.
+pub(super) const UNCHECKED_BYTES: usize = 64 << 20;
 
 const VALUE_BYTES: usize = 32;
 
@@ -16,17 +18,50 @@ const ARRAY_BYTES: usize = 4 * VALUE_BYTES;
 /// One node of a B-tree.
 const OBJECT_BYTES: usize = 640;
 
-/// The estimated heap bytes of a JSON value. Deserializing fails as soon as they exceed the limit.
+/// Whether this process could use this many more bytes.
+pub(super) fn fits_in_memory(bytes: usize) -> bool {
+    let can_allocate = || {
+        let mut probe = Vec::<u8>::new();
+        let is_reserved = probe.try_reserve_exact(bytes).is_ok();
+        // The compiler may assume that an unused allocation succeeds.
+        std::hint::black_box(probe);
+        is_reserved
+    };
+    bytes <= UNCHECKED_BYTES || total_memory().is_none_or(|total| bytes <= total) && can_allocate()
+}
+
+/// Returns the bytes of RAM and swap on Linux, which may grant allocations beyond them.
+fn total_memory() -> Option<usize> {
+    // Unit tests must not depend on the machine.
+    if cfg!(test) {
+        return Some(1 << 30);
+    }
+    let text = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let kibibytes = |key: &str| {
+        let value = text.lines().find_map(|line| line.strip_prefix(key))?;
+        value.split_whitespace().next()?.parse::<usize>().ok()
+    };
+    (kibibytes("MemTotal:")? + kibibytes("SwapTotal:")?).checked_mul(1024)
+}
+
+/// The estimated heap bytes of JSON as a [`serde_json::Value`], found without building one.
 #[derive(Default)]
 pub(crate) struct JsonSize(usize);
 
 impl JsonSize {
-    fn grow<E: Error>(&mut self, bytes: usize) -> Result<(), E> {
-        self.0 += bytes;
-        if self.0 > MAX_BYTES {
-            return Err(E::custom("it is too large for a configuration: shorten its timeline"));
-        }
+    /// Returns an error unless the value fits in memory twice, as reading a configuration requires.
+    pub(crate) fn check(&self) -> anyhow::Result<()> {
+        let bytes = self.0.saturating_mul(2);
+        ensure!(
+            fits_in_memory(bytes),
+            "it needs about {} MB of memory, which is not available: shorten its timeline",
+            bytes / 1_000_000
+        );
         Ok(())
+    }
+
+    const fn grow(&mut self, overhead: usize, bytes: usize) {
+        self.0 = self.0.saturating_add(overhead).saturating_add(bytes);
     }
 }
 
@@ -44,17 +79,17 @@ impl<'de> Visitor<'de> for JsonSize {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<Self, A::Error> {
-        self.grow(ARRAY_BYTES)?;
+        self.grow(ARRAY_BYTES, 0);
         while let Some(Self(bytes)) = items.next_element()? {
-            self.grow(VALUE_BYTES + bytes)?;
+            self.grow(VALUE_BYTES, bytes);
         }
         Ok(self)
     }
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self, A::Error> {
-        self.grow(OBJECT_BYTES)?;
+        self.grow(OBJECT_BYTES, 0);
         while let Some((IgnoredAny, Self(bytes))) = fields.next_entry()? {
-            self.grow(2 * VALUE_BYTES + bytes)?;
+            self.grow(2 * VALUE_BYTES, bytes);
         }
         Ok(self)
     }

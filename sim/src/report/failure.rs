@@ -161,7 +161,9 @@ impl RecordedRun {
             Err(error) if error.cause.kind() == ErrorKind::InvalidData => {
                 // A pipe cannot be read twice.
                 if path.is_file()
-                    && let Ok([_]) = read_values::<ConfigOnly<JsonSize>>(path, MAX_BYTES).as_deref()
+                    && let Ok([size]) =
+                        read_values::<ConfigOnly<JsonSize>>(path, MAX_BYTES).as_deref()
+                    && size.config.check().is_ok()
                     && let Ok([ConfigOnly::<serde_json::Value> { config }]) =
                         read_values(path, MAX_BYTES).as_deref()
                 {

@@ -207,7 +207,13 @@ impl RunReport {
             )
         });
         let faults = self.ineffective_faults.iter().cloned();
-        self.config.beyond_tolerance().into_iter().chain(idle).chain(faults).collect()
+        self.config
+            .beyond_tolerance()
+            .into_iter()
+            .chain(self.config.size_warning())
+            .chain(idle)
+            .chain(faults)
+            .collect()
     }
 
     /// Whether the configuration is the one that its seed draws.

@@ -148,15 +148,15 @@ fn a_limit_among_the_flaws_of_the_successor_is_applied() {
 #[test]
 fn shards_of_0_5_0_and_of_this_release_complete_each_other() {
     let shell = Shell::new();
-    let swarm =
-        format!("swarm {SHORT} --seeds 1..2 --rules 4 --scale short-timers --script first-roll");
+    let swarm = format!("swarm {SHORT} --seeds 1..2 --scale short-timers --script first-roll");
     for index in 0..2 {
         shell.expect(0, &format!("{swarm} --shard {index}/2 --json {index}"));
     }
     let mut line: Value = serde_json::from_str(&shell.read("0")).unwrap();
     line["config"] = json!(swarm::read(&shell.path("0")).unwrap()[0].config);
     // As 0.5.0 records it for `--flaw short-timers --flaw first-roll`.
-    line["swarm"]["scenario"] = json!("9dd76745f84c4f01");
+    line["swarm"]["scenario"] = json!("142d464a408275f9");
+    line.as_object_mut().unwrap().remove("version").unwrap();
     shell.write("0", line.to_string());
     assert_eq!(shell.expect(0, "merge 0 1 --json").json()["runs"], 2);
 }
@@ -172,4 +172,33 @@ fn a_failure_of_an_earlier_release_keeps_its_exit_code_despite_another_digest() 
     saved.as_object_mut().unwrap().remove("version").unwrap();
     shell.write("fail.sim", saved.to_string());
     shell.expect(10, "replay fail.sim").says("The same check fails");
+}
+
+#[test]
+fn shards_with_other_default_rules_are_joined_only_across_releases() {
+    let shell = Shell::new();
+    let swarm = format!("swarm {SHORT} --seeds 1..2");
+    shell.expect(0, &format!("{swarm} --shard 0/2 --json old --rules 4 --dice-key chain"));
+    shell.expect(0, &format!("{swarm} --shard 1/2 --json new"));
+    shell.expect(14, "merge old new");
+    let mut line: Value = serde_json::from_str(&shell.read("old")).unwrap();
+    line.as_object_mut().unwrap().remove("version").unwrap();
+    shell.write("old", line.to_string());
+    shell.expect(0, "merge old new").says("count as one swarm");
+    line["config"]["nodes"] = json!(9);
+    shell.write("old", line.to_string());
+    shell.expect(14, "merge old new");
+}
+
+#[test]
+fn a_run_of_an_earlier_release_replays_although_its_seed_looks_rounded() {
+    let shell = Shell::new();
+    shell.expect(0, &format!("run {SHORT} --seed 7310582946120484000 --save old.sim"));
+    let mut saved: Value = serde_json::from_str(&shell.read("old.sim")).unwrap();
+    saved["digest"] = json!("0000000000000000");
+    saved.as_object_mut().unwrap().remove("version").unwrap();
+    shell.write("old.sim", saved.to_string());
+    for line in ["replay old.sim", "run --config old.sim"] {
+        shell.expect(0, line).says("looks rounded");
+    }
 }

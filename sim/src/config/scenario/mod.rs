@@ -21,6 +21,8 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use toml_parser::lexer::TokenKind;
 
+use super::size::fits_in_memory;
+
 pub(crate) use newest::dealer_flaw;
 pub use options::NetworkOptions;
 pub(crate) use options::parse_timeline;
@@ -29,10 +31,14 @@ pub use timeline::Timeline;
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
 
-/// Maximum number of lines, and of TOML tokens.
-const MAX_TOKENS: usize = 1 << 21;
+/// The memory that the parser needs for a TOML token.
+const TOKEN_BYTES: usize = 96;
 
-/// Maximum number of the tokens that make tables and arrays, which take the most memory.
+/// The memory for each byte of a list of names.
+const LIST_EXPANSION: usize = 32;
+
+/// Maximum number of the tokens that make keys, numbers, tables and arrays, which take the most
+/// memory. A valid scenario has at most a few hundred.
 const MAX_STRUCTURE_TOKENS: usize = 1 << 16;
 
 const TOO_LARGE: &str = "it is too large for a scenario: check the file name";
@@ -74,7 +80,7 @@ impl Scenario {
             let items = items(value).iter().map(|item| scalar(item.get_ref()));
             let items: anyhow::Result<Vec<_>> = items.collect();
             let value = items.with_context(|| format!("line {line}: {key}"))?.join(",");
-            ensure!(value.len() <= TEXT_BYTES, TOO_LARGE);
+            ensure!(fits_in_memory(value.len().saturating_mul(LIST_EXPANSION)), TOO_LARGE);
             NetworkOptions::default()
                 .fill(&key, &value)
                 .with_context(|| format!("line {line}: {key}"))?;
@@ -132,9 +138,9 @@ pub fn read_text(path: &Path) -> anyhow::Result<String> {
 fn check_size(text: &str) -> anyhow::Result<()> {
     use TokenKind::{Atom, Dot, Equals, LeftCurlyBracket, LeftSquareBracket};
 
-    ensure!(text.lines().nth(MAX_TOKENS).is_none(), TOO_LARGE);
+    let mut bytes = text.lines().count().saturating_mul(size_of::<&str>());
     let mut structure = 0;
-    for (index, token) in toml_parser::Source::new(text).lex().enumerate() {
+    for token in toml_parser::Source::new(text).lex() {
         if matches!(token.kind(), Atom | Dot | Equals | LeftCurlyBracket | LeftSquareBracket) {
             structure += 1;
             ensure!(
@@ -142,8 +148,9 @@ fn check_size(text: &str) -> anyhow::Result<()> {
                 TOO_LARGE
             );
         }
-        ensure!(index < MAX_TOKENS, TOO_LARGE);
+        bytes = bytes.saturating_add(TOKEN_BYTES);
     }
+    ensure!(fits_in_memory(bytes), TOO_LARGE);
     Ok(())
 }
 
@@ -293,13 +300,10 @@ mod tests {
         let large = |line: &str| line.repeat(1 << 18);
         let error = "it is too large for a scenario: check the file name";
         assert_eq!(config(&large("pass 10\n")), Err(error.to_owned()));
-        for rest in [format!("samples = [{}]", large("1,")), format!("flaw = '{}'", large("a, b,"))]
-        {
-            assert_eq!(
-                config(&format!("timeline = 'at 1s crash 1'\n{rest}")),
-                Err(error.to_owned())
-            );
-        }
+        let samples = format!("timeline = 'at 1s crash 1'\nsamples = [{}]", large("1,"));
+        assert_eq!(config(&samples), Err(error.to_owned()));
+        assert!(check_size(&"\n".repeat(3_000_000)).is_ok());
+        assert!(check_size(&",".repeat(12_000_000)).is_err());
         assert!(check_size(&large("# pass 10\n")).is_ok());
         assert!(check_size(&format!("Timeline = '''\n{}'''", large("at 1s heal\n"))).is_ok());
     }

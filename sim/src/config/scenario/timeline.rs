@@ -4,22 +4,29 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use bitcraps_api::user_file::TEXT_BYTES;
 
 use super::units;
 use crate::config::LONGEST_MS;
+use crate::config::size::{UNCHECKED_BYTES, fits_in_memory};
 use crate::decision::TimedFault;
 
 /// The events, for error messages.
 const EVENTS: &str = "partition, disconnect, heal, crash, restart, wipe, disk full or clock jump";
 
-/// Maximum number of statements, and of the faults that they compile to.
-const MAX_EVENTS: usize = 1_000_000;
+/// The memory that a run needs for all its copies of a statement or a fault.
+const EVENT_BYTES: usize = 384;
 
-/// Maximum number of nodes on the sides of all partitions together.
-const MAX_PARTITIONED: usize = 32 * MAX_EVENTS;
+/// The same for a node on one side of a partition.
+const PARTITIONED_BYTES: usize = 8;
 
-const TOO_LONG: &str = "the timeline is too long: divide it among several runs";
+/// The memory for parsing each byte of a statement.
+const STATEMENT_EXPANSION: usize = 16;
+
+/// Number of statements between two checks of the memory.
+const CHECK_INTERVAL: usize = 1 << 16;
+
+const TOO_LONG: &str =
+    "the timeline is too long for the available memory: divide it among several runs";
 
 /// A list of scripted faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,7 +74,10 @@ impl Timeline {
     pub(super) fn push_line(&mut self, line: &str, number: Option<usize>) -> anyhow::Result<()> {
         let line = line.split_once('#').map_or(line, |(code, _comment)| code);
         for text in line.split(';').map(str::trim).filter(|text| !text.is_empty()) {
-            ensure!(self.statements.len() < MAX_EVENTS && text.len() <= TEXT_BYTES, TOO_LONG);
+            ensure!(fits_in_memory(text.len().saturating_mul(STATEMENT_EXPANSION)), TOO_LONG);
+            if self.statements.len().is_multiple_of(CHECK_INTERVAL) {
+                ensure!(fits_in_memory(self.statements.len() * EVENT_BYTES), TOO_LONG);
+            }
             let source = match number {
                 Some(number) => format!("line {number}: {text:?}"),
                 None => format!("{text:?}"),
@@ -85,10 +95,15 @@ impl Timeline {
         statements.sort_by_key(|statement| statement.at_us);
         // Random partitions are numbered from 0 up, so scripted ones count down.
         let mut compiler = Compiler { nodes, next_id: u16::MAX, ..Compiler::default() };
+        let mut checked_bytes = 0;
         for statement in statements {
             compiler.add(statement).with_context(|| statement.source.clone())?;
             let Compiler { faults, partitioned, .. } = &compiler;
-            ensure!(faults.len() <= MAX_EVENTS && *partitioned <= MAX_PARTITIONED, TOO_LONG);
+            let bytes = faults.len() * EVENT_BYTES + partitioned * PARTITIONED_BYTES;
+            if bytes > checked_bytes + UNCHECKED_BYTES {
+                ensure!(fits_in_memory(bytes), TOO_LONG);
+                checked_bytes = bytes;
+            }
         }
         let mut faults: Vec<_> = compiler.faults.into_iter().flatten().collect();
         faults.sort_by_key(|(at, _)| *at);
@@ -400,9 +415,10 @@ mod tests {
     }
 
     #[test]
-    fn a_timeline_that_expands_to_too_many_faults_is_refused() {
+    fn a_timeline_is_refused_only_if_its_faults_exhaust_the_memory() {
         let timeline = Timeline::parse(&"at 1s clock jump all by 1s;".repeat(101)).unwrap();
-        assert_eq!(timeline.compile(10_000).unwrap_err().to_string(), TOO_LONG);
+        assert_eq!(timeline.compile(10_000).unwrap().len(), 1_010_000);
+        assert_eq!(timeline.compile(40_000).unwrap_err().to_string(), TOO_LONG);
     }
 
     #[test]
