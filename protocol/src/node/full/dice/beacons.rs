@@ -50,9 +50,9 @@ impl Beacons {
         self.by_key.values_mut().for_each(|beacon| beacon.hurry(now));
     }
 
-    pub(super) fn set_unicast(&mut self, key: DiceKeyId, view: View, is_unicast: bool) {
+    pub(super) fn set_unicast(&mut self, now: Time, key: DiceKeyId, view: View, is_unicast: bool) {
         if let Some(beacon) = self.by_key.get_mut(&key) {
-            beacon.set_unicast(view, is_unicast);
+            beacon.set_unicast(now, view, is_unicast);
         }
     }
 

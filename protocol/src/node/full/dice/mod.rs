@@ -196,7 +196,7 @@ impl Node {
             if let Some((key, share)) = share {
                 let is_unicast = to == Recipients::Gatherer
                     && !self.hooks.has_later(LaterFlaw::SharesStayWithGatherer);
-                self.dice.beacons.set_unicast(key, view, is_unicast);
+                self.dice.beacons.set_unicast(self.now, key, view, is_unicast);
                 return Agreement::Finalize { vote: *vote, key, share };
             }
         }
