@@ -27,8 +27,10 @@ fn matches_standard_form(pattern: &str, ip: IpAddr) -> bool {
     let bare = without_brackets(pattern);
     let (pattern, text) = match ip {
         IpAddr::V4(ip) => (bare.strip_prefix("::ffff:").unwrap_or(pattern), ip.to_string()),
-        // Without the colon, `20*` would match `2001:db8::1`.
-        IpAddr::V6(ip) if pattern.contains(':') => (bare, ip.to_string()),
+        // Without the colon, `20*` would match `2001:db8::1`. `*:9000` was meant as a port.
+        IpAddr::V6(ip) if pattern.contains(':') && !pattern.starts_with('*') => {
+            (bare, ip.to_string())
+        }
         IpAddr::V6(ip) => (pattern, format!("[{ip}]")),
     };
     glob(pattern.as_bytes(), text.as_bytes())
@@ -134,6 +136,7 @@ mod tests {
             ("10.0.0.1", "[::ffff:10.0.0.1]", "[::10.0.0.1]"),
             ("10.*", "[::ffff:10.0.0.1]", "[::ffff:110.0.0.1]"),
             ("10.*", "[::FFFF:a00:1]", "[10::1]"),
+            ("*:9000", "name:9000", "[2001:db8::9000]"),
             ("20*", "203.0.113.1", "[2001:db8::1]"),
             ("[::ffff:10.0.0.1]", "10.0.0.1", "10.0.0.2"),
             ("[::ffff:10.*", "10.0.0.1", "11.0.0.1"),
