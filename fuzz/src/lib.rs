@@ -8,6 +8,11 @@ pub fn targets() -> impl Iterator<Item = Target> {
     let targets = TARGETS.into_iter().chain([SIGNATURES]);
     #[cfg(feature = "drivers")]
     let targets = targets
+        // The fuzzer runs these instead of the core's targets of the same names.
+        .map(|core| {
+            let mut with_oracle = bitcraps_sim::fuzzing::ORACLE_TARGETS.into_iter();
+            with_oracle.find(|target| target.name == core.name).unwrap_or(core)
+        })
         .chain(bitcraps_sim::fuzzing::TARGETS)
         .chain(bitcraps_host::fuzzing::TARGETS)
         .chain(bitcraps_smol::fuzzing::TARGETS);
