@@ -46,14 +46,13 @@ pub(crate) fn test(flaws: Flaws, rng: &mut Rng) -> Result<()> {
         (Case { missing: 1, ..met }, false),
         (Case { wait_ms: FALLBACK_MS - PROBE_MS, ..met }, false),
     ] {
-        let what = format!("it votes after a restore, in {case:?}");
-        same(&what, votes(case, flaws, rng).context(what.clone())?, expected)?;
+        restore(case, expected, flaws, rng).with_context(|| format!("{case:?}"))?;
     }
     Ok(())
 }
 
 /// Restores the node. One validator only responds to it, and others only offer a jump.
-fn votes(case: Case, flaws: Flaws, rng: &mut Rng) -> Result<bool> {
+fn restore(case: Case, must_vote: bool, flaws: Flaws, rng: &mut Rng) -> Result<()> {
     let size = pick(rng, &[4, 4, 5, 7]);
     let simulation = Simulation { flaws, makes_no_key: true, ..stand_in() };
     let mut stage = Stage::new(size, case.rules, simulation, rng)?;
@@ -68,7 +67,7 @@ fn votes(case: Case, flaws: Flaws, rng: &mut Rng) -> Result<bool> {
     for (index, member) in &others[1..quorum(size) - 1 - case.missing] {
         let key = &stage.members[*member].keypair;
         let offer = ViewResponse::offer(*index, key, &context, stage.tip().view, target);
-        stage.tell(Message::Answer(offer))?;
+        stage.tell(Message::Testimony(offer))?;
     }
     let (index, intact) = others[0];
     stage.link(intact, case.supported)?;
@@ -77,10 +76,11 @@ fn votes(case: Case, flaws: Flaws, rng: &mut Rng) -> Result<bool> {
         response_to(request, index, &stage.members[intact].keypair, &context, stage.view);
     stage.tell(Message::Answer(response))?;
     wait(&mut stage, case.wait_ms)?;
+    let what = format!("it votes after the status {:?}", stage.rig.machine.waiting_for());
 
     // J1: it only nullifies up to the view after that of the response.
     stage.idle()?;
-    stage.votes_for_empty_block()
+    same(&what, stage.votes_for_empty_block()?, must_vote)
 }
 
 /// Advances both of the node's clocks.
