@@ -204,9 +204,10 @@ pub(crate) fn execute(
         return run(watch);
     }
     report.real_us += measured.real_us;
-    report
-        .counters
-        .extend(measured.counters.into_iter().filter(|it| it.0.starts_with("wait for ")));
+    let is_goal = |name: &str| name.starts_with("wait for ") || name == "gathered share broadcast";
+    for (name, count) in measured.counters.into_iter().filter(|it| is_goal(&it.0)) {
+        *report.counters.entry(name).or_default() += count;
+    }
     outcome
 }
 

@@ -33,6 +33,12 @@ impl RunConfig {
             "the script {script} needs --players 4 --light 3, and no --stand-in"
         );
         ensure!(
+            script != Script::KeptShares
+                || (self.byzantine, self.gathers_from) == (self.tolerated(), Some(1)),
+            "the script {script} needs --byzantine {} --gathers-from 1, which are its defaults",
+            self.tolerated()
+        );
+        ensure!(
             self.hop_us() <= MAX_HOP_US,
             "the script {script} needs a link and a disk that together take at most {} ms",
             MAX_HOP_US / 1_000

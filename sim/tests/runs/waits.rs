@@ -41,6 +41,7 @@ fn a_calm_script_refuses_a_network_for_which_it_has_no_bounds() {
     ] {
         Shell::new().expect(2, &format!("run --script outage {options}")).says(advice);
     }
+    Shell::new().expect(2, "run --script kept-shares --byzantine 0").says("needs --byzantine 1");
 }
 
 #[test]

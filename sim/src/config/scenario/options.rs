@@ -412,7 +412,9 @@ impl NetworkOptions {
         if self.strategies.is_empty() {
             if config.has_script(Script::KeptShares) {
                 // The script is the attack.
-                config.byzantine = config.tolerated();
+                if self.byzantine.is_none() {
+                    config.byzantine = config.tolerated();
+                }
                 config.gathers_from = self.gathers_from.or(Some(1));
             } else if config.strategies.is_empty() && !self.base_sets("/strategies") {
                 config.draw_strategies();
