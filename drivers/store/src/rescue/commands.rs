@@ -122,7 +122,8 @@ impl Guide<'_> {
             Ok(_) if lacks_keys => return Err(Refusal::Usage(self.not_private(start))),
             checked => checked?,
         };
-        if !start.hosts && !is_game(data_dir) {
+        // Only a game records its target, and the record outlasts the loss of its local backups.
+        if !start.hosts && !is_game(data_dir) && remembered(data_dir).is_none() {
             return Ok(warnings);
         }
         warnings.extend(self.backup.and_then(|target| self.remember(target)));
@@ -210,7 +211,10 @@ impl Guide<'_> {
         let target = request.target.or(self.backup);
         let absence = target.map(|target| self.absence(target, keypair)).transpose()?.flatten();
         let site = Site::new(self.data_dir, target, self.now);
-        let other_game = |genesis| OtherGame::find(target?, genesis, keypair.peer(), Some(keypair));
+        let other_game = |genesis| {
+            let other = OtherGame::find(target?, genesis, keypair.peer(), Some(keypair));
+            other.filter(|other| other.has_own_key || !self.has_left(other.peer))
+        };
         let Some(own) = site.genesis(keypair)? else {
             return Err(self.nothing_found(absence, other_game(None)));
         };

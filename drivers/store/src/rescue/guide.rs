@@ -5,7 +5,7 @@
 //! unless one begins with "Then". Words in capitals stand for values that only the operator knows.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::block::Height;
@@ -27,6 +27,9 @@ pub const ASK_FRIENDS: &str = "If friends play on their own nodes, ask them to s
 
 /// The files in which a node finds the addresses of others.
 const ADDRESS_FILES: [&str; 3] = ["peers", "known-peers", "known-validators"];
+
+/// The suffix of a data directory that the advice proposes beside an occupied one.
+const SIBLING: &str = "-restored";
 
 /// A data directory, with the settings of the command that examines it.
 #[derive(Clone, Debug)]
@@ -341,9 +344,17 @@ impl Guide<'_> {
     /// Returns the notation for the directory into which earlier advice has imported `peer`. Another
     /// import would leave two validators with one key.
     pub(super) fn sibling_with(&self, peer: PeerId) -> Option<Shell> {
-        let has_key = |path: &PathBuf| matches!(Identity::outside(path), Ok(Some(key)) if key.address.peer == peer);
-        let path = self.siblings().take_while(|path| path.exists()).find(has_key)?;
+        let path = self.siblings().take_while(|path| path.exists()).find(|it| has_key(it, peer))?;
         Some(Shell { data_dir: Some(path), ..self.shell.clone() })
+    }
+
+    /// Returns whether earlier advice has led here from a directory of `peer`, whose game the
+    /// operator therefore does not want.
+    pub(super) fn has_left(&self, peer: PeerId) -> bool {
+        let home = self.data_dir.directory();
+        let name = home.file_name().unwrap_or_default().to_string_lossy();
+        name.match_indices(SIBLING)
+            .any(|(end, _)| has_key(&home.with_file_name(&name[..end]), peer))
     }
 
     /// Returns the command that imports an unknown key. If a sibling may have it, that is the import
@@ -361,7 +372,7 @@ impl Guide<'_> {
         let home = std::path::absolute(home).unwrap_or_else(|_| home.to_owned());
         (1..u32::MAX).map(move |number| {
             let mut name = home.file_name().unwrap_or_default().to_owned();
-            name.push(if number == 1 { "-restored".into() } else { format!("-restored-{number}") });
+            name.push(if number == 1 { SIBLING.into() } else { format!("{SIBLING}-{number}") });
             home.with_file_name(name)
         })
     }
@@ -448,4 +459,8 @@ impl fmt::Display for Notice {
         self.problem.iter().try_for_each(|problem| writeln!(formatter, "{problem}"))?;
         formatter.write_str(&self.step)
     }
+}
+
+fn has_key(home: &Path, peer: PeerId) -> bool {
+    matches!(Identity::outside(home), Ok(Some(key)) if key.address.peer == peer)
 }

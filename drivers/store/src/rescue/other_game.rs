@@ -1,6 +1,6 @@
 //! Backups of another game than the data directory's, as after a `host` that preceded the restore.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use bitcraps_protocol::block::Height;
@@ -20,13 +20,13 @@ pub(super) struct OtherGame {
     pub(super) place: String,
     pub(super) peer: PeerId,
     pub(super) has_own_key: bool,
-    /// Its highest backup, if the key has several games there.
+    /// Its highest usable backup, if the key has several games there.
     pub(super) name: Option<String>,
 }
 
 impl OtherGame {
     /// Looks in `target` for a network other than `genesis` and its predecessor, by preference for
-    /// one of `peer`.
+    /// one of `peer`. With its `keypair`, that counts only if it can be restored.
     pub(super) fn find(
         target: &dyn Target,
         genesis: Option<&Genesis>,
@@ -45,9 +45,14 @@ impl OtherGame {
         }
         let predecessor = genesis.and_then(Genesis::inheritance).map(|it| it.network);
         let known = [genesis.map(Genesis::network), predecessor];
-        let others = backups.iter().filter(|it| !known.contains(&Some(it.origin.network)));
-        let best = others.max_by_key(|it| (it.origin.peer == peer, it.newest))?;
-        let has_own_key = best.origin.peer == peer;
+        let mut others = backups.clone();
+        others.retain(|it| !known.contains(&Some(it.origin.network)));
+        others.sort_by_key(|it| (it.origin.peer == peer, it.newest));
+        let has_own_key = others.last()?.origin.peer == peer;
+        let best = match keypair.filter(|_| has_own_key) {
+            Some(keypair) => last_usable(target, &others, keypair)?,
+            None => others.last()?,
+        };
         let is_rival = |it: &Backup| it.origin.peer == peer && it.origin != best.origin;
         let name = (has_own_key && backups.iter().any(is_rival)).then(|| best.name.clone());
         Some(Self { place: target.place(), peer: best.origin.peer, has_own_key, name })
@@ -103,4 +108,18 @@ impl Site<'_> {
         }
         Ok(aside)
     }
+}
+
+/// Returns the last of the key's `backups` that is not known to be damaged.
+fn last_usable<'a>(
+    target: &dyn Target,
+    backups: &'a [Backup],
+    keypair: &Keypair,
+) -> Option<&'a Backup> {
+    let mut catalogs = BTreeMap::new();
+    backups.iter().filter(|backup| backup.origin.peer == keypair.peer()).rfind(|backup| {
+        let open = || Catalog::open_with_key(target, backup.origin, Some(keypair), backup.created);
+        let catalog = catalogs.entry(backup.origin.network).or_insert_with(open).as_mut();
+        !catalog.is_ok_and(|it| it.verify(backup, keypair).is_err_and(|error| error.is_permanent()))
+    })
 }

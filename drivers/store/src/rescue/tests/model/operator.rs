@@ -22,7 +22,7 @@ use self::host::{Host, Night, Opening};
 use self::program::Interruption;
 use super::super::flaw::Flaw;
 use super::super::{files_in, scratch};
-use super::{Damage, damage, pick};
+use super::{Damage, DamageKind, damage, pick};
 use crate::files;
 
 /// The number of sequences within which a flaw or a situation must occur.
@@ -198,6 +198,28 @@ fn restore_from_a_link_keeps_the_second_disk() {
 fn moved_game_returns_with_the_nights_of_a_lost_computer() {
     let weeks = [Event::Move, Event::Switch].map(|event| (vec![event], Night::default())).into();
     assert!(Sequence { is_private: true, weeks }.assert_passes().contains("game taken back"));
+}
+
+#[test]
+fn advice_ends_if_only_a_mistaken_game_has_a_usable_backup() {
+    // In the header, the genesis and the blocks of the only backup.
+    let flips = [20, 108, 2000].map(|offset| (offset, DamageKind::Flip));
+    for (offset, kind) in flips.into_iter().chain([(0, DamageKind::Delete)]) {
+        for opening in [Opening::KeyAndOldHost, Opening::Habit] {
+            let damage = Damage { file: 1, offset, kind };
+            let events = vec![Event::Delete(""), Event::DamageBackup { is_local: false, damage }];
+            let night = Night { opening, hosts: true, names_backup: true, ..Night::default() };
+            let sequence = Sequence { is_private: false, weeks: vec![(events, night)] };
+            assert!(sequence.assert_passes().contains("lost for good"));
+        }
+    }
+}
+
+#[test]
+fn node_warns_of_a_forgotten_target_after_the_local_backups_are_lost() {
+    let night = Night { opening: Opening::Habit, ..Night::default() };
+    let weeks = vec![(vec![Event::Delete("game-backups")], night)];
+    assert!(Sequence { is_private: false, weeks }.assert_passes().contains("forgotten --backup"));
 }
 
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
