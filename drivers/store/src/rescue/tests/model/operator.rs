@@ -222,6 +222,19 @@ fn node_warns_of_a_forgotten_target_after_the_local_backups_are_lost() {
     assert!(Sequence { is_private: false, weeks }.assert_passes().contains("forgotten --backup"));
 }
 
+#[test]
+fn backups_continue_on_the_restored_disk_if_no_other_is_recorded() {
+    let damage = Damage { file: 0, offset: 108, kind: DamageKind::Flip };
+    let events = vec![
+        Event::Switch,
+        Event::OmitFiles { keeps_old_disk: false },
+        Event::OmitFiles { keeps_old_disk: true },
+        Event::DamageBackup { is_local: false, damage },
+    ];
+    let weeks = [events, vec![Event::Delete("")]].map(|events| (events, Night::default())).into();
+    assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
+}
+
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
 fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
     let sequence = Sequence { is_private: true, weeks };

@@ -151,9 +151,17 @@ impl Host {
         let is_own = |key: &_| (1..=self.key).any(|version| *key == network_key(version, SECRET));
         assert!(keys.iter().all(is_own), "the game has the key of another network");
         self.program.oracle.check(&self.program.machine, &best);
-        let is_backed_up = self.program.jobs.iter().any(|(_, place)| *place == self.second);
-        let is_warned = night.is_hasty && output.contains(&quote(&self.second));
-        assert!(is_backed_up || is_warned, "the backups to the second disk end in silence");
+        let is_kept = |disk: &PathBuf| {
+            self.program.jobs.iter().any(|(_, place)| place == disk)
+                || night.is_hasty && output.contains(&quote(disk))
+        };
+        if !is_kept(&self.second) {
+            // The backups may continue on the restored disk only if no record of the other is left.
+            let is_replaced = best.is_blank() && is_kept(&self.old_disk);
+            assert!(is_replaced, "the backups to the second disk end in silence");
+            self.program.stop(None);
+            self.run(&format!("host --backup {}", quote(&self.second)));
+        }
         self.play();
         delete(&self.old_disk);
         true

@@ -197,6 +197,11 @@ impl Best {
         self.backed_up > Height(0) || self.own > Height(0) && self.has_genesis
     }
 
+    /// Returns whether it has neither a block nor a copy of the settings.
+    pub(super) fn is_blank(&self) -> bool {
+        !self.has_blocks() && self.copies.iter().all(|copy| copy.night.is_none())
+    }
+
     pub(super) fn has_key(&self) -> bool {
         self.copies.iter().any(|copy| copy.key.is_some())
     }
