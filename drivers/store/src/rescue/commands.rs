@@ -53,7 +53,7 @@ pub struct Request<'a> {
     pub target: Option<&'a dyn Target>,
     /// A link of the game, for its secrets.
     pub link: Option<&'a RoutedTicket>,
-    /// Whether a game that was exported may start here again.
+    /// Whether a game that was exported, or only partly imported, may start here again.
     pub take_back: bool,
     /// Whether to change nothing.
     pub dry_run: bool,
@@ -220,7 +220,7 @@ impl Guide<'_> {
         };
         let had_doubt = markers::is_privacy_unknown(self.data_dir);
         let own_target = remembered(self.data_dir);
-        let takes_back = request.take_back && Move::of(self.data_dir) == Some(Move::Exported);
+        let takes_back = request.take_back && Move::can_take_back(self.data_dir);
         if let Some(absence) = absence.as_ref().filter(|_| takes_back) {
             let command = self.shell.command("game restore --take-back");
             let local = self.data_dir.game_backups().display().to_string();

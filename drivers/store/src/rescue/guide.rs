@@ -192,15 +192,26 @@ impl Guide<'_> {
             (Step::ImportKey, _) => {
                 format!("Restore it from its recovery phrase with: {}", command("key import"))
             }
-            (Step::ImportGame, Some(Problem::Moved(Move::Exported))) => self.return_step(source),
+            (Step::ImportGame, Some(Problem::Moved(Move::Exported))) => format!(
+                "To move it back, export it there, and import that new file with: {}\nIf that \
+                 computer is lost, or will never run the game, {}",
+                command("game import FILE"),
+                self.take_back_step(source)
+            ),
+            (Step::ImportGame, _) if Move::can_take_back(self.data_dir) => format!(
+                "Repeat it with the same file: {}\nIf that file is lost or outdated, and no other \
+                 computer will run the game, {}",
+                command("game import FILE"),
+                self.take_back_step(source)
+            ),
             (Step::ImportGame, _) => {
                 format!("Repeat it with the same file: {}", command("game import FILE"))
             }
         }
     }
 
-    /// Returns the ways to bring an exported game back.
-    fn return_step(&self, source: Option<&str>) -> String {
+    /// Returns the way to end a move without an exported file.
+    fn take_back_step(&self, source: Option<&str>) -> String {
         let command = self.shell.command("game restore --take-back");
         let target = match source.or(self.known_target().as_deref()) {
             None => format!(
@@ -208,11 +219,7 @@ impl Guide<'_> {
             ),
             place => self.shell.flag("--target", place),
         };
-        format!(
-            "To move it back, export it there, and import that new file with: {}\nIf that computer \
-             is lost, or will never run the game, take it back with: {command}{target}",
-            self.shell.command("game import FILE")
-        )
+        format!("take it back with: {command}{target}")
     }
 
     fn start_step(&self, advice: &Advice, start: Start, source: Option<&str>) -> String {

@@ -87,6 +87,12 @@ impl Move {
         }
         is_marked.then_some(Self::Exported)
     }
+
+    /// Returns whether a restore may end the move of `data_dir`. An import must have reached the
+    /// genesis, which follows a private game's keys.
+    pub(super) fn can_take_back(data_dir: &DataDir) -> bool {
+        Self::of(data_dir).is_some_and(|it| it == Self::Exported || data_dir.has_genesis())
+    }
 }
 
 impl<'a> Staging<'a> {

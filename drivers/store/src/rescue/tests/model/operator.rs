@@ -235,6 +235,15 @@ fn backups_continue_on_the_restored_disk_if_no_other_is_recorded() {
     assert!(!Sequence { is_private: false, weeks }.assert_passes().contains("lost for good"));
 }
 
+#[test]
+fn restore_that_overtakes_an_interrupted_import_can_end_it() {
+    let events = vec![Event::Switch, Event::Interrupt(Interruption::Kill(8)), Event::Import(0)];
+    let night = Night { opening: Opening::KeyAndRestore, ..Night::default() };
+    let weeks = vec![(vec![Event::Move], Night::default()), (events, night)];
+    let reached = Sequence { is_private: true, weeks }.assert_passes();
+    assert!(reached.contains("killed restore or import") && reached.contains("game taken back"));
+}
+
 /// Checks that a private game survives these `weeks`, but not with `flaw`.
 fn assert_found(flaw: Flaw, weeks: Vec<(Vec<Event>, Night)>) {
     let sequence = Sequence { is_private: true, weeks };
