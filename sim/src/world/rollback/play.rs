@@ -1,5 +1,7 @@
 //! What the host and the players do between two rollbacks.
 
+use std::collections::BTreeMap;
+
 use bitcraps_protocol::chain::{Accusation, Change, Operation, ValidatorCard};
 use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Bet, Chips, Player};
@@ -74,6 +76,9 @@ impl Rollback<'_> {
         approvers.extend(joiner);
         let proposer = self.world.address(self.host).peer;
         self.operate(self.host, Operation::Propose { change: change.clone().into() });
+        // Only a pending approval delays the next one. An older command that cannot be executed may
+        // stay pending until the approval overtakes it.
+        let mut submitted = BTreeMap::new();
         self.wait(|script| {
             if script.host().state().meta().epoch > epoch {
                 return None;
@@ -83,8 +88,10 @@ impl Rollback<'_> {
             for node in &approvers {
                 let peer = script.world.address(*node).peer;
                 let is_due = approvals.as_ref().is_some_and(|it| !it.contains(&peer));
-                if is_due && !script.world.is_waiting(*node) {
-                    script.operate(*node, Operation::Approve { proposer, change: change.hash() });
+                let pending = &script.world.places[*node].commands;
+                if is_due && submitted.get(node).is_none_or(|id| !pending.contains_key(id)) {
+                    let approval = Operation::Approve { proposer, change: change.hash() };
+                    submitted.extend(script.operate(*node, approval).map(|id| (*node, id)));
                 }
             }
             Some(format!("epoch {} does not end", epoch.0))
