@@ -43,7 +43,7 @@ pub(crate) enum GameCommand {
         /// without their `.files`
         #[arg(long)]
         link: Option<String>,
-        /// Let an exported game start here again; only if the other computer will never run it
+        /// Let an exported or partly imported game start here; only if no other computer will run it
         #[arg(long)]
         take_back: bool,
         /// Only show what would be restored and lost
