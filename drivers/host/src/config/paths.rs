@@ -119,12 +119,14 @@ mod tests {
     fn switch_is_a_path_only_with_a_warning() {
         for (file, target, is_off) in [
             ("backup = 'off'", None, true),
-            ("backup = false", None, true),
+            ("backup = 'false'", None, true),
+            // For every optional setting, TOML's `false` means unset.
+            ("backup = false", None, false),
             ("backup = 'None'", None, true),
             ("backup = 'off'\nlight = true", None, true),
             ("backup = ''", None, false),
             ("via_roots = 'off'", None, false),
-            ("backup = true", Some("on"), false),
+            ("backup = 'on'", Some("on"), false),
             ("backup = 'off'\nsecurity = 'production'", Some("off"), false),
         ] {
             let LoadedSettings { settings, warnings } = load("node", file).unwrap();

@@ -608,7 +608,12 @@ pub(super) mod tests {
         let config = |line: &str| config(&format!("{network} {line}"));
         for script in Script::value_variants() {
             let scripted = config(&format!("--script {script}"));
-            assert_eq!(scripted, RunConfig { scripts: [*script].into(), ..config("") });
+            let mut expected = RunConfig { scripts: [*script].into(), ..config("") };
+            if *script == Script::KeptShares {
+                expected.byzantine = 1;
+                expected.gathers_from = Some(1);
+            }
+            assert_eq!(scripted, expected);
             assert_eq!(config(&format!("--flaw {script}")), scripted);
             assert_eq!(serde_json::to_value(script).unwrap(), script.to_string());
         }
