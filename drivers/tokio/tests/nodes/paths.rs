@@ -227,13 +227,17 @@ fn renamed_backups_are_listed_with_their_dates_and_restored() {
     let mut made = json_of(&mut backup(&["create"]));
     let time = jiff::Timestamp::from_second(made["created"].as_i64().unwrap()).unwrap();
     let listed = text(&backup(&["list"]).output().unwrap().stdout);
-    assert!(listed.ends_with(&time.strftime("made %F %T\n").to_string()), "{listed}");
+    let end = time.strftime("made %F %T; secrets: the node had none\n").to_string();
+    assert!(listed.ends_with(&end), "{listed}");
 
     for name in ["before-upgrade.backup", "friday-2026-12-30.backup", "no extension"] {
         fs::rename(target.join(made["name"].as_str().unwrap()), target.join(name)).unwrap();
         made["name"] = name.into();
         if name.ends_with(".backup") {
-            assert_eq!(json_of(&mut backup(&["list"])), Value::from(vec![made.clone()]));
+            let mut listed = json_of(&mut backup(&["list"]));
+            let attachment = listed[0].as_object_mut().unwrap().remove("attachment").unwrap();
+            assert_eq!(attachment["state"], "missing", "it was not renamed");
+            assert_eq!(listed, Value::from(vec![made.clone()]));
             assert_eq!(json_of(&mut backup(&["verify"]))["height"], made["height"]);
         }
         assert_eq!(json_of(&mut backup(&["restore", "--replace", name]))["height"], made["height"]);
