@@ -142,9 +142,14 @@ fn write(
     let name = tags.name(&header, tip.height);
     let backup = Backup { name, origin, created, after: base.height, newest: tip.height, bytes };
     // Read after the blocks, so that it has the secret of every invitation in them.
-    if let Some(attachment) = Attachment::collect(data_dir) {
-        attachment.write(target, &backup, keypair)?;
+    let attachment = Attachment::collect(data_dir);
+    let attach = || attachment.iter().try_for_each(|files| files.write(target, &backup, keypair));
+    if target.accepts_attachment_first() {
+        attach()?;
+        writer.commit(&backup.name)?;
+    } else {
+        writer.commit(&backup.name)?;
+        attach()?;
     }
-    writer.commit(&backup.name)?;
     Ok(backup)
 }

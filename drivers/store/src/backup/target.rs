@@ -45,10 +45,14 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Removes one of the [`leftovers`](Self::leftovers).
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError>;
 
+    /// Returns whether an attachment can be written before its backup is
+    /// [finished](Unfinished::finish). Only that order ensures that every backup has its secrets.
+    fn accepts_attachment_first(&self) -> bool {
+        false
+    }
+
     /// Stores the attachment of the backup `name`: encrypted secrets of at most 8 MiB, such as a
     /// private network's keys. By default it is dropped, so that a restore lacks them.
-    ///
-    /// It is called before that backup is [finished](Unfinished::finish).
     fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
         let _ = (name, bytes);
         Ok(())
@@ -172,6 +176,10 @@ impl Target for Directory {
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
         let path = self.0.join(name);
         files::ignore_missing(files::remove_file(&path)).map_err(BackupError::at(&path, "remove"))
+    }
+
+    fn accepts_attachment_first(&self) -> bool {
+        true
     }
 
     fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {

@@ -277,6 +277,10 @@ impl Target for Bucket {
         self.remove_parts(&index.folder().expect("it was decoded"))
     }
 
+    fn accepts_attachment_first(&self) -> bool {
+        true
+    }
+
     fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
         let name = attachment_name(name);
         let put = wait(self.store.put(&self.key(&name), bytes.to_vec().into()));

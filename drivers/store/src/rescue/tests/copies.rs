@@ -1,11 +1,15 @@
 //! The files beside the journal: the copy that wins in a restore, and the backups that hold them.
 
 use std::fs;
+use std::io::Read;
 use std::path::PathBuf;
 use std::slice::from_ref;
 
 use super::{DAY, Game, Machine, contents, flip, scratch};
-use crate::backup::{Backup, Directory, Retention, attachment_name};
+use crate::backup::{
+    Backup, BackupError, Catalog, Directory, Found, Header, Retention, Target, Unfinished,
+    attachment_name,
+};
 use crate::data_dir::DataDir;
 use crate::rescue::{Site, Staging};
 
@@ -158,4 +162,54 @@ fn import_keeps_this_computers_target_and_takes_the_other_choices() {
     let text = |name| new.read(name).unwrap();
     assert_eq!(CHANGING.map(|name| text(name).unwrap()), ["moved"; 5]);
     assert_eq!((text("game-backups.other"), text("key-copies.off")), (Some("/here".into()), None));
+}
+
+/// A target as written for 0.5.0, which attaches only to a backup that exists.
+#[derive(Debug)]
+struct BackupFirst(Directory);
+
+impl Target for BackupFirst {
+    fn place(&self) -> String {
+        self.0.place()
+    }
+
+    fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError> {
+        self.0.list()
+    }
+
+    fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError> {
+        self.0.begin(header)
+    }
+
+    fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError> {
+        self.0.open(name)
+    }
+
+    fn remove(&self, name: &str) -> Result<(), BackupError> {
+        self.0.remove(name)
+    }
+
+    fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
+        self.0.leftovers(began)
+    }
+
+    fn remove_leftover(&self, name: &str) -> Result<(), BackupError> {
+        self.0.remove_leftover(name)
+    }
+
+    fn write_attachment(&self, name: &str, bytes: &[u8]) -> Result<(), BackupError> {
+        self.open(name)?;
+        self.0.write_attachment(name, bytes)
+    }
+}
+
+#[test]
+fn custom_target_gets_the_backup_before_its_attachment() {
+    let game = Game::at_height(3);
+    let directory = scratch();
+    let target = BackupFirst(Directory::new(directory.path()));
+    let subject = game.machine.subject();
+    let mut catalog = Catalog::open(&target, subject.origin(), game.now).unwrap();
+    let backup = subject.create(&mut catalog, None).unwrap();
+    assert!(directory.path().join(attachment_name(&backup.name)).exists());
 }
