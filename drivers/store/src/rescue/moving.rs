@@ -2,7 +2,8 @@
 //! The caller packs and unpacks them, and holds the data directory's lock.
 //!
 //! The first file names the format, and holds the backup's attachment. Releases up to 0.5.0 ignore
-//! its content, so the files that they know are also there by themselves, unless the key is sealed.
+//! its content, so the files that they know are also there by themselves, unless the export is
+//! encrypted.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,13 +17,13 @@ use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
 use crate::data_dir::{DataDir, DataDirError, write_whole};
-use crate::{Identity, files, journal};
+use crate::{files, journal};
 
 const STAGING: &str = "move.unfinished";
 /// Starts the content of the marker `moved` during an import. The backup's name follows.
 const IMPORTING: &str = "importing ";
 const FORMAT: &str = "bitcraps-game-1";
-/// The format for a sealed key. Releases up to 0.5.0 must refuse it: they would miss the network's
+/// The encrypted format. Releases up to 0.5.0 must refuse it: they would miss the network's
 /// keys, and make a private game public.
 const SEALED_FORMAT: &str = "bitcraps-game-2";
 
@@ -120,6 +121,27 @@ impl<'a> Staging<'a> {
         keypair: &Keypair,
         now: u64,
     ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
+        self.export_as(FORMAT, genesis, keypair, now)
+    }
+
+    /// Like [`export`](Self::export), with the other secrets encrypted to the identity, which should
+    /// be sealed. Releases up to 0.5.0 cannot import this.
+    pub fn export_encrypted(
+        &self,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        now: u64,
+    ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
+        self.export_as(SEALED_FORMAT, genesis, keypair, now)
+    }
+
+    fn export_as(
+        &self,
+        format: &str,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        now: u64,
+    ) -> Result<(Backup, Vec<(String, PathBuf)>), Unusable> {
         let home = self.data_dir.directory();
         let target = Directory::new(&self.path);
         let subject = Subject::new(home, genesis, keypair);
@@ -131,8 +153,7 @@ impl<'a> Staging<'a> {
             let cause = std::io::Error::other("check its permissions, and try again");
             BackupError::at(&home.join(layout::NETWORK_KEYS), "read")(cause)
         })?;
-        let is_sealed = Identity::outside(home).ok().flatten().is_some_and(|key| key.is_sealed);
-        let format = if is_sealed { SEALED_FORMAT } else { FORMAT };
+        let is_sealed = format == SEALED_FORMAT;
         let mut paths = vec![
             (format.to_owned(), self.path.join(attachment_name(&created.name))),
             (created.name.clone(), self.path.join(&created.name)),

@@ -234,7 +234,9 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
                 output,
             )
         }
-        Command::Game(GameCommand::Export { file }) => host::moving::export(&config, &file, output),
+        Command::Game(GameCommand::Export { file, encrypt }) => {
+            host::moving::export(&config, &file, encrypt, output)
+        }
         Command::Game(GameCommand::Import { file }) => host::moving::import(&config, &file, output),
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,

@@ -54,6 +54,9 @@ pub(crate) enum GameCommand {
     Export {
         /// The file to create; it includes your key
         file: PathBuf,
+        /// Protect all secrets with your key's passphrase; the import then needs 0.6.0 or later
+        #[arg(long)]
+        encrypt: bool,
     },
     /// Continue an exported game on this computer
     Import {
