@@ -2,6 +2,8 @@
 
 #[cfg(feature = "std")]
 mod posted;
+#[cfg(feature = "std")]
+mod side_bets;
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
@@ -17,7 +19,7 @@ use serde_json::{Map, Value};
 #[cfg(feature = "std")]
 use crate::parse_error::describe;
 #[cfg(feature = "std")]
-use crate::saved_text::{repeated_key_warning, single_value};
+use crate::saved_text::{Document, is_note};
 
 /// House rules as a preset plus overrides: `{"preset": "standard", "vig": {"when": "upfront"}}`.
 /// The overrides may also be nested under `overrides`.
@@ -85,19 +87,21 @@ impl House {
         Self::parse_with_warnings(text).map(|(house, _)| house)
     }
 
-    /// Like [`parse`](Self::parse), and also returns warnings about a repeated key and about a
-    /// limit that looks rounded.
+    /// Like [`parse`](Self::parse), and also returns warnings about ambiguous text, a repeated
+    /// key and a limit that looks rounded.
     #[cfg(feature = "std")]
     pub fn parse_with_warnings(text: &[u8]) -> Result<(Self, Vec<String>), BadField> {
         let bad = |reason: String| BadField { field: String::new(), reason };
-        let Some(json) = single_value(text, FILE_BYTES).map_err(bad)? else {
+        let Some(Document { json, mut warnings }) =
+            Document::read(text, FILE_BYTES).map_err(bad)?
+        else {
             return Err(bad("the file has no rules: write {} for the standard rules".into()));
         };
         let house: Self = parse(&json).map_err(|(bad, line)| match line {
             0 | 1 => bad,
             line => BadField { reason: format!("{} (line {line})", bad.reason), ..bad },
         })?;
-        let warnings = repeated_key_warning(&json).into_iter().chain(house.warning("")).collect();
+        warnings.extend(house.warning(""));
         Ok((house.normalized(), warnings))
     }
 
@@ -149,6 +153,9 @@ impl House {
         let rules = self.unchecked(at)?;
         let refused = |refusal: bitcraps_protocol::craps::RulesError| BadField {
             field: self.field(at, ""),
+            #[cfg(feature = "std")]
+            reason: side_bets::explain(&rules, refusal).unwrap_or_else(|| refusal.to_string()),
+            #[cfg(not(feature = "std"))]
             reason: refusal.to_string(),
         };
         rules.validate().map_err(refused)?;
@@ -266,8 +273,17 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
         {
             reason = format!("{reason}: write it like {example}");
         }
-        BadField { field, reason }
+        with_note_hint(BadField { field, reason })
     })
+}
+
+/// Adds the cause to the error about a note that was not removed, and so is an unknown field.
+#[cfg(feature = "std")]
+fn with_note_hint(mut bad: BadField) -> BadField {
+    if bad.field.rsplit('.').next().is_some_and(|key| is_note(key.as_bytes())) {
+        bad.reason.push_str("; a note in a file is one text in quotes, not a number or a list");
+    }
+    bad
 }
 
 /// Whether the invalid `field` of `rules` becomes valid with a ratio. Serde's errors have no kind.
@@ -330,7 +346,7 @@ fn located(field: String, error: &serde_json::Error) -> (BadField, u64) {
     let position = format!(" at line {} column {}", error.line(), error.column());
     let text = describe(error);
     let reason = text.strip_suffix(&position).unwrap_or(&text).to_owned();
-    (BadField { field, reason }, error.line() as u64)
+    (with_note_hint(BadField { field, reason }), error.line() as u64)
 }
 
 /// Overrides `value` with `over`. Unknown fields are added, so that parsing the rules reports them.
@@ -498,6 +514,7 @@ mod tests {
             r#"window_ms: expected a whole number of 0 or more, not "20s": write it like 20000"#
         );
         assert!(error(r#"{"limits": 5}"#).contains("expected an object, not 5: write it like {"));
+        assert!(error(r#"{"notes": ["a"]}"#).ends_with("in quotes, not a number or a list"));
         let allowed = br#"{"overrides":{"bar":"none","allow_player_edge":true}}"#;
         assert!(House::read(allowed).is_ok());
     }

@@ -14,6 +14,10 @@ extern crate alloc;
 extern crate std;
 
 mod account;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod ambiguity;
+mod bluetooth;
 mod cause;
 mod change;
 mod chat;
@@ -67,6 +71,7 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
 pub use account::{AccountView, EscrowedSupply, SupplyView, find_account, supply};
+pub use bluetooth::{AdapterView, BluetoothView, NearbyNodeView};
 pub use cause::{Cause, CauseCode};
 pub use change::applicants::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,

@@ -2,7 +2,9 @@
 //! marks, UTF-16, pretty-printed or line-delimited values, an optional enclosing array, comments,
 //! trailing commas, typographic spaces and quotes, Markdown fences, and `10.0` for 10.
 
+mod document;
 mod keys;
+mod warnings;
 
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +14,14 @@ use std::io::{self, BufRead, Read as _};
 
 use serde_json::Value;
 
+#[doc(hidden)]
+pub use document::Document;
+pub use document::single_value;
+pub(crate) use keys::is_note;
 pub use keys::{blank_notes, repeated_key_warning};
+use warnings::Warnings;
+#[doc(hidden)]
+pub use warnings::ambiguities;
 
 /// The most bytes that are skipped between two values, so that an endless input is refused.
 const GAP_BYTES: usize = 4 << 20;
@@ -29,10 +38,20 @@ pub struct Values<R> {
     /// The line on which the enclosing array starts, if one is open.
     list: Option<u64>,
     max_bytes: usize,
-    /// Whether the rest of the line is a comment or part of a value that is too long.
-    skips_line: bool,
+    rest: RestOfLine,
     /// Whether the input was refused as a whole.
     is_refused: bool,
+    warnings: Option<Warnings>,
+}
+
+/// The meaning of the rest of the current line, between values.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RestOfLine {
+    Values,
+    /// A line comment, or part of a value that is too long.
+    Ignored,
+    /// Text after a fence or a block comment. It is ignored too, but could be meant as a value.
+    Prose,
 }
 
 /// The unparsed text of one value.
@@ -47,7 +66,21 @@ impl<R: BufRead> Values<R> {
     /// Creates a reader that limits each value to `max_bytes`.
     pub fn new(input: R, max_bytes: usize) -> io::Result<Self> {
         let input = Decoded::new(input)?;
-        Ok(Self { input, line: 1, list: None, max_bytes, skips_line: false, is_refused: false })
+        let rest = RestOfLine::Values;
+        Ok(Self { input, line: 1, list: None, max_bytes, rest, is_refused: false, warnings: None })
+    }
+
+    /// Makes the reader look for ambiguous text.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_warnings(self) -> Self {
+        Self { warnings: Some(Warnings::default()), ..self }
+    }
+
+    /// Returns the warnings since the last call. Each starts with its line.
+    #[doc(hidden)]
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        self.warnings.as_mut().map(Warnings::take).unwrap_or_default()
     }
 
     /// Reads the next value, or returns `None` at the end of the input. Binary data, or megabytes
@@ -60,6 +93,7 @@ impl<R: BufRead> Values<R> {
         loop {
             match self.input.peek()? {
                 None => {
+                    self.check(Warnings::end_line);
                     let cut = "the array that starts here is not closed: the file is incomplete";
                     return Ok(self.list.take().map(|line| Piece { line, text: Err(cut.into()) }));
                 }
@@ -67,29 +101,64 @@ impl<R: BufRead> Values<R> {
                 Some(_) if self.input.position - start >= GAP_BYTES as u64 => {
                     return Ok(Some(self.refuse("no JSON value in 4 MiB: check the file name")));
                 }
-                Some(b'\n' | b'\r') => self.skips_line = false,
-                Some(_) if self.skips_line => {}
+                Some(b'\n' | b'\r') => {
+                    self.check(Warnings::end_line);
+                    self.rest = RestOfLine::Values;
+                }
+                Some(_) if self.rest == RestOfLine::Ignored => {}
+                Some(b'/' | b'#') if self.input.eat(&["//", "#"])? => {
+                    self.rest = RestOfLine::Ignored;
+                    continue;
+                }
+                Some(byte) if self.rest == RestOfLine::Prose => self.check(|it, _| it.skip(byte)),
                 Some(b'[') if self.list.is_none() => self.list = Some(self.line),
                 Some(b']') if self.list.is_some() => self.list = None,
                 Some(b'/') if self.block_comment()?.is_some() => {
-                    // Prose after the comment belongs to it.
-                    while self.input.eat(&[" ", "\t"])? {}
-                    self.skips_line = self.input.peek()?.is_some_and(|it| !b"{[]/".contains(&it));
+                    self.rest = self.after_comment()?;
+                    continue;
+                }
+                Some(b'/') if self.input.eat(&["/*"])? => {
+                    self.check(Warnings::unclosed_comment);
+                    self.rest = RestOfLine::Ignored;
+                    continue;
+                }
+                Some(b'/' | b'`' | b'~') if self.input.eat(&["/", "`", "~~~"])? => {
+                    self.rest = RestOfLine::Prose;
                     continue;
                 }
                 Some(0x80..) if self.input.eat(&SPACES)? => continue,
-                Some(b'/' | b'#' | b'`') => self.skips_line = true,
                 Some(byte) if byte.is_ascii_whitespace() || byte == b',' => {}
                 Some(_) => break,
             }
             self.bump()?;
         }
         let line = self.line;
-        let text = self.value()?;
+        let mut text = self.value()?;
+        self.check(|it, _| it.check_value(line, &text));
+        blank_zero_decimals(&mut text);
         let fits = text.len() <= self.max_bytes;
-        self.skips_line = !fits;
+        self.rest = if fits { RestOfLine::Values } else { RestOfLine::Ignored };
         let too_long = || format!("longer than {} bytes", self.max_bytes);
         Ok(Some(Piece { line, text: if fits { Ok(text) } else { Err(too_long()) } }))
+    }
+
+    /// Calls `check` with the current line, if warnings are wanted.
+    fn check(&mut self, check: impl FnOnce(&mut Warnings, u64)) {
+        if let Some(warnings) = &mut self.warnings {
+            check(warnings, self.line);
+        }
+    }
+
+    /// Skips the separators after a block comment. Prose after the comment belongs to it.
+    fn after_comment(&mut self) -> io::Result<RestOfLine> {
+        let end = self.input.position + GAP_BYTES as u64;
+        let separators: &[&str] =
+            if self.list.is_some() { &[" ", "\t", ","] } else { &[" ", "\t"] };
+        while self.input.position < end
+            && (self.input.eat(separators)? || self.input.eat(&SPACES)?)
+        {}
+        let is_prose = self.input.peek()?.is_some_and(|byte| !b"{[]/".contains(&byte));
+        Ok(if is_prose { RestOfLine::Prose } else { RestOfLine::Values })
     }
 
     /// Reads up to the bracket that closes the value, or to the end of the line if none is open.
@@ -140,7 +209,6 @@ impl<R: BufRead> Values<R> {
                 last = byte;
             }
         }
-        blank_zero_decimals(&mut text);
         Ok(text)
     }
 
@@ -217,23 +285,6 @@ impl<R: BufRead> Values<R> {
             self.line += 1;
         }
         Ok(())
-    }
-}
-
-/// Returns the only JSON value of a file, without [notes](blank_notes), or `None` if it has none.
-/// The value keeps its line numbers.
-pub fn single_value(file: &[u8], max_bytes: usize) -> Result<Option<Vec<u8>>, String> {
-    let memory = "reading memory cannot fail";
-    let mut values = Values::new(file, max_bytes).expect(memory);
-    let Some(Piece { line, text }) = values.next_piece().expect(memory) else { return Ok(None) };
-    let mut json: Vec<u8> = (1..line).map(|_| b'\n').chain(text?).collect();
-    blank_notes(&mut json);
-    // An error in the value is the more likely cause of what seems to follow it.
-    let is_valid = || serde_json::from_slice::<serde::de::IgnoredAny>(&json).is_ok();
-    match values.next_piece().expect(memory).filter(|_| is_valid()) {
-        None => Ok(Some(json)),
-        Some(Piece { line, text: Err(cause) }) => Err(format!("{cause} (line {line})")),
-        Some(Piece { line, .. }) => Err(format!("unexpected text after the JSON (line {line})")),
     }
 }
 
@@ -556,14 +607,6 @@ mod tests {
         let lines = |file| values(file).into_iter().map(|(line, _)| line).collect::<Vec<_>>();
         assert_eq!(lines(b"/* a\n{}\n/* b\n*/ {}\n/* c\n{}"), [2, 4, 6]);
         assert_eq!(lines(b"/* --- */ first hand\n{}"), [2]);
-    }
-
-    #[test]
-    fn single_value_keeps_its_lines_and_stands_alone() {
-        let single = |file: &str| single_value(file.as_bytes(), 100);
-        assert_eq!(single("```\n\n{/*\n*/}\n```"), Ok(Some(b"\n\n{\n  }".to_vec())));
-        assert_eq!(single("# nothing"), Ok(None));
-        assert_eq!(single("{}\n{}"), Err("unexpected text after the JSON (line 2)".into()));
     }
 
     #[test]

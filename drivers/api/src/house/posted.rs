@@ -109,7 +109,13 @@ pub(super) fn multiple(text: &str) -> Option<Ratio> {
 fn hundredths(text: &str) -> Option<u32> {
     let text = text.trim().replace('½', ".5");
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
-    let digits = format!("{}{fraction:0<2}", whole.trim_end());
+    let whole = match whole.trim_end().split_once(',') {
+        Some((high, low)) if low.len() == 3 && high.parse().is_ok_and(|high: u8| high > 0) => {
+            format!("{high}{low}")
+        }
+        _ => whole.trim_end().into(),
+    };
+    let digits = format!("{whole}{fraction:0<2}");
     let is_number = fraction.len() < 3 && text.contains(|symbol: char| symbol.is_ascii_digit());
     digits.parse().ok().filter(|_| is_number)
 }
@@ -129,6 +135,7 @@ mod tests {
             ("hardways", "Pays 9-TO-1", "9:1"),
             ("hardways", "7½ to 1", "15:2"),
             ("props", "7.5:1", "15:2"),
+            ("sides", "1,000 for 1", "999:1"),
             ("place", "7–6", "7:6"),
             ("place", "1.4 to 1", "7:5"),
             ("vig", "2.5 %", "1:40"),
@@ -151,6 +158,7 @@ mod tests {
             ("big", "1 for 2", "pays less than the stake"),
             ("sides", "20000:1", "above 10000"),
             ("sides", "1.000 to 1", "in a form such as"),
+            ("props", "7,5 to 1", "in a form such as"),
             ("big", "-1:1", "in a form such as"),
             ("big", ":", "in a form such as"),
         ] {

@@ -43,15 +43,44 @@ pub fn blank_notes(json: &mut [u8]) {
     }
 }
 
-/// Returns the end of the note whose key is `key`, if it is one. Its value must be a text:
-/// `"notes": "7"` is more likely a misspelt `nodes`.
+/// Returns whether `key` is one of those that hold a note.
+pub(crate) fn is_note(key: &[u8]) -> bool {
+    NOTES.iter().any(|note| note.as_bytes().eq_ignore_ascii_case(key))
+}
+
+/// Returns the end of the note whose key is `key`, if it is one. Its value is a text, a whole
+/// number or `null`, but `"notes": 7` is more likely a misspelt `nodes`.
 fn note_end(json: &[u8], key: &Range<usize>) -> Option<usize> {
-    let name = content(&json[key.clone()])?;
-    NOTES.iter().find(|note| note.as_bytes().eq_ignore_ascii_case(name))?;
+    let name = content(&json[key.clone()]).filter(|name| is_note(name))?;
     let colon = token(json, key.end).filter(|colon| json[colon.start] == b':')?;
     let value = token(json, colon.end)?;
-    let text = content(&json[value.clone()])?;
-    (text.is_empty() || !text.iter().all(u8::is_ascii_digit)).then_some(value.end)
+    let written = &json[value.clone()];
+    let text = content(written).unwrap_or(written);
+    let is_valid = if !text.is_empty() && text.iter().all(u8::is_ascii_digit) {
+        !name.eq_ignore_ascii_case(b"notes")
+    } else {
+        written.starts_with(b"\"") || written == b"null"
+    };
+    is_valid.then_some(value.end)
+}
+
+/// Lists the keys at any depth whose value is neither an object nor a list, with its position.
+pub(super) fn members(json: &[u8]) -> impl Iterator<Item = (&[u8], Range<usize>)> {
+    let mut before = 0..0;
+    core::iter::from_fn(move || {
+        loop {
+            let current = token(json, before.end)?;
+            let key = core::mem::replace(&mut before, current.clone());
+            if json[current.start] == b':'
+                && let Some(key) = content(&json[key])
+            {
+                before = token(json, current.end)?;
+                if !b"{[".contains(&json[before.start]) {
+                    return Some((key, before.clone()));
+                }
+            }
+        }
+    })
 }
 
 /// An object or list that is open.
@@ -95,10 +124,12 @@ fn path(levels: &[Level]) -> String {
     })
 }
 
-/// Returns the position of the first string or other byte from `at` on, except white space.
+/// Returns the position of the first string, word, number or other byte from `at` on, except
+/// white space.
 fn token(json: &[u8], at: usize) -> Option<Range<usize>> {
     let start = at + json.get(at..)?.iter().position(|byte| !byte.is_ascii_whitespace())?;
-    let mut last = start;
+    let word = json[start..].iter().take_while(|it| it.is_ascii_alphanumeric() || **it == b'.');
+    let mut last = start + word.count().saturating_sub(1);
     if json[start] == b'"' {
         last += 1;
         while *json.get(last)? != b'"' {
@@ -130,6 +161,7 @@ mod tests {
         for (json, expected) in [
             (r#"{"comment": "a \" }"}"#, "{}"),
             ("{\"Note\":\n\"é\",\n\"a\": 1}", r#"{"a":1}"#),
+            (r#"{"comment": "2026", "notes": null, "a": 1.5, "note": 12}"#, r#"{"a":1.5}"#),
             (r#"{"a": 1, "note": "x", "b": 2}"#, r#"{"a":1,"b":2}"#),
             (r#"{"a": [{"b": 1, "//": "x", "//": ""}], "$schema": "y"}"#, r#"{"a":[{"b":1}]}"#),
         ] {

@@ -151,7 +151,8 @@ pub fn play(
 }
 
 /// Like [`play`], and calls `warn` for lines that are valid but may be mistakes: once each for a
-/// number that looks rounded, a repeated key in house rules, and names that differ only in case.
+/// number that looks rounded, a repeated key in house rules, names that differ only in case, and
+/// each ambiguous text.
 // Not generic, so that it is optimised even if the caller's crate is not.
 pub fn play_with_warning(
     input: &mut dyn BufRead,
@@ -169,11 +170,12 @@ pub fn play_with_warning(
         key_warning: None,
     };
     let mut played = Played::default();
-    let mut values = Values::new(input, LINE_BYTES as usize)?;
+    let mut values = Values::new(input, LINE_BYTES as usize)?.with_warnings();
     let mut stray_lines = 0;
     while stray_lines < MAX_STRAY_LINES
         && let Some(Piece { line: first, text }) = values.next_piece()?
     {
+        values.take_warnings().into_iter().for_each(&mut *warn);
         let is_object = text.as_ref().is_ok_and(|text| text.starts_with(b"{"));
         stray_lines = if is_object { 0 } else { stray_lines + 1 };
         let outcome = match text {
@@ -213,6 +215,7 @@ pub fn play_with_warning(
             }
         }
     }
+    values.take_warnings().into_iter().for_each(warn);
     output.flush()?;
     Ok(played)
 }
