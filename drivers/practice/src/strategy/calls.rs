@@ -1,6 +1,7 @@
 //! Calls at the table that name one or several bets: `$44 inside`, `$12 each on 6 and 8`,
 //! `$5 hard 8`. Everything that [`spoken::stake`] accepts keeps its meaning.
 
+use bitcraps_api::ambiguity::{self, read_as};
 use bitcraps_protocol::craps::spoken::{self, Typed};
 use bitcraps_protocol::craps::{Bet, Chips, HardNumber, Number};
 
@@ -70,19 +71,24 @@ pub(super) fn is_unknown(text: &str) -> bool {
         && spoken::stake(text).is_err_and(|error| error.is_unknown_bet())
 }
 
-/// Returns a warning if the call `text` means another bet at a casino, where `no 4` is a lay.
+/// Returns a warning if the call `text` could mean another bet: at a casino, `no 4` is a lay, and
+/// either number of `10 5` could be the stake.
 pub fn warning(text: &str) -> Option<String> {
-    let lower = text.to_lowercase();
-    if !lower.contains("no") || lower.contains("no:") {
+    let point =
+        |word: &str| word.trim().parse::<Number>().ok().filter(|it| Number::POINTS.contains(it));
+    if let Some((first, second)) = text.trim().split_once(' ')
+        && let (Some(number), Some(stake)) = (point(first), point(second))
+        && number != stake
+    {
+        let advice = format!("write \"place {stake} {number}\" for {number} chips on the {stake}");
+        return Some(read_as(text, &format!("{stake} chips on the {number}"), &advice));
+    }
+    if !text.to_lowercase().contains("no") {
         return None;
     }
     parse(text).ok()?.into_iter().find_map(|(typed, _)| match typed {
-        Typed::Bet(bet @ Bet::No(number)) if Number::POINTS.contains(&number) => Some(format!(
-            "{text:?} is read as {bet}, which has no commission and pays less than true odds: \
-             write \"lay {number}\" and the stake without commission for a lay bet, or {bet} to \
-             keep this one"
-        )),
-        Typed::Bet(_) | Typed::Odds(_) => None,
+        Typed::Bet(bet) => ambiguity::bet(text, bet),
+        Typed::Odds(_) => None,
     })
 }
 

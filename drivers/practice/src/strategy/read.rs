@@ -1,5 +1,6 @@
 //! The strategy parser: one rule per line, with informal bet names.
 
+mod ambiguous;
 mod conditions;
 mod odds;
 mod options;
@@ -55,12 +56,18 @@ pub(super) fn strategy(file: &[u8]) -> Result<Strategy, BadLine> {
             strategy.about = user_text::line(comment).trim().to_owned();
         }
         let line = split_number(line).filter(|_| is_numbered).map_or(line, |(_, rest)| rest);
+        let mut warnings = Vec::from_iter(ambiguous::marks(line.trim()));
         // Allow list bullets.
         let line = line.trim().trim_start_matches(['-', '*', '•']).trim_start();
         if !line.is_empty() {
+            let explain = |reason| bad(number, ambiguous::with_comment_hint(line, reason));
             // Web pages have no-break spaces.
             let line = line.replace(char::is_whitespace, " ");
-            read_line(&mut strategy, &mut wait, number, &line).map_err(|it| bad(number, it))?;
+            read_line(&mut strategy, &mut wait, number, &line, &mut warnings).map_err(explain)?;
+        }
+        let has_effect = line.contains(char::is_alphanumeric);
+        if let Some(message) = warnings.into_iter().next().filter(|_| has_effect) {
+            strategy.warnings.push(Warning { line: number, kind: WarningKind::Ambiguous, message });
         }
     }
     if strategy.parts.iter().all(|part| matches!(part.what, Wager::Down(_))) {
@@ -82,12 +89,14 @@ fn split_number(line: &str) -> Option<(u32, &str)> {
     (!rest.starts_with(|symbol: char| symbol.is_ascii_digit())).then_some((number, rest))
 }
 
-/// Adds a line to `strategy`. `wait` is the latest `wait` line and its condition.
+/// Adds a line to `strategy`, and its ambiguities to `warnings`. `wait` is the latest `wait` line
+/// and its condition.
 fn read_line(
     strategy: &mut Strategy,
     wait: &mut Option<(u64, Condition)>,
     number: u64,
     line: &str,
+    warnings: &mut Vec<String>,
 ) -> Result<(), String> {
     let lower = line.to_lowercase();
     if let ["wait", "for", count @ ..] | ["wait", count @ ..] = &words(&lower)[..] {
@@ -113,7 +122,7 @@ fn read_line(
     let part = |when, what| Part { line: number, when, only: only.clone(), what };
     // The parts of the latest call, to which options apply.
     let mut call = 0..0;
-    let mut warnings = Vec::new();
+    let mut calls: Vec<ambiguous::Call<'_>> = Vec::new();
     for piece in pieces(bets) {
         let (text, odds) = split_odds(piece);
         let lower = text.to_lowercase();
@@ -124,7 +133,10 @@ fn read_line(
         if let Some(option) = options::parse(&lower, latest) {
             let option = option?;
             for flat in flats(&mut strategy.parts, &call, text)? {
-                option.apply(flat, &mut warnings)?;
+                option.apply(flat, warnings)?;
+            }
+            if let Some(call) = calls.last_mut() {
+                call.options.push((text, option));
             }
         } else if !text.is_empty() {
             let explain = |reason| match (call.is_empty(), bets.len() < line.len()) {
@@ -136,6 +148,7 @@ fn read_line(
             warnings.extend(calls::warning(text));
             call = strategy.parts.len()..strategy.parts.len() + wagers.len();
             strategy.parts.extend(wagers.into_iter().map(|what| part(when, what)));
+            calls.push(ambiguous::Call { text, parts: call.clone(), options: Vec::new() });
         }
         if let Some(odds) = odds {
             if is_conditional {
@@ -155,10 +168,8 @@ fn read_line(
             return Err(format!("a strategy can list at most {MAX_PARTS} bets"));
         }
     }
-    if let Some(message) = warnings.into_iter().next() {
-        let message = user_text::line(&message);
-        strategy.warnings.push(Warning { line: number, kind: WarningKind::Ambiguous, message });
-    }
+    warnings.extend(ambiguous::multiples(bets));
+    warnings.extend(ambiguous::calls(&calls, &strategy.parts));
     Ok(())
 }
 

@@ -35,8 +35,7 @@ pub enum WarningKind {
     TooSmall,
     /// The line added to a bet that another line had just made.
     Added,
-    /// A stake such as `1,250` was read as one amount, but could be a list, or a call such as
-    /// `no 4` could mean another bet.
+    /// The line has another plausible meaning, as the stake `1,250` and the call `no 4` have.
     Ambiguous,
 }
 

@@ -1,5 +1,6 @@
 //! Parses the options that follow a bet: limits, skipped numbers and progressions.
 
+use bitcraps_api::ambiguity::read_as;
 use bitcraps_protocol::craps::{Bet, Chips, Number, Outcome, spoken};
 
 use super::super::calls::{amount, place_unit};
@@ -319,9 +320,8 @@ fn push_steps(
                     "{word:?} could be one stake or several: write {joined} or {spaced}"
                 ));
             }
-            warnings.push(format!(
-                "{word:?} is read as one stake, but could be several: write {joined} or {spaced}"
-            ));
+            let advice = format!("write {joined} or {spaced}");
+            warnings.push(read_as(word, "one stake, but could be several", &advice));
             steps.push(one);
         }
         (Err(_), Some(several)) => steps.extend(several),
