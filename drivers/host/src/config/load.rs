@@ -15,8 +15,8 @@ use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{
-    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, addresses, pasted, paths,
-    remembered, settings,
+    FILE_NAME, Overrides, RawSettings, Settings, Source, Sourced, addresses, ambiguous, pasted,
+    paths, remembered, settings,
 };
 use bitcraps_api::{user_file, user_text};
 
@@ -124,10 +124,12 @@ pub(super) fn explain_with(
         let value = if nowhere { PathBuf::new() } else { data_dir.value.join(FILE_NAME) };
         Sourced { value, source: Source::Default }
     });
-    let from_file = match &file {
-        file if file.value.as_os_str().is_empty() => RawSettings::default(),
-        Sourced { value, source: Source::Default } => read_file(read, value, None, &mut problems),
-        Sourced { value, source } => read_file(read, value, Some(source.clone()), &mut problems),
+    let mut warnings = printable(&environment.warnings);
+    let from_file = if file.value.as_os_str().is_empty() {
+        RawSettings::default()
+    } else {
+        let named = Some(file.source.clone()).filter(|source| *source != Source::Default);
+        read_file(read, &file.value, named, &mut problems, &mut warnings)
     };
     let path = |name: &'static str, path: &Sourced<PathBuf>| Chosen {
         name,
@@ -142,6 +144,9 @@ pub(super) fn explain_with(
         (Source::File(file.value), from_file),
     ];
     let (checked, chosen) = remembered::choose(data_dir, &layers);
+    if checked.is_ok() {
+        warnings.extend(printable(&Vec::from_iter(chosen.iter().filter_map(ambiguous::setting))));
+    }
     let profile = chosen.iter().find(|it| it.name == "profile");
     let profile = profile.and_then(|it| Defaults::named(&it.value));
     let all = paths.into_iter().chain(chosen);
@@ -157,10 +162,8 @@ pub(super) fn explain_with(
         }
         config
     });
-    let mut warnings = printable(&environment.warnings);
     warnings.extend(checked.iter().flat_map(|config| printable(&paths::warnings(config))));
     warnings.extend(checked.iter().flat_map(|config| printable(&addresses::warnings(config))));
-    warnings.extend(checked.iter().filter_map(|config| misspelt_level(&config.log)));
     let loaded = match checked {
         Ok(config) if problems.is_empty() => Ok(LoadedSettings { settings: config, warnings }),
         Ok(_) => Err(Problems { problems: printable(&problems), warnings }),
@@ -171,16 +174,6 @@ pub(super) fn explain_with(
         }
     };
     (loaded, choices)
-}
-
-/// Warns of a log filter such as `warning`, which names a module and so hides all messages.
-fn misspelt_level(Sourced { value, source }: &Sourced<String>) -> Option<String> {
-    let word = value.to_lowercase();
-    let levels = ["error", "warn", "info", "debug", "trace"];
-    let level = similar(word.strip_suffix("ing").unwrap_or(&word), levels.into_iter())?;
-    (word != level && !word.contains([',', '=', ' '])).then(|| {
-        format!("log: {value:?} is read as the name of a module; did you mean {level}? ({source})")
-    })
 }
 
 fn printable(messages: &[String]) -> Vec<String> {
@@ -386,6 +379,7 @@ fn read_file(
     path: &Path,
     named: Option<Source>,
     problems: &mut Vec<String>,
+    warnings: &mut Vec<String>,
 ) -> RawSettings {
     let mut layer = RawSettings::default();
     let text = match read(path) {
@@ -412,6 +406,9 @@ fn read_file(
             return layer;
         }
     };
+    for warning in ambiguous::decimals(&pasted::plain(&text)) {
+        warnings.push(user_text::line(&format!("{warning} (in {})", path.display())));
+    }
     let mut seen = BTreeSet::new();
     for (name, value) in table {
         let name = name.to_lowercase().replace('-', "_");
@@ -612,16 +609,6 @@ mod tests {
         ] {
             let problems = load_text(text).unwrap_err().problems;
             assert!(problems[0].starts_with(problem), "{problems:?}");
-        }
-    }
-
-    #[test]
-    fn misspelt_log_level_loads_with_a_warning() {
-        let warnings = |filter| load_text(&format!("log = '{filter}'")).unwrap().warnings;
-        assert!(warnings("Warning")[0].contains("did you mean warn?"));
-        assert!(warnings("debgu")[0].contains("did you mean debug?"));
-        for filter in ["INFO", "off", "iroh", "warn,bitcraps=debug"] {
-            assert_eq!(warnings(filter), [""; 0]);
         }
     }
 

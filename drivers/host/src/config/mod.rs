@@ -6,6 +6,7 @@
 //! [`Settings::embedded`].
 
 pub(crate) mod addresses;
+mod ambiguous;
 mod check;
 mod flag;
 #[cfg(any(test, feature = "fuzzing"))]

@@ -7,7 +7,7 @@ use bitcraps_store::path_mistake::Mistake;
 
 use super::{OFF, Security, Settings, Source};
 
-/// The values that turn a path setting off, in any case.
+/// The values that read as "off", in any case.
 const OFF_WORDS: [&str; 6] = [OFF, "no", "none", "false", "disabled", "0"];
 /// Their opposites, which do not say where.
 const ON_WORDS: [&str; 5] = ["on", "yes", "true", "enabled", "1"];
@@ -31,8 +31,13 @@ pub(super) fn is_off(text: &str) -> bool {
     OFF_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
+pub(super) fn is_on(text: &str) -> bool {
+    ON_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
+}
+
 /// Clears the paths that are turned off. Earlier releases took the word as a name, so it stays one
-/// if that path exists, or if the node could not start without it.
+/// if that path exists, or if the node could not start without it. For `backup`, which creates its
+/// directory, the synonyms of `off` stay names too.
 pub(super) fn apply_off(config: &mut Settings) {
     let Settings { backup, via_roots, light, security, .. } = config;
     via_roots.value.take_if(|path| is_off(&path.to_string_lossy()) && !path.is_file());
@@ -42,18 +47,21 @@ pub(super) fn apply_off(config: &mut Settings) {
     }
     let is_needed =
         |path: &Path| path.is_dir() || path.is_symlink() || security.value >= Security::Production;
-    backup.value.take_if(|text| is_off(text) && (light.value || !is_needed(Path::new(text))));
+    let is_switch = |text: &str| text.eq_ignore_ascii_case(OFF) && !is_needed(Path::new(text));
+    backup.value.take_if(|text| if light.value { is_off(text) } else { is_switch(text) });
 }
 
 /// Warns of a `backup` that reads like a switch, but is used as a directory.
 fn switch_warning(config: &Settings) -> Option<String> {
     let text = config.backup.value.as_ref()?;
-    let advice = if ON_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word)) {
+    let advice = if is_on(text) {
         "; give the full path of one on another disk"
     } else if !is_off(text) {
         return None;
     } else if config.security.value >= Security::Production {
         ", because `security` requires backups; give a full path, or lower `security`"
+    } else if !text.eq_ignore_ascii_case(OFF) {
+        "; write off to turn backups off, or give its full path"
     } else {
         ", because it exists; rename it to turn backups off, or give its full path"
     };
@@ -119,10 +127,10 @@ mod tests {
     fn switch_is_a_path_only_with_a_warning() {
         for (file, target, is_off) in [
             ("backup = 'off'", None, true),
-            ("backup = 'false'", None, true),
+            ("backup = 'false'", Some("false"), false),
             // For every optional setting, TOML's `false` means unset.
             ("backup = false", None, false),
-            ("backup = 'None'", None, true),
+            ("backup = 'None'", Some("None"), false),
             ("backup = 'off'\nlight = true", None, true),
             ("backup = ''", None, false),
             ("via_roots = 'off'", None, false),

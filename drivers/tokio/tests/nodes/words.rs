@@ -189,3 +189,83 @@ fn an_ambiguous_stake_is_played_with_a_warning() {
     assert_eq!(report(ambiguous), expected);
     assert!(text(&simulate(ambiguous, &[]).stderr).contains(message));
 }
+
+#[test]
+fn commands_default_to_the_table_of_the_seat_or_the_only_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let (home, _) = one_validator(directory.path());
+    let runs = |line: &str| answer(&home, &Vec::from_iter(line.split(' ')));
+    let refuses = |line: &str| error(&home, &Vec::from_iter(line.split(' ')));
+    refuses("bet 1 pass 0");
+    assert_eq!(run(&home, &["bet", "kitchen", "pass", "10"]).status.code(), Some(3));
+    let _node = start_node(&home, &["node", "--listen", "127.0.0.1:0", "--lan", "off"]);
+    assert!(refuses("sit").contains("no table is open"));
+
+    runs("table open kitchen 20000 --betting-time 0");
+    for line in ["table close", "table draw 5", "table fund 5", "bet 1 pass"] {
+        refuses(line);
+    }
+    runs("sit");
+    runs("table open porch 20000 --betting-time 0");
+    runs("sit porch");
+    let several = "you sit at several tables: name one after the command, such as 1 (\"kitchen\")";
+    assert!(refuses("stand").contains(several) && refuses("bet pass 10").contains(several));
+    runs("stand 1");
+    runs("table open hard 1000");
+
+    for line in ["bet pass 10", "bet hard 8 5", "off hard 8", "on hard 8", "down hard 8 2"] {
+        runs(line);
+    }
+    let table = json(&home, &["table", "show"]);
+    assert_eq!((&table["id"], &table["seat"]["on_table"]), (&json!(2), &json!(13)));
+    runs("roll");
+    runs("chat 2 hello");
+    assert_eq!(runs("chat"), "you: hello");
+    assert!(runs("table stats").starts_with("table 2: 1 roll in"));
+    assert_eq!(runs("hand export"), runs("hand export 2"));
+    runs("receipt 1 --json");
+    runs("stand");
+    assert!(refuses("sit").contains("several tables are open, and you sit at none"));
+}
+
+#[tokio::test]
+async fn every_command_warns_once_of_ambiguous_input() {
+    let directory = tempfile::tempdir().unwrap();
+    let (host, _) = one_validator(directory.path());
+    let arguments = ["node", "--listen", "127.0.0.1:0", "--lan", "off", "--log", "warn"];
+    let mut node = Process::spawn_ready(command(&host, &arguments).stderr(Stdio::piped()));
+    for (name, content) in [
+        ("rules", r#"{"limits": {"field": {"max": 5.000}}}"#),
+        ("hand", r#"{"bankroll": 9} {"dice": [3, 4]} /* next */ then {"dice": [1, 1]}"#),
+        ("crapless", "{}"),
+        ("knockout", "field 5"),
+    ] {
+        std::fs::write(directory.path().join(name), content).unwrap();
+    }
+
+    for (line, taken) in [
+        ("odds pass --rules rules", "5: write 5000"),
+        ("odds pass --rules crapless", "the preset"),
+        ("odds pass --log verbose", "the name of a module"),
+        ("odds no 4", "no:4"),
+        ("hand play hand", "part of the comment"),
+        ("hand simulate knockout --hands 50", "a file"),
+        ("table open first 1000 --odds 2-1/2x", "2x on 4 and 10"),
+        ("invite --group --table first --expires 120", "seconds"),
+    ] {
+        let arguments: Vec<&str> = line.split(' ').chain(["--json"]).collect();
+        let output = command(&host, &arguments).current_dir(directory.path()).output().unwrap();
+        let stderr = text(&output.stderr);
+        assert!(output.status.success(), "{line}: {stderr}");
+        assert_eq!(stderr.matches(&format!(" is read as {taken}")).count(), 1, "{line}: {stderr}");
+        serde_json::from_slice::<Value>(&output.stdout).unwrap();
+    }
+
+    let body = r#"{"operation": {"type": "open_table", "name": "second", "bank": 500.000}}"#;
+    let request = request("POST /v1/transactions", "Content-Type: application/json\r\n", body);
+    let (status, response) = unix(&host.join("api.sock"), &request).await;
+    assert!(status < 300, "{response}");
+    node.signal(Signal::TERM);
+    let log = node.read_stderr();
+    assert_eq!(log.matches(" is read as 500: write 500000").count(), 1, "{log}");
+}

@@ -8,11 +8,12 @@ use super::{Answer, Guest, IdempotencyKey, Outcome, RequestError, Service, Timeo
 use crate::api::submitter::{Accepted, Prepared};
 use crate::api::{InvitationRequest, OperationRequest, TransactionRequest};
 
-/// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded.
+/// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded
+/// or a value is ambiguous.
 pub(super) fn parse_spending<T: DeserializeOwned>(body: &[u8]) -> Result<T, RequestError> {
     let request = parse(body)?;
     // The parsed request no longer shows whether an amount was a number or a string.
-    if let Some(warning) = rounding::warning_in(body) {
+    for warning in rounding::warning_in(body).into_iter().chain(saved_text::ambiguities(body)) {
         tracing::warn!("{warning}");
     }
     Ok(request)

@@ -1,12 +1,15 @@
 //! Arguments of `network` and `invite`.
 
 use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
 
+use bitcraps_host::ambiguity;
 use bitcraps_host::api::IdempotencyKey;
 use clap::{Args, Subcommand};
 
 use super::any_chips;
 use super::help::{CHANGE_HELP, NETWORK_EXAMPLES, ROTATE_HELP, SUCCESSOR_HELP, UPGRADE_HELP};
+use crate::cli::output::aside;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Network {
@@ -227,8 +230,15 @@ pub(crate) struct Invite {
     pub(crate) new_link: bool,
 }
 
-/// Parses a duration such as `12h` to seconds.
+/// Parses a duration such as `12h` to seconds, and warns if it may lack its unit.
 pub(super) fn seconds(text: &str) -> Result<u64, &'static str> {
+    /// The latest warning. A command line is parsed twice if it names a table.
+    static PRINTED: Mutex<String> = Mutex::new(String::new());
+    let mut printed = PRINTED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(warning) = ambiguity::lifetime(text).filter(|warning| *warning != *printed) {
+        aside(&format!("warning: {warning}"));
+        *printed = warning;
+    }
     let duration = bitcraps_host::config::parse_duration(text);
     duration.map(|it| it.as_secs()).ok_or("expected a duration such as 90m, 12h or 7d")
 }

@@ -1,9 +1,11 @@
 //! `table open`.
 
+use bitcraps_host::ambiguity;
 use bitcraps_host::api::OperationRequest;
 use bitcraps_protocol::craps::Rules;
 
 use crate::cli::args::{HouseOptions, OpenTable};
+use crate::cli::output::aside;
 use crate::cli::play::hand::{house, invalid_rules, preset};
 use crate::cli::session::Session;
 
@@ -21,6 +23,9 @@ pub(crate) fn house_rules(options: &HouseOptions) -> anyhow::Result<Rules> {
         house.set_limits(*min, *max);
     }
     if let Some(odds) = odds {
+        if let Some(warning) = ambiguity::odds(odds, None) {
+            aside(&format!("warning: --odds: {warning}"));
+        }
         house.set_odds(odds);
     }
     if let Some(seconds) = betting_time {

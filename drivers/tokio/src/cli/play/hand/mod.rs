@@ -8,6 +8,8 @@ use std::io::{self, BufReader, BufWriter, Write as _};
 use std::path::Path;
 
 use anyhow::Context as _;
+use bitcraps_host::ambiguity::read_as;
+use bitcraps_host::api::night::counted;
 use bitcraps_host::user_file;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::hands::{self, PlayError, Played};
@@ -22,7 +24,9 @@ pub(crate) async fn run(session: &Session, command: Hand) -> anyhow::Result<()> 
     match command {
         Hand::Play(arguments) => play(&arguments),
         Hand::Simulate(arguments) => simulate::run(&arguments, session.output),
-        Hand::Export { table } => export(session, table).await,
+        Hand::Export { table } => {
+            export(session, super::which_table::or_default(&session.client, table).await?).await
+        }
     }
 }
 
@@ -69,7 +73,7 @@ fn play(arguments: &HandPlay) -> anyhow::Result<()> {
             Ok(())
         }
         Ok(Played { bad_lines, .. }) => {
-            Err(Usage(format!("{bad_lines} lines could not be played")).into())
+            Err(Usage(format!("{} could not be played", counted(bad_lines, "line"))).into())
         }
         Err(PlayError::Bad(bad)) => Err(Usage(bad.to_string()).into()),
         Err(PlayError::Io(error)) => Err(error.into()),
@@ -91,6 +95,11 @@ pub(crate) fn preset(named: &Path) -> Option<House> {
 pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
     let Some(path) = named else { return Ok(House::default()) };
     if let Some(preset) = preset(path) {
+        if path.is_file() {
+            let name = path.to_string_lossy();
+            let warning = read_as(&name, "the preset", &format!("write ./{name} for the file"));
+            aside(&format!("warning: --rules: {warning}"));
+        }
         return Ok(preset);
     }
     let text = user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| {

@@ -9,6 +9,7 @@ use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_host::ambiguity::read_as;
 use bitcraps_host::{user_file, user_text};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_tokio::strategy::Strategy;
@@ -18,7 +19,7 @@ use serde::Serialize;
 use super::chart::Chart;
 use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, aside, grouped, signed};
+use crate::cli::output::{Output, aside, quantity, signed};
 use crate::cli::sys::has_unicode;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
@@ -62,7 +63,12 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
         report
     };
     printed?;
-    let report = report.map_err(|bad| Usage(format!("{name}: {bad}")))?;
+    let warn = |warning| aside(&format!("warning: {name}: {warning}"));
+    let report = report.map_err(|bad| {
+        // An ambiguous line may be the cause.
+        strategy.warnings().iter().for_each(warn);
+        Usage(format!("{name}: {bad}"))
+    })?;
     let chart = Chart::of(&report.results);
     let title = if strategy.about().is_empty() { &name } else { strategy.about() };
     if let Some(path) = &arguments.svg {
@@ -73,9 +79,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
         format!("{title}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
     })?;
     // After the chart, so that they do not scroll away.
-    for warning in report.warnings.iter().filter(|_| !output.json) {
-        aside(&format!("warning: {name}: {warning}"));
-    }
+    report.warnings.iter().filter(|_| !output.json).for_each(warn);
     Ok(())
 }
 
@@ -86,7 +90,14 @@ fn read(name: &str) -> anyhow::Result<Strategy> {
         path => user_file::read_text(Path::new(path), Strategy::MAX_BYTES),
     };
     let error = match text.map(|text| Strategy::parse(text.as_bytes())) {
-        Ok(Ok(strategy)) => return Ok(strategy),
+        Ok(Ok(strategy)) => {
+            let is_path = name.contains(std::path::is_separator);
+            if !is_path && Strategy::named(name).is_some_and(|built_in| built_in != strategy) {
+                let advice = format!("rename it for the built-in strategy, or write ./{name}");
+                aside(&format!("warning: {}", read_as(name, "a file", &advice)));
+            }
+            return Ok(strategy);
+        }
         Ok(Err(bad)) => format!("{name}: {bad}"),
         Err(error)
             if matches!(error.cause.kind(), ErrorKind::FileTooLarge | ErrorKind::InvalidData) =>
@@ -119,9 +130,9 @@ fn words(report: &Report) -> String {
     let Report { hands, rolls, seed, mean, deviation, .. } = report;
     let mut lines = vec![
         format!(
-            "{} hands, {} rolls; reproduce with --seed {seed}",
-            grouped(*hands),
-            grouped(*rolls)
+            "{}, {}; reproduce with --seed {seed}",
+            quantity(*hands, "hand"),
+            quantity(*rolls, "roll")
         ),
         format!("mean      {} per hand, 95 % confidence interval", between(mean, 2)),
     ];
@@ -150,11 +161,11 @@ fn words(report: &Report) -> String {
     ));
     if let Some(ruin) = &report.ruin_percent {
         lines.push(format!(
-            "ruin      {:.1} % of {} sessions of {} hands needed more than {} chips",
+            "ruin      {:.1} % of {} of {} needed more than {}",
             ruin.value,
-            grouped(report.sessions),
-            grouped(report.session_hands),
-            grouped(report.bankroll)
+            quantity(report.sessions, "session"),
+            quantity(report.session_hands, "hand"),
+            quantity(report.bankroll, "chip")
         ));
     }
     if let Some(stops) = report.stops.filter(|_| report.sessions > 0) {
