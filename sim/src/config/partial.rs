@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_api::parse_error::describe;
-use bitcraps_api::saved_text::{repeated_key_warning, scalar, single_value};
+use bitcraps_api::saved_text::{Document, scalar};
 use bitcraps_api::user_file::TEXT_BYTES;
 use bitcraps_api::user_text;
 use bitcraps_protocol::chain::rules;
@@ -34,14 +34,14 @@ pub struct PartialConfig {
     digest: Option<String>,
     version: Option<String>,
     is_drawn: bool,
-    repeated_key: Option<String>,
+    text_warnings: Vec<String>,
 }
 
 impl PartialConfig {
     /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let (mut given, repeated_key) = parse(text)?;
+        let (mut given, text_warnings) = parse(text)?;
         let digest = given["digest"].as_str().map(str::to_owned);
         let version = given["version"].as_str().map(str::to_owned);
         let is_drawn = digest.is_some() && may_be_drawn(&given);
@@ -53,7 +53,7 @@ impl PartialConfig {
         convert_scalars(&mut given);
         // A complete file from an earlier version must not get today's defaults for newer fields.
         if let Ok(config) = RunConfig::deserialize(&given) {
-            return Ok(Self { config, given, digest, version, is_drawn, repeated_key });
+            return Ok(Self { config, given, digest, version, is_drawn, text_warnings });
         }
         let mut whole = serde_json::to_value(RunConfig::default())?;
         for (name, value) in given.as_object().into_iter().flatten() {
@@ -69,10 +69,10 @@ impl PartialConfig {
             anyhow!("{}: {}", error.path(), describe(error.inner()))
                 .context("invalid configuration")
         })?;
-        Ok(Self { config, given, digest, version, is_drawn, repeated_key })
+        Ok(Self { config, given, digest, version, is_drawn, text_warnings })
     }
 
-    /// Returns warnings about the parts of the file that have no effect.
+    /// Returns warnings about the parts of the file that are ambiguous or have no effect.
     pub fn warnings(&self) -> Vec<String> {
         let mut known = serde_json::to_value(&self.config).expect("a configuration is plain data");
         if let Value::Object(fields) = &mut known {
@@ -82,7 +82,7 @@ impl PartialConfig {
         }
         let unknown = unknown_field(&self.given, &known);
         let unknown = unknown.map(|path| format!("{path}: unknown field, ignored: remove it"));
-        self.repeated_key.iter().cloned().chain(unknown.map(|it| user_text::line(&it))).collect()
+        self.text_warnings.iter().cloned().chain(unknown.map(|it| user_text::line(&it))).collect()
     }
 
     /// Returns the digest of the recorded run, if the file is a report or a saved run.
@@ -169,15 +169,16 @@ struct Envelope<C, D = C> {
     vacuous: Vec<String>,
 }
 
-/// Parses JSON as people write it, and also returns a warning about a repeated key.
-fn parse(text: &str) -> anyhow::Result<(Value, Option<String>)> {
+/// Parses JSON as people write it, and also returns the warnings about its text.
+fn parse(text: &str) -> anyhow::Result<(Value, Vec<String>)> {
     if text.len() > TEXT_BYTES {
-        return Ok((parse_large(text)?, None));
+        return Ok((parse_large(text)?, Vec::new()));
     }
-    let json = single_value(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
-    let json = json.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
+    let document = Document::read(text.as_bytes(), TEXT_BYTES).map_err(anyhow::Error::msg)?;
+    let Document { json, warnings } =
+        document.with_context(|| format!("the file is empty: {NOT_AN_OBJECT}"))?;
     let value = serde_json::from_slice(&json).map_err(|error| anyhow!(describe(&error)));
-    Ok((value.context("this is not JSON")?, repeated_key_warning(&json)))
+    Ok((value.context("this is not JSON")?, warnings))
 }
 
 /// Parses JSON that a program wrote. A [`Value`] takes dozens of times the size of its text, so
@@ -313,6 +314,14 @@ mod tests {
         let [repeated, unknown] = &partial.warnings()[..] else { panic!("there are two") };
         assert!(repeated.starts_with("nodes: this key is repeated"), "{repeated}");
         assert_eq!(unknown, "disk.constant.most: unknown field, ignored: remove it");
+    }
+
+    #[test]
+    fn dot_that_could_separate_thousands_causes_a_warning() {
+        let partial = PartialConfig::from_json(r#"{"faulty_ms": 5.000}"#).unwrap();
+        assert_eq!(partial.config.faulty_ms, 5);
+        let [warning] = &partial.warnings()[..] else { panic!("there is one") };
+        assert!(warning.starts_with(r#"line 1: faulty_ms: "5.000" is read as 5:"#), "{warning}");
     }
 
     #[test]

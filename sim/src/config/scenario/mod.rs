@@ -7,6 +7,7 @@
 //! timeline = "at 2s partition 0,1 from 2,3; at 5s heal"
 //! ```
 
+mod ambiguous;
 mod newest;
 mod options;
 mod plain;
