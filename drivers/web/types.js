@@ -53,8 +53,8 @@
 /** @typedef {{players: {key: string, bought_in: number, net: number}[], others_net: number, bank_net: number}} NightResults Highest `net` first. */
 
 /**
- * What the host's program adds to a night. It is not proved. A node other than the host's knows only the first five
- * fields and `hold.kind`.
+ * The terms that the host's program adds to a night. They are not proved. A node other than the host's knows only those
+ * that are announced in the chat.
  *
  * @typedef {object} NightTerms
  * @property {number} table
@@ -69,6 +69,20 @@
  * @property {string[] | null} bettors The players who have had a bet decided tonight.
  * @property {string[] | null} season_bettors
  * @property {Record<string, number> | null} closed Tonight's players and their buy-ins when the table closed.
+ * @property {boolean} [lobby] Whether the night waits for its start. Releases up to 0.5.0 leave out this and the rest.
+ * @property {number | null} [equal_chips] The chips to which the host tops up each player.
+ * @property {Record<string, number>} [brought] The chips that each player had before that.
+ * @property {Contest['contenders']} [contenders]
+ * @property {Contest['received']} [received]
+ * @property {(Partial<Contest> & {started_ms: number, bettors?: string[]}) | null} [previous] The night before.
+ */
+
+/**
+ * The host's additions to a night's standings. A key may be shortened to a prefix.
+ *
+ * @typedef {object} Contest
+ * @property {string[] | null} contenders The players who can have a place, once the last counted roll is over.
+ * @property {Record<string, number>} received The chips that each player has received from others.
  */
 /** @typedef {{kind: 'break' | 'rest', by?: string | null, until_ms?: number | null}} Hold A pause that players can end. */
 

@@ -27,14 +27,15 @@ byId('loading').dataset.started = '';
 byId('loading').hidden = true;
 
 const sound = new Sound();
-const furniture = emptyTable();
+const tableParts = emptyTable();
 emptyHeader(sound);
 /** A page that opens in the TV view watches with a temporary key. */
 const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 
 const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
-const game = new Game(node);
+/** The sandbox seats its visitor through this. */
+export const game = new Game(node);
 const rebuy = new Rebuy(game);
 const members = new Members(game);
 /** Resolves when the parts at the end of this file are connected. */
@@ -42,7 +43,7 @@ const connected = new Promise((resolve) => game.addEventListener('connected', re
 const openLobby = () => void connected.then(() => lobby.open());
 const openPlayer = async (/** @type {string} */ key) =>
   (await later(() => import('./social/player.js'))).openPlayer(game, members, key);
-const screen = new Screen(furniture, game, {
+const screen = new Screen(tableParts, game, {
   sound,
   members,
   openPlayer,
@@ -126,7 +127,8 @@ new Menu(game, rebuy, members, () => [
   { label: words.menu.standings, open: () => standings.open() },
   { label: words.menu.rolls, open: () => rolls.open() },
   { label: words.menu.guide, open: () => screen.teach() },
-  !isSandbox() && { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
+  { label: sound.isMuted ? words.menu.unmute : words.menu.mute, open: () => sound.toggle() },
+  { label: words.menu.tv, open: () => askForTv(true), place: 'more' },
   { label: words.menu.tables, open: () => lobby.open(), place: 'more' },
 ]);
 const tv = new Tv(game, standings, members);
@@ -139,6 +141,6 @@ for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, his
 game.dispatchEvent(new Event('connected'));
 game.changed();
 /** @type {HTMLElement | null} */ (tapped)?.click();
-if (lacksSpareKey && !isSandbox())
+if (lacksSpareKey)
   void later(() => import('./menu/return-link.js')).then(({ offerReturnLink }) => offerReturnLink(game));
 void preload();

@@ -166,7 +166,8 @@ test('the figures of a night', async () => {
   const { dice, ...others } = figuresOf(log.entries, ['a', 'b']);
   assert.deepEqual(others, {
     rolls: 6,
-    longestHand: { shooter: 'b', rolls: 3 },
+    // Passing the dice does not end a hand.
+    longestHand: { shooter: 'b', rolls: 4 },
     biggestWin: { player: 'b', net: 30 },
     series: new Map([
       ['a', [0, 10, -10, -10, -10, -10, 20]],
@@ -220,21 +221,21 @@ test('the headline fits ties, losses, one player and nobody', () => {
   ]);
 });
 
-test('only players who bet have a place, and the CSV file ranks everybody', () => {
-  const record = new NightRecord('', HOST, nightOf({ [HOST]: 9, even: 0, idle: 0, a: -5, b: -5, c: -7 }));
+test('only players who bet in time have a place, on the screen and in the CSV file', () => {
+  const record = new NightRecord('', HOST, nightOf({ [HOST]: 9, even: 0, idle: 0, late: -1, a: -5, b: -5, c: -7 }));
   record.addBettors(['even']);
-  const rows = ranking(record.standings, 'tonight', record.bettors.tonight);
-  assert.deepEqual(
-    rows.map(({ player, place }) => `${place} ${player.peer}`),
-    ['1 even', '2 a', '2 b', '4 c', `null ${HOST}`, 'null idle'],
-  );
+  record.updateContest({ contenders: ['ev', 'a', 'b', 'c'], received: { ev: 40 } });
+  const places = (/** @type {'tonight' | 'overall'} */ period) =>
+    ranking(record.standings, period, record).map(({ player, place }) => `${place} ${player.peer}`);
+  assert.deepEqual(places('tonight'), ['1 even', '2 a', '2 b', '4 c', `null ${HOST}`, 'null idle', 'null late']);
+  assert.deepEqual(places('overall').slice(0, 2), ['1 even', '2 late']);
   const lines = standingsCsv(summaryOf(record, { own: '', name: '', isLoading: false })).split('\r\n');
   assert.deepEqual(
     lines
       .slice(1, -2)
       .map((line) => JSON.parse(`[${line}]`))
-      .map(([, , rank, , key]) => `${rank} ${key}`),
-    [`1 ${HOST}`, '2 even', '2 idle', '4 a', '4 b', '6 c'],
+      .map(([, , rank, , key, , , , place, received]) => [rank, key, place, received].join()),
+    [`1,${HOST},,0`, '2,even,1,40', '2,idle,,0', '4,late,,0', '5,a,2,0', '5,b,2,0', '7,c,4,0'],
   );
 });
 
@@ -369,13 +370,13 @@ test('without all rolls, the closing screen has standings but no records', async
     await inspect(page, 'missing');
     const lines = night.tonight.players.map(
       ({ key, net }, _, all) =>
-        `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : "'=1+1#1010"}","${key}","500","546","${net}"`,
+        `"night 3","player","${1 + all.filter((other) => other.net > net).length}","${key === HOST ? 'Anna' : "'=1+1#1010"}","${key}","500","546","${net}","${key === HOST ? '' : 1}","0"`,
     );
     assert.deepEqual(
       String(await saved(page, '#closing-csv'))
         .split('\r\n')
         .slice(1),
-      [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}"`, ''],
+      [...lines, `"night 3","bank","","","","","","${night.tonight.bank_net}","",""`, ''],
     );
   });
 });
@@ -408,6 +409,14 @@ test('a page that has missed the end of a night shows it before the next one', a
     await show(page, { ...scene('comeout', { round: 9 }), night });
     await page.locator('#closing[data-night="3"] #closing-title', { hasText: 'Bert wins the night' }).waitFor();
     assert.deepEqual(await page.locator('#closing tbody .net').allTextContents(), ['+40', '+10', '+110', '+40']);
+    // The host still knows that Bert came late.
+    const previous = { started_ms: STARTED_MS, contenders: [maya], received: {} };
+    await show(page, {
+      ...scene('comeout', { round: 9, hosting: { paused: true } }),
+      night,
+      terms: { started_ms: night.started_ms, previous },
+    });
+    await page.locator('#closing-title', { hasText: 'Maya beat the house' }).waitFor();
     await inspect(page, 'missed');
     await audit(page);
     await page.keyboard.press('Tab');

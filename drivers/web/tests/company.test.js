@@ -117,6 +117,7 @@ test('chat reaches a spectator as text, and survives a reload with its unread ma
   await hasUnread(guest, 0);
   assert.deepEqual(await guest.locator('.chat-bubble p').allTextContents(), lines);
   assert.match((await guest.locator('.chat-bubble bdi').allTextContents()).join(), /^(<i>bert<\/i>#[\da-f]+,){2}Anna$/);
+  assert.deepEqual(await guest.locator('.chat-bubble:has(.host-mark) p').allTextContents(), [lines[2]]);
   assert.equal(await guest.locator('#chat-sheet :is(img, i)').count(), 0);
   await guest.locator('#chat-sheet', { hasText: 'Take a seat' }).waitFor();
   await guest.keyboard.press('Escape');

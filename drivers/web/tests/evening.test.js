@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A night of 20 rolls and a rematch on three phones and a TV. The host runs both from her phone; commands only read the
+ * Nights and their rematches on phones and a TV. The host runs them from her phone; commands only read the
  * standings. `BITCRAPS_SHOTS` names a folder for screenshots.
  */
 
@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { arrive, atTable, button, choose, go, hasChips, place, press, visit, wrong } from './people.js';
+import { WIDE, arrive, atTable, button, choose, go, hasChips, place, press, visit, wrong } from './people.js';
 import { SIZES, audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -45,7 +45,24 @@ class Room {
   async shoot(name, phone, fullPage = false) {
     if (!SHOTS) return;
     await phone.screenshot({ path: join(SHOTS, `evening-${name}.png`), fullPage });
+    await phone.setViewportSize(WIDE);
+    await phone.screenshot({ path: join(SHOTS, `evening-${name}-wide.png`) });
+    await phone.setViewportSize(SIZES.small);
     await this.tv.screenshot({ path: join(SHOTS, `evening-${name}-tv.png`) });
+  }
+
+  /** Waits until every page's lobby lists everybody. */
+  async gathers() {
+    for (const name of this.phones.keys())
+      await this.shows('#night-lobby:not([hidden]) li, .tv-lobby .seat:not([data-state="arrived"])', name);
+  }
+
+  /** Ends the lobby. @param {Page} host */
+  async start(host) {
+    await this.gathers();
+    await go(host, 'start');
+    this.round = 1;
+    await this.shows('#goal');
   }
 
   /** The shooter's name and phone. */
@@ -114,6 +131,7 @@ class Room {
     assert.equal(night, number);
     return {
       tonight: rows(tonight.players).map((row) => [row.place, row.player.called, row.bought_in, row.chips, row.net]),
+      received: rows(tonight.players).map((row) => row.received ?? 0),
       bank: tonight.bank_net,
       season: rows(number > 1 ? overall.players : [])
         .filter(({ place }) => place)
@@ -141,6 +159,9 @@ function readClosing(wanted) {
     [...document.querySelectorAll(selector)].map((row) => [...row.children].map(read));
   const tables = {
     tonight: rows('#closing-standings tbody tr'),
+    received: [...document.querySelectorAll('#closing-standings tbody th')].map(({ textContent }) =>
+      Number(/received\s(\d+)/.exec(textContent)?.[1] ?? 0),
+    ),
     bank: rows('#closing-bank')[0]?.at(-1),
     season: rows('#closing-season tbody tr'),
   };
@@ -157,16 +178,10 @@ async function withTools(host, steps) {
   await host.keyboard.press('Escape');
 }
 
-test('a night of 20 rolls and a rematch, without the terminal', async (context) => {
-  const [browser, night] = await Promise.all([launch(), Night.start([], { window_ms: 0 })]);
-  context.after(() => browser.close().finally(() => night.close()));
-  const phone = (/** @type {string} */ link) => arrive(browser, link, SIZES.small);
-  const tv = await arrive(browser, `${night.link}&tv`, TV);
-  const [anna, bert, cleo] = [await phone(night.hostLink), await phone(night.link), await phone(night.link)];
-  const room = new Room(night, tv);
+/** Returns a function that runs a step, unless an earlier one has failed. @param {import('node:test').TestContext} context @param {Room} room */
+function stepsOf(context, room) {
   let hasFailed = false;
-  /** A step that is skipped after an earlier one has failed. @param {string} name @param {() => Promise<void>} run */
-  const step = (name, run) =>
+  return (/** @type {string} */ name, /** @type {() => Promise<void>} */ run) =>
     context.test(name, { skip: hasFailed }, () =>
       run().catch(async (error) => {
         hasFailed = true;
@@ -174,6 +189,16 @@ test('a night of 20 rolls and a rematch, without the terminal', async (context) 
         throw error;
       }),
     );
+}
+
+test('a night of 20 rolls and a rematch, without the terminal', async (context) => {
+  const [browser, night] = await Promise.all([launch(), Night.start([], { window_ms: 0 })]);
+  context.after(() => browser.close().finally(() => night.close()));
+  const phone = (/** @type {string} */ link) => arrive(browser, link, SIZES.small);
+  const tv = await arrive(browser, `${night.link}&tv`, TV);
+  const [anna, bert, cleo] = [await phone(night.hostLink), await phone(night.link), await phone(night.link)];
+  const room = new Room(night, tv);
+  const step = stepsOf(context, room);
 
   await step('the host joins under her own name, and sets the terms', async () => {
     for (const [name, page] of Object.entries({ Anna: anna, Bert: bert, Cleo: cleo })) room.phones.set(name, page);
@@ -221,10 +246,10 @@ test('a night of 20 rolls and a rematch, without the terminal', async (context) 
     const { name, page } = await room.shooter();
     const other = page === bert ? cleo : bert;
     await choose(page, 'Ask for a break');
-    await room.shows('#hold', new RegExp(`(You|${name}) asked for a break`));
+    await room.shows('#waits', new RegExp(`(You|${name}) asked for a break`));
     await room.shoot('break', other);
     await press(other, '#go[data-action="resume"][aria-disabled="false"]');
-    await Promise.all(room.pages.map((each) => each.locator('#hold:empty').waitFor({ state: 'attached' })));
+    await room.shows('#play:not([data-hold])');
     await choose(other, 'Ask for a break');
     await other.locator('#toast', { hasText: 'Ask again after the next roll' }).waitFor();
   });
@@ -271,8 +296,7 @@ test('a night of 20 rolls and a rematch, without the terminal', async (context) 
   await step('the host starts a rematch and calls its last hand, and the season adds up', async () => {
     assert.equal(await bert.locator('#closing-again:visible').count(), 0);
     await press(anna, '#closing-again');
-    room.round = 1;
-    await room.shows('#play[data-round="1"]');
+    await room.start(anna);
     await room.checkCountdown();
     await room.firstRoll();
     await withTools(anna, async () => {
@@ -288,13 +312,107 @@ test('a night of 20 rolls and a rematch, without the terminal', async (context) 
   assert.deepEqual(wrong, []);
 });
 
+test('a night with a lobby, a second key, a latecomer and a rematch with equal chips', async (context) => {
+  // The first roll cannot be a seven-out, so the last hand always goes on after the goal.
+  const flags = ['--lobby', '--rolls', '1', '--rebuys', '0'];
+  const terms = /Best net result after one hand wins\. ?No re-buys\./;
+  const [browser, night] = await Promise.all([launch(), Night.start(flags, { window_ms: 0 })]);
+  context.after(() => browser.close().finally(() => night.close()));
+  const phone = (link = night.link) => arrive(browser, link, SIZES.small);
+  const tv = await arrive(browser, `${night.link}&tv`, TV);
+  const [anna, bert] = [await phone(night.hostLink), await phone()];
+  const room = new Room(night, tv);
+  const step = stepsOf(context, room);
+  const enter = async (/** @type {string} */ name, /** @type {Page} */ page) => {
+    room.phones.set(name, page);
+    await page.locator('#join-go:enabled').waitFor();
+    await joinAs(page, page.url(), name);
+    await hasChips(page, 500);
+  };
+  const rowOf = async (/** @type {string} */ name) =>
+    (await night.command('standings')).tonight.players.find((/** @type {any} */ { player }) => player.called === name);
+
+  await step('the first guest reads the terms, and waits until the host starts', async () => {
+    await bert.locator('#join-terms', { hasText: terms }).waitFor();
+    await enter('Bert', bert);
+    await bert.locator('#go:not([data-action])', { hasText: 'You’re in' }).waitFor();
+    assert.equal(await bert.locator('.spot:visible').count(), 0);
+    await enter('Anna', anna);
+    await room.shows('#night-lobby:not([hidden]), #tv-welcome', terms);
+    await room.gathers();
+    await room.shoot('lobby', anna);
+    await room.start(anna);
+    await room.shoot('start', bert);
+    await room.firstRoll();
+    const rows = [await rowOf('Anna'), await rowOf('Bert')];
+    const gap = Math.abs(rows[0].net - rows[1].net);
+    for (const { player, place } of rows) {
+      const hasText = gap === 0 ? /Tied|No leader/ : place === 1 ? `1st, ${gap} ahead` : `2nd, ${gap} behind`;
+      await room.phones.get(player.called)?.locator('#leader', { hasText }).waitFor();
+    }
+  });
+
+  await step('chips from a second key are shown to the host and on the TV', async () => {
+    const { chips } = await rowOf('Bert');
+    const second = await visit(browser, night.link, SIZES.small, 'Twin');
+    await button(second, 'Bert: chips and bets').click();
+    await second.locator('#field-gift').fill('499');
+    await button(second, 'Send chips').click();
+    await hasChips(second, 1);
+    await second.context().close();
+    const row = tv.locator('#tv-standings tr', { hasText: /Bert.*received.499/ });
+    await row.locator('.held', { hasText: (chips + 499).toLocaleString('en') }).waitFor();
+    await withTools(anna, () =>
+      anna.locator('#host-tools .card', { hasText: 'Bert has received 499 chips' }).waitFor(),
+    );
+    await room.shoot('race', bert);
+  });
+
+  await step('a latecomer plays without a place, and the closing figures are those of the command', async () => {
+    const dev = await phone();
+    await dev.locator('#join-terms', { hasText: 'no place' }).waitFor();
+    await room.shoot('join', dev);
+    await enter('Dev', dev);
+    await place(dev, 'field');
+    await dev.locator('#leader', { hasText: 'Late: no place' }).waitFor();
+    while (await room.roll());
+    await room.shows('#closing-standings tr', /Dev.*late/);
+    assert.equal((await rowOf('Dev')).place, null);
+    await bert.reload();
+    await room.checkClosing(await room.standings(1));
+    await room.shoot('fair-closing', anna);
+  });
+
+  await step('the rematch gathers everybody with equal chips, and has its own figures', async () => {
+    const rows = await Promise.all([...room.phones.keys()].map(rowOf));
+    const level = Math.max(...rows.map(({ chips }) => chips));
+    await press(anna, '#closing-equal');
+    await room.gathers();
+    for (const page of room.phones.values()) await hasChips(page, level);
+    await room.shows('#night-lobby:not([hidden]), #tv-welcome', `topped up to ${level.toLocaleString('en')} chips`);
+    await room.shoot('rematch', bert);
+    await room.start(anna);
+    await room.firstRoll();
+    while (await room.roll());
+    await room.shows('#closing[data-night="2"]');
+    const standings = await room.standings(2);
+    await room.checkClosing(standings);
+    assert.deepEqual(
+      standings.tonight.map(([place, , , chips, net]) => [place > 0, chips - net]),
+      Array(3).fill([true, level]),
+    );
+    assert.deepEqual(standings.received, [0, 0, 0]);
+  });
+  assert.deepEqual(wrong, []);
+});
+
 test('the table rests while its only player is away', async (context) => {
   const [browser, night] = await Promise.all([launch(), Night.start([], { window_ms: 5000, shooter_ms: 5000 })]);
   context.after(() => browser.close().finally(() => night.close()));
   const page = await visit(browser, night.link, SIZES.small);
   // A place bet is off on the come-out, so it outlasts the house's roll.
   await place(page, 'place:6', 6);
-  await page.locator('#hold', { hasText: 'The table is resting' }).waitFor();
+  await page.locator('#waits', { hasText: 'the table rests' }).waitFor();
   await page.locator('#play[data-round="2"]').waitFor();
   await press(page, '#go[data-action="resume"][aria-disabled="false"]');
   await page.locator('#play:not([data-round="2"])').waitFor();

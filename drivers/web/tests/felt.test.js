@@ -207,6 +207,14 @@ test('the rail shows who shoots, who is ready and who won, and the felt shows th
       ['You Ready +125k', 'Mlexandra Wolfeschlegelstein Shooter', '+11'],
     );
     assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['B', 'C', 'D', '+12']);
+
+    // A digit on a chip would read as its value.
+    await show(
+      page,
+      scene('point', { players: ['Maya', 'Anna', 'bot-1', '2pac'].map((name) => ({ name, bets: { pass: 5 } })) }),
+    );
+    await page.locator('[data-bet="pass"] .marker.bot').waitFor();
+    assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['A', '', '']);
   }));
 
 test('the table shows what each total would win, the recent rolls, and one name for a roll', () =>

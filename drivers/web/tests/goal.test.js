@@ -1,12 +1,12 @@
 // @ts-check
-/** A night's countdown, breaks, rests and limits on saved responses. `evening.test.js` plays them with a real host. */
+/** A night's lobby, race, breaks, rests and limits on saved responses. `evening.test.js` plays them with a real host. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after as afterAll, before, test } from 'node:test';
 import { choose } from './people.js';
 import { after, keyOf, scene } from './scenes.js';
-import { SIZES, Screens, audit, drawn, measure, sent, show } from './screens.js';
+import { SIZES, Screens, audit, drawn, measure, sent, shoot, show } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('./scenes.js').Answers} Answers */
@@ -40,12 +40,12 @@ const announce = (page, text, from = HOST) =>
 const said = (page) =>
   page.evaluate(() => /** @type {any} */ (window).node.lines.map((/** @type {any} */ { text }) => text));
 
-/** Finds what covers the countdown or cuts it off, and whether the card is on screen. @param {Page} page */
+/** Finds what covers the countdown or cuts it off. @param {Page} page */
 const faultsOf = (page) =>
   page.evaluate(() => {
     const boxes = (/** @type {string} */ selector) =>
       [...document.querySelectorAll(selector)].map((element) => ({ element, box: element.getBoundingClientRect() }));
-    const parts = boxes('#goal strong, #leader, #hold');
+    const parts = boxes('#goal strong, #leader, #night-lobby');
     const others = boxes('#top button, #purse, .seat');
     return parts.flatMap(({ element, box }) => {
       const isCut = element.scrollWidth > element.clientWidth + 1 || box.right > innerWidth || box.bottom > innerHeight;
@@ -58,15 +58,51 @@ const faultsOf = (page) =>
     });
   });
 
+test('the lobby seats a member once, fits every screen, and hands the focus to the table', () => {
+  const terms = { lobby: true, rebuys: { limit: 2, max_bought_in: 2250 }, equal_chips: 1250 };
+  const at = (/** @type {boolean} */ paused, isWatching = false) =>
+    hosted(scene('comeout', { round: 1, isWatching, hosting: { paused } }), terms, { [MAYA]: 0 });
+  return screens.open(at(true, true), { size }, async (page) => {
+    await page.locator('#night-lobby').waitFor();
+    await show(page, at(true, true));
+    assert.deepEqual(await sent(page), ['sit']);
+    await show(page, at(true));
+    assert.deepEqual(await page.locator('#lobby-terms li, #go b').allTextContents(), [
+      'Best net result after 120 rolls and a last hand wins.',
+      '2 re-buys each.',
+      'All are topped up to 1,250 chips.',
+      'You’re in',
+    ]);
+    for (const viewport of Object.values(SIZES).reverse()) {
+      await page.setViewportSize(viewport);
+      await drawn(page);
+      await shoot(page, 'lobby');
+      assert.deepEqual(
+        [viewport, ...(await measure(page)).faults, ...(await faultsOf(page))],
+        [viewport, 'no timer', 'no puck'],
+      );
+    }
+    await audit(page);
+    const { places } = await measure(page);
+    await page.locator('#night-lobby button').focus();
+    await show(page, at(false));
+    await page.locator('#go:focus').waitFor();
+    await page.locator('#preview', { hasText: '2 re-buys each.' }).waitFor();
+    const started = await measure(page);
+    assert.deepEqual(started, { faults: [], places: { ...places, go: started.places.go } });
+  });
+});
+
 test('the countdown and a break fit every screen', () => {
   const hold = { kind: 'break', by: BERT, until_ms: Date.now() };
   return screens.open(hosted(scene('point', { hosting: { paused: true } }), { hold }), { size }, async (page) => {
-    await page.locator('#goal', { hasText: '114 rolls left Chloe leads +125' }).waitFor();
-    await page.locator('#hold', { hasText: 'Bert asked for a break.' }).waitFor();
+    await page.locator('#goal', { hasText: '114 rolls left 2nd, 130 behind Chloe' }).waitFor();
+    for (const line of ['#waits', '#call'])
+      await page.locator(line, { hasText: 'Bert asked for a break until' }).waitFor();
     await audit(page);
     for (const [name, viewport] of Object.entries({ ...SIZES, tv: { width: 960, height: 540 } })) {
       if (name === 'tv') await page.evaluate(() => (location.hash += '&tv'));
-      if (name === 'tv') await page.locator('#hold', { hasText: 'on your phone' }).waitFor();
+      if (name === 'tv') await page.locator('#waits', { hasText: 'on your phone' }).waitFor();
       await page.setViewportSize(viewport);
       await drawn(page);
       if (process.env.BITCRAPS_SHOTS)
@@ -78,15 +114,16 @@ test('the countdown and a break fit every screen', () => {
   });
 });
 
-test('the countdown names the leader among those who bet, and ends in the last hand', () =>
+test('the header has the place and the gap among those who bet, and counts down to the last hand', () =>
   screens.open(hosted(scene('comeout'), {}), { size }, async (page) => {
     /** @type {[number, boolean, Record<string, number>, string][]} */
     const cases = [
       [7, false, { [MAYA]: 0, [BERT]: 0 }, '114 rolls left No leader yet'],
-      [8, false, { [CHLOE]: 0, [MAYA]: -5, [BERT]: -9 }, '113 rolls left You lead −5'],
-      [9, true, { [MAYA]: 5, [BERT]: 5 }, 'Last hand 2 tied at +5'],
-      [120, true, { [BERT]: 5 }, '1 roll left Bert leads +5'],
-      [125, true, { [BERT]: 5 }, 'Last hand Bert leads +5'],
+      [8, false, { [CHLOE]: 0, [MAYA]: -5, [BERT]: -9 }, '113 rolls left 1st, 4 ahead'],
+      [8, false, { [CHLOE]: 62, [BERT]: 9, [MAYA]: -5 }, '113 rolls left 3rd, 67 behind Chloe'],
+      [9, true, { [MAYA]: 5, [BERT]: 5 }, 'Last hand Tied for 1st'],
+      [120, true, { [BERT]: 5, [CHLOE]: -2 }, '1 roll left Bert leads by 7'],
+      [125, true, { [BERT]: 5 }, 'Last hand Bert is at +5'],
     ];
     for (const [round, isLast, nets, text] of cases) {
       await show(page, hosted(scene('comeout', { round, hosting: { last_hand: isLast } }), {}, nets));
@@ -94,7 +131,7 @@ test('the countdown names the leader among those who bet, and ends in the last h
     }
     await show(page, hosted(scene('comeout', { round: 125 }), { goal: null }));
     await announce(page, 'no goal');
-    await page.locator('#goal').waitFor({ state: 'detached' });
+    await page.locator('#goal:not([data-left])', { hasText: 'Kitchen 2nd, 130 behind Chloe' }).waitFor();
     assert.equal(await page.locator('#chat').getAttribute('aria-label'), 'Chat');
   }));
 
@@ -142,12 +179,14 @@ test('a page that cannot request the terms follows the host’s notices', () => 
     await page.locator('#waits', { hasText: 'paused' }).waitFor();
     await announce(page, '50 rolls, through roll 50; break until somebody says /back', BERT);
     await drawn(page);
-    assert.equal(await page.locator('#goal').count(), 0);
+    assert.equal(await page.locator('#goal[data-left]').count(), 0);
     await announce(page, '20 rolls, through roll 20; 1 re-buy each; play rests until a player with bets is back');
     await page.locator('#goal', { hasText: '14 rolls left' }).waitFor();
     await page.locator('#go[data-action="resume"]', { hasText: 'Play on' }).waitFor();
     await announce(page, 'break until somebody says /back');
-    await page.locator('#hold[data-kind="break"]').waitFor();
+    await page.locator('#play[data-hold="break"]').waitFor();
+    await page.evaluate(`node.say(1, '[lobby] waiting until the host says that everybody is in', '${HOST}')`);
+    await page.locator('#night-lobby').waitFor();
   });
 });
 
@@ -167,7 +206,7 @@ for (const [source, terms] of Object.entries({ terms: { breaks_off: true }, 'not
       };
       if (!terms) await announce(page, '120 rolls, through roll 120');
       if (!terms) await say('[breaks] the host has turned breaks off');
-      await page.locator('#goal').waitFor();
+      await page.locator('#goal[data-left]').waitFor();
       await say('[breaks] the host has turned breaks on', MAYA);
       assert.equal(await offers(), 0);
       await say('/break', MAYA);
@@ -203,7 +242,7 @@ test('a night at last week’s table starts without its dice, winnings and count
 test('the timer stops while the page is offline, and only the host can announce a stop', () =>
   screens.open(hosted(scene('point'), {}), { size }, async (page) => {
     const offline = hosted(scene('point', { status: { online: false } }), {});
-    await page.locator('#goal').waitFor();
+    await page.locator('#goal[data-left]').waitFor();
     await page.locator('#timer[data-phase="betting"]').waitFor();
     await announce(page, 'the host has stopped', BERT);
     await show(page, offline);

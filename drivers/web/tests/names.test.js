@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
-import { label, learn } from '../page/social/names.js';
+import { label, learn, setHost } from '../page/social/names.js';
 import { Palette } from '../page/ui/avatar.js';
 
 test('no two players look the same, and nobody passes for you', async () => {
@@ -20,7 +20,10 @@ test('no two players look the same, and nobody passes for you', async () => {
     ['c3', 'player d00000', 'player d00000#c300'],
     ['d0000001', '\u3164', 'player d0000001'],
     ['d0000002', '', 'player d0000002'],
+    ['e1', 'Host anna', 'Host anna'],
+    ['e2', 'Host anna.', 'Host anna.#e200'],
   ];
+  setHost('e1'.padEnd(64, '0'));
   const names = new Map(players.map(([digits = '', name = '']) => [digits.padEnd(64, '0'), name]));
   const keys = [...names.keys()];
   assert.equal(await learn(keys, (key) => Promise.resolve(names.get(key) ?? '')), true);

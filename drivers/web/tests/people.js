@@ -106,7 +106,7 @@ export async function place(page, bet, total = 5) {
   await isUp(page, bet, total);
 }
 
-/** Presses the main button as soon as it offers this action. @param {Page} page @param {'sit' | 'back' | 'ready' | 'roll' | 'rebuy'} action */
+/** Presses the main button as soon as it offers this action. @param {Page} page @param {'start' | 'sit' | 'back' | 'ready' | 'roll' | 'rebuy'} action */
 export const go = (page, action) => press(page, `#go[data-action="${action}"][aria-disabled="false"]`);
 
 /** Waits until a page shows the result of a roll, or of a later one. @param {Page} page @param {number} round */

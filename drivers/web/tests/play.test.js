@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after as afterAll, before, test } from 'node:test';
-import { tap } from './people.js';
+import { button, choose, tap } from './people.js';
 import { FRIENDS, after, scene } from './scenes.js';
 import { SIZES, Screens, audit, centre, drawn, measure, sent, shoot, show, touch } from './screens.js';
 
@@ -87,6 +87,23 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
     await tap(page.getByRole('button', { name: 'Pass the dice on' }));
     await page.waitForFunction(() => /** @type {any} */ (window).node.sent.length);
     await does([], ['pass_dice']);
+  }));
+
+test('a tool is shown only while it applies, or has the focus', () =>
+  screens.open(scene('comeout'), { size: SIZES.small }, async (page) => {
+    const shown = () =>
+      page.locator(':is(#top, #dock) button:visible').evaluateAll((all) => all.map(({ id }) => id).join(' '));
+    const header = 'menu verified standings chat';
+    assert.equal(await shown(), `${header} more go`);
+    await show(page, scene('point'));
+    await touch(page, spot('field'));
+    assert.equal(await shown(), `${header} undo more press down off go`);
+    await page.locator('#undo').press('Enter');
+    await page.locator('#undo[aria-disabled="true"]:focus').waitFor();
+    await page.keyboard.press('Tab');
+    await page.locator('#more:focus').waitFor();
+    await show(page, scene('point', { seat: { rolling: true } }));
+    assert.equal(await shown(), `${header} more press down off go`);
   }));
 
 test('refusals are plain sentences, and appear only after a try', () =>
@@ -253,10 +270,12 @@ test('a double tap takes a bet down without placing another', () =>
 
 test('reduced motion shows the result without animation, and mute outlasts a reload', () =>
   screens.open(scene('point'), { size: SIZES.small, prepare: spy }, async (page) => {
-    await touch(page, '#mute');
+    await choose(page, 'Turn sound off');
     await page.reload();
     await page.locator('#play[data-round]').waitFor();
-    assert.equal(await page.locator('#mute').getAttribute('aria-pressed'), 'true');
+    await touch(page, '#menu');
+    await button(page, 'Turn sound on').waitFor();
+    await page.keyboard.press('Escape');
     await touch(page, spot('field'));
     await show(page, threeRollsLater());
     assert.deepEqual(await seen(page), { tumbles: 0, flights: 0, sounds: 0, buzzes: 0, landed: ['6', '7', '8', '9'] });

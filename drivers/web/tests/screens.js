@@ -149,9 +149,9 @@ export const measure = (page) =>
       element.getAttribute('data-bet')?.replace(/^odds:\w+:/, 'shelf:') ||
       element.getAttribute('aria-label') ||
       element.className;
-    const boxesOf = (/** @type {string} */ selector) =>
+    const boxesOf = (/** @type {string} */ selector, visibilityProperty = true) =>
       [...document.querySelectorAll(selector)]
-        .filter((element) => element.checkVisibility({ visibilityProperty: true }))
+        .filter((element) => element.checkVisibility({ visibilityProperty }))
         .map((element) => ({ element, name: nameOf(element), box: element.getBoundingClientRect() }));
     const targets = boxesOf(':is(#top, #play) :is(button, input):not(#board *)');
     const essentials = boxesOf('#dice, #timer, #purse, #called, #history, #preview, .puck');
@@ -219,7 +219,8 @@ export const measure = (page) =>
       if (boxesOf('#notice, #toast, #preview, .pile .chip, .tag').some(({ box }) => overlap(box, puck.box)))
         faults.push('the puck overlaps something');
     }
-    const fixed = boxesOf('.spot, #dock > *, #dice, #timer, #notice, #rail, #menu, #mute, #chat');
+    // A tool that does not apply keeps its place too.
+    const fixed = boxesOf('.spot, #dock > *, #dice, #timer, #notice, #rail, #menu, #chat', false);
     return {
       faults,
       places: Object.fromEntries(

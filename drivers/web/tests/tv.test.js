@@ -63,24 +63,38 @@ test('the TV is a lobby until the first roll of each night', () =>
 test('a full lobby fits every TV, and shows people before bots', () => {
   const bots = Array.from({ length: 12 }, (_, index) => `bot-${index + 1}`);
   const people = ['Alexandra Wolfeschlegelstein', 'Bert', 'Chloe', 'Dev', 'Eli'];
-  return screens.open(night(['Maya', ...bots, ...people]), TV, async (page) => {
+  const shared = { table: 1, night: 1, started_ms: STARTED_MS };
+  const results = { players: [], others_net: 0, bank_net: 0 };
+  const answers = {
+    ...night(['Maya', ...bots, ...people]),
+    night: { ...shared, is_open: true, tonight: results, overall: results },
+    terms: { ...shared, goal: { rolls: 120, last_round: 120 }, equal_chips: 1250 },
+  };
+  return screens.open(answers, TV, async (page) => {
+    await page.locator('#tv-welcome', { hasText: '120 rolls' }).waitFor();
     await showsLobby(page, true);
     for (const size of [{ width: 960, height: 540 }, { width: 1920, height: 1080 }, SIZES.laptop]) {
       await page.setViewportSize(size);
       await page.locator('#others', { hasText: '+4' }).waitFor();
       await drawn(page);
       const fit = await page.evaluate(() =>
-        [document.documentElement, .../** @type {any} */ (document.querySelectorAll('#rail, #tv-welcome, #waits'))].map(
-          (box) => box.scrollHeight <= box.clientHeight + 1 && box.scrollWidth <= box.clientWidth + 1,
-        ),
+        [
+          document.documentElement,
+          .../** @type {any} */ (document.querySelectorAll('#rail, #tv-welcome, #tv-welcome h2, #waits')),
+        ].map((box) => box.scrollHeight <= box.clientHeight + 1 && box.scrollWidth <= box.clientWidth + 1),
       );
-      assert.deepEqual({ size, fit }, { size, fit: [true, true, true, true] });
+      assert.deepEqual({ size, fit }, { size, fit: Array(5).fill(true) });
     }
     const initials = await page
       .locator('#rail .avatar')
       .evaluateAll((all) => all.map(({ dataset }) => dataset.initial));
     assert.equal(initials.join(' '), 'M 1 2 3 4 5 6 7 8 A B C D E');
     await shoot(page, 'lobby-full');
+
+    await show(page, night(['Maya', ...bots, ...people], { seat: { rolling: true } }));
+    await page.locator('#tv-standings', { hasText: 'and 10 more' }).waitFor();
+    await shoot(page, 'standings-full');
+    assert.ok(await page.locator('#tv-standings').evaluate((box) => box.scrollHeight <= box.clientHeight + 1));
   });
 });
 

@@ -32,7 +32,7 @@ import { ofTab } from '../ui/stored.js';
 
 /** @typedef {{room: number, absent: (Player & {last_night: number})[]}} Shortage `room` is the number of members that can still join. */
 
-/** @typedef {{rolls: number | null, rebuys: number | null, bots: number, max_bots: number}} Settings After the close, those of the next night. */
+/** @typedef {{rolls: number | null, rebuys: number | null, bots: number, max_bots: number, in_lobby?: boolean}} Settings After the close, those of the next night. */
 
 /**
  * @typedef {object} HostState
@@ -47,6 +47,9 @@ import { ofTab } from '../ui/stored.js';
 
 const RETRIES = 10;
 const RECONNECT_MS = 2000;
+
+/** The tool that opens the next night, in its lobby. @param {boolean} isEqual Whether everybody gets equal chips. */
+export const rematch = (isEqual) => ({ type: 'rematch', lobby: true, equal_chips: isEqual });
 
 /** Fires `change`. */
 class HostLink extends EventTarget {

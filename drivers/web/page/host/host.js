@@ -11,7 +11,7 @@ import { menuText } from '../text/menu.js';
 import { h, put, redraw } from '../ui/dom.js';
 import { action, field, form } from '../ui/forms.js';
 import { Sheet } from '../ui/sheet.js';
-import { hostLink } from './host-link.js';
+import { hostLink, rematch } from './host-link.js';
 import { TermsTools } from './terms.js';
 
 /** @typedef {import('./host-link.js').HostedGame} HostedGame */
@@ -21,6 +21,13 @@ import { TermsTools } from './terms.js';
 /** @typedef {keyof typeof menuText.host.tools} Tool */
 
 const words = menuText.host;
+/** The requests that are not named like their tool. @type {Partial<Record<Tool, {type: string} & Record<string, unknown>>>} */
+const REQUESTS = {
+  renew: { type: 'renew', new_link: false },
+  replace: { type: 'renew', new_link: true },
+  play_again: rematch(false),
+  play_equal: rematch(true),
+};
 
 /** @param {Player[]} players @param {Player} player */
 const includes = (players, { peer }) => players.some((other) => other.peer === peer);
@@ -49,6 +56,7 @@ export class HostTools extends EventTarget {
     this.game = game;
     if (!hostLink.isHeld) return;
     hostLink.addEventListener('change', () => this.#changed());
+    game.night.addEventListener('change', () => hostLink.state && this.#changed());
     void hostLink
       .read()
       .catch(() => {})
@@ -90,9 +98,21 @@ export class HostTools extends EventTarget {
     ];
   }
 
+  /** A sentence for each player who has received chips from others tonight. */
+  #transfers() {
+    return (hostLink.state?.game?.players ?? []).flatMap(({ peer, called: name }) => {
+      const amount = this.game.night.record?.receivedBy(peer);
+      return amount ? [say(words.received, { name, n: chips(amount) })] : [];
+    });
+  }
+
   #changed() {
     const shortage = hostLink.state?.game?.shortage;
-    const news = [...this.#news(), ...(shortage ? [`${describe(shortage)} ${words.makeRoom}`] : [])];
+    const news = [
+      ...this.#news(),
+      ...this.#transfers(),
+      ...(shortage ? [`${describe(shortage)} ${words.makeRoom}`] : []),
+    ];
     const message = hostLink.isHeld ? news.find((line) => !this.#announced.includes(line)) : words.stale;
     this.#announced = news;
     if (!hostLink.isHeld) this.#sheet?.close();
@@ -123,17 +143,20 @@ export class HostTools extends EventTarget {
     const isOwn = (/** @type {Player} */ player) => player.peer === this.game.node.key.peer;
     // The host's own player passes the dice from the menu, and keeps the seat.
     const shooter = game.players.find((player) => player.peer === game.shooter && !isOwn(player));
-    redraw(this.#table, [game.is_open, game.paused, game.last_hand, shooter, !state.night], () => [
+    const isInLobby = game.paused && state.night?.in_lobby;
+    const close = () => this.#sheet?.close();
+    redraw(this.#table, [game.is_open, game.paused, isInLobby, game.last_hand, shooter, !state.night], () => [
       h('h3', {}, words.table),
       game.is_open
         ? h(
             'div',
             { class: 'row' },
-            this.#tool(game.paused ? 'resume' : 'pause'),
+            isInLobby ? this.#tool('start', undefined, close) : this.#tool(game.paused ? 'resume' : 'pause'),
             game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'),
           )
         : h('p', {}, words.closed, ' ', state.night ? words.again : words.restart),
-      !game.is_open && state.night && this.#tool('play_again', undefined, () => this.#sheet?.close()),
+      !game.is_open && state.night && this.#tool('play_again', undefined, close),
+      !game.is_open && state.night && this.#tool('play_equal', undefined, close),
       game.is_open && shooter && this.#row(say(words.shooter, { name: shooter.called }), shooter, ['skip']),
     ]);
     /** @param {Player} player @returns {Tool[]} */
@@ -143,8 +166,10 @@ export class HostTools extends EventTarget {
         includes(game.muted, player) ? 'unmute' : 'mute',
         includes(game.removed, player) ? 'readmit' : 'remove',
       ]).filter((tool) => !isOwn(player) || (tool !== 'mute' && tool !== 'remove'));
-    redraw(this.#players, [game.players, game.buy_in, game.muted, game.removed, game.is_open], () => [
+    const transfers = this.#transfers();
+    redraw(this.#players, [transfers, game.players, game.buy_in, game.muted, game.removed, game.is_open], () => [
       h('h3', {}, words.players),
+      ...transfers.map((line) => h('p', { class: 'card' }, line)),
       ...game.players.map((player) =>
         this.#row(
           isOwn(player) ? say(words.you, { name: player.called }) : player.called,
@@ -256,12 +281,9 @@ export class HostTools extends EventTarget {
   #tool(tool, player, finish) {
     const values = { name: player?.called ?? '', n: chips(hostLink.state?.game?.buy_in ?? 0) };
     const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
-    const request =
-      tool === 'renew' || tool === 'replace'
-        ? { type: 'renew', new_link: tool === 'replace' }
-        : { type: tool, player: player?.peer };
+    const request = REQUESTS[tool] ?? { type: tool, player: player?.peer };
     return action(this.#alerts, label, () => this.#use(request, done).then(finish), {
-      class: ['admit', 'rebuy', 'play_again'].includes(tool) ? 'primary' : null,
+      class: ['admit', 'rebuy', 'start', 'play_again'].includes(tool) ? 'primary' : null,
       'aria-label': player && `${label}: ${player.called}`,
     });
   }

@@ -7,6 +7,7 @@
  */
 
 import { hostLink } from '../host/host-link.js';
+import { termsForArrival } from '../night/terms.js';
 import { PageNode } from '../node/node.js';
 import { DownloadError, ROOT, findServer } from '../node/origin.js';
 import { temporaryStore } from '../node/profile.js';
@@ -62,7 +63,8 @@ const EMBEDDED =
 const words = joinText.join;
 const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
 /** Whether a newcomer can type their name while the node loads. */
-const asksNameEarly = !hadKey && !arrival.seed && Boolean(arrival.ticket || arrival.code || arrival.host) && !wantsTv();
+const asksNameEarly =
+  !isSandbox() && !hadKey && !arrival.seed && Boolean(arrival.ticket || arrival.code || arrival.host) && !wantsTv();
 /** The key of a return link that the player has not decided on yet. It has left the address bar. */
 let undecidedSeed = arrival.seed;
 /** The ticket that the node was opened with. */
@@ -133,7 +135,6 @@ export async function enter(isSpectator) {
     if (
       asksNameEarly &&
       !arrival.host &&
-      !isSandbox() &&
       EMBEDDED.test(navigator.userAgent) &&
       !(/** @type {any} */ (navigator).standalone)
     ) {
@@ -153,7 +154,9 @@ export async function enter(isSpectator) {
     node = await untilLoaded(screen, () => openNode(isSpectator));
     await code.afterOpening(node);
     watchPrivacy(node, screen);
-    const { table, greeting, lacksSpareKey } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
+    const { table, greeting, lacksSpareKey } = await (isSpectator || isSandbox()
+      ? watch(node)
+      : new Entrance(node, screen).pass());
     // A link that is copied from the address bar must not carry the ticket on.
     const game = node.isStandalone ? node.condition.network : null;
     if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
@@ -174,7 +177,7 @@ export async function enter(isSpectator) {
     else if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
     else if (error instanceof WebAssembly.CompileError || error instanceof EvalError)
       screen.stop(words.noWasmTitle, words.blockedWasm);
-    else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error));
+    else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error), siteOffer());
     else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);
     else screen.stop(words.failedTitle, sentence(error));
     return new Promise(() => {});
@@ -203,6 +206,9 @@ async function untilLoaded(screen, step) {
     screen.show({ asksName: asksNameEarly, button: words.connecting });
   }
 }
+
+/** The link that a published site has for visitors without an invitation. */
+const siteOffer = () => document.querySelector('template')?.content;
 
 /** @param {PageNode} node */
 const recoveryOf = async (node) => (await later(() => import('./recovery.js'))).Recovery.of(node);
@@ -325,7 +331,7 @@ class Entrance {
     if (!own.exists && (await this.#usesInheritedKey())) return null;
     const isCopied = await this.#willCopy(own.exists);
     const { validators, insecure_dealer: isDealt, trust } = node.condition;
-    const dice = isSandbox() ? words.oneTab : validators === 1 && !isDealt ? words.hostRolls : trust?.dice;
+    const dice = validators === 1 && !isDealt ? words.hostRolls : trust?.dice;
     const notes = [dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
     if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
     if (offer.claim && !isIn && state !== 'waiting') return this.#turnAway(offer.claim, table, notes);
@@ -385,6 +391,12 @@ class Entrance {
     const scene = table ? await retry(() => node.scene(table)).catch(() => null) : null;
     const owner = host ?? scene?.host.key;
     chooseHost(node, owner);
+    // Joining does not wait for the terms, which the table shows too.
+    if (owner && scene?.table.hosting)
+      node.nightTerms(owner).then(
+        (terms) => this.screen.showTerms(termsForArrival(terms?.table === table ? terms : null)),
+        () => {},
+      );
     const inviter = owner ? await describe(node, owner) : null;
     const night = host && !scene ? await node.company.night(host).catch(() => null) : null;
     const lead =

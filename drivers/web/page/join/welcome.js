@@ -30,6 +30,7 @@ export class Welcome {
     ' ',
     h('button', { id: 'join-rules', type: 'button', class: 'bare', onclick: () => this.#explain() }, words.rules),
   );
+  #terms = h('p', { id: 'join-terms', 'aria-live': 'polite' });
   #players = h('div', { class: 'welcome-players' });
   #status = h('p', { id: 'join-state', role: 'status' });
   #error = h('p', { id: 'join-error', class: 'warning', role: 'alert' });
@@ -48,6 +49,7 @@ export class Welcome {
         pair([5, 4], 'red'),
         this.#lead,
         this.#title,
+        this.#terms,
         this.#about,
         this.#players,
       ),
@@ -113,6 +115,11 @@ export class Welcome {
     );
   }
 
+  /** @param {string} terms */
+  showTerms(terms) {
+    tell(this.#terms, terms);
+  }
+
   async #explain() {
     (await later(() => import('../table/rules.js'))).openRules();
   }
@@ -145,12 +152,12 @@ export class Welcome {
     if (!this.#element.isConnected) document.body.prepend(this.#element);
   }
 
-  /** Shows a problem that only another link or a reload solves. @param {string} title @param {string} advice */
-  stop(title, advice) {
+  /** Shows a problem that only another link or a reload solves. @param {string} title @param {string} advice @param {Child} [other] */
+  stop(title, advice, other) {
     this.describe({ lead: '', title });
     this.#title.classList.add('long');
     this.#about.hidden = true;
-    this.show({ status: advice, button: words.reload, submit: () => location.reload(), notes: [] });
+    this.show({ status: advice, button: words.reload, submit: () => location.reload(), others: [other], notes: [] });
   }
 
   /** @param {string} message */

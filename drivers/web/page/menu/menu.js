@@ -91,8 +91,10 @@ export class Menu {
         (rebuy.isPending
           ? { label: joinText.rebuy.withdraw, open: () => rebuy.withdraw() }
           : { label: joinText.rebuy.ask, open: () => rebuy.request() }),
-      game.balance === 0 && !rebuy.isPossible && { label: joinText.join.returning, open: () => this.#key.restore() },
-      {
+      !isSandbox() &&
+        game.balance === 0 &&
+        !rebuy.isPossible && { label: joinText.join.returning, open: () => this.#key.restore() },
+      !isSandbox() && {
         label: menuText.pay.title,
         open: async () => (await later(() => import('./pay.js'))).openPay(game.node, this.members),
       },
@@ -103,14 +105,15 @@ export class Menu {
       ...further(undefined),
       seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
+    const about = { label: menuText.about.title, open: () => this.#about() };
     const more = [
       { label: joinText.name.label, open: () => this.#rename() },
-      !isSandbox() && { label: menuText.key.title, open: () => this.#key.open() },
+      { label: menuText.key.title, open: () => this.#key.open() },
       ...further('more'),
       { label: menuText.owned.title, open: () => this.#owned.open() },
-      { label: menuText.about.title, open: () => this.#about() },
+      about,
     ];
-    const entries = this.#isMoreOpen ? more : play;
+    const entries = this.#isMoreOpen ? more : [...play, isSandbox() && about];
     // The menu closes first, so that the next sheet returns the focus to the menu's button.
     const choose = (/** @type {Entry} */ entry) => {
       this.#sheet.close();
@@ -136,15 +139,16 @@ export class Menu {
               action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }),
             ),
         ),
-        h(
-          'li',
-          {},
+        !isSandbox() &&
           h(
-            'button',
-            { id: 'menu-more', type: 'button', class: 'quiet', onclick: turn },
-            this.#isMoreOpen ? words.back : `${words.more}…`,
+            'li',
+            {},
+            h(
+              'button',
+              { id: 'menu-more', type: 'button', class: 'quiet', onclick: turn },
+              this.#isMoreOpen ? words.back : `${words.more}…`,
+            ),
           ),
-        ),
       ],
     );
   }

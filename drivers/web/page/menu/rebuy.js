@@ -58,7 +58,8 @@ export class Rebuy extends EventTarget {
     const rebuys = night.terms?.rebuys;
     if (!rebuys || !this.#membership) return '';
     const bought = night.record?.night.tonight.players.find(({ key }) => key === node.key.peer)?.bought_in ?? 0;
-    if (bought + this.#membership.buy_in <= rebuys.max_bought_in) return '';
+    const brought = night.terms?.brought?.[node.key.peer] ?? 0;
+    if (brought + bought + this.#membership.buy_in <= rebuys.max_bought_in) return '';
     return say(rebuys.limit ? nightWords.rebuys.usedUp : nightWords.rebuys.none, { n: rebuys.limit });
   }
 

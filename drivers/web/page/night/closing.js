@@ -6,7 +6,7 @@
  * @module
  */
 
-import { hostLink } from '../host/host-link.js';
+import { hostLink, rematch } from '../host/host-link.js';
 import { wantsTv } from '../join/address.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
@@ -48,14 +48,12 @@ export class Closing {
   #standings = h('div', { id: 'closing-standings', class: 'standings' });
   #season = h('div', { id: 'closing-season', class: 'standings' });
   #outlook = h('p', { class: 'quiet' });
-  #again = action(
-    { error: (message) => this.#tell(message) },
-    words.again,
-    () => hostLink.use({ type: 'play_again' }),
-    {
-      id: 'closing-again',
-      class: 'primary',
-    },
+  #again = h(
+    'div',
+    { class: 'rematch' },
+    this.#rematch(words.again, false, { id: 'closing-again', class: 'primary' }),
+    this.#rematch(words.againEqual, true, { id: 'closing-equal', 'aria-describedby': 'closing-equal-how' }),
+    h('p', { id: 'closing-equal-how', class: 'quiet' }, words.equalHow),
   );
   #toTable = h('button', { id: 'closing-leave', type: 'button', class: 'primary' }, words.toTable);
   #next = h('div', { id: 'closing-next' }, this.#outlook, this.#again, this.#toTable);
@@ -163,6 +161,11 @@ export class Closing {
     const focused = element.contains(document.activeElement) ? document.activeElement?.id : '';
     put(element, ...build());
     if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+  }
+
+  /** A button that opens the next night's lobby. @param {string} label @param {boolean} isEqual @param {Record<string, string>} attributes */
+  #rematch(label, isEqual, attributes) {
+    return action({ error: (message) => this.#tell(message) }, label, () => hostLink.use(rematch(isEqual)), attributes);
   }
 
   /** Says what comes next, and offers the way there. @param {Summary} summary */

@@ -31,18 +31,24 @@ export function figuresOf(entries, players) {
   return { rolls: entries.length, longestHand: longestHand(entries), biggestWin: biggestWin(entries), dice, series };
 }
 
-/** A hand ends with a seven-out or when the dice are passed on. A throw by the house continues it. @param {Entry[]} entries */
+/**
+ * A hand lasts until a seven-out, as the table counts it. If the dice were passed on, it belongs to the player who threw
+ * most of it.
+ *
+ * @param {Entry[]} entries
+ */
 function longestHand(entries) {
-  /** @type {Figures['longestHand']} */
-  let longest = null;
-  let hand = { shooter: /** @type {string | null} */ (null), rolls: 0 };
-  for (const { shooter, isSevenOut } of entries) {
-    const isPassed = shooter !== null && hand.shooter !== null && shooter !== hand.shooter;
-    hand = { shooter: shooter ?? hand.shooter, rolls: isPassed ? 1 : hand.rolls + 1 };
-    if (hand.rolls > (longest?.rolls ?? 0)) longest = hand;
-    if (isSevenOut) hand = { shooter: null, rolls: 0 };
+  /** @type {Entry[][]} */
+  const hands = [[]];
+  for (const entry of entries) {
+    hands.at(-1)?.push(entry);
+    if (entry.isSevenOut) hands.push([]);
   }
-  return longest;
+  const longest = hands.reduce((best, hand) => (hand.length > best.length ? hand : best));
+  const throws = longest.flatMap(({ shooter }) => shooter ?? []);
+  const countOf = (/** @type {string} */ key) => throws.filter((shooter) => shooter === key).length;
+  const [shooter = null] = [...new Set(throws)].sort((a, b) => countOf(b) - countOf(a));
+  return longest.length ? { shooter, rolls: longest.length } : null;
 }
 
 /** @param {Entry[]} entries */

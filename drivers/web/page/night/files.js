@@ -8,7 +8,7 @@
 import { csvOf } from '../social/book.js';
 import { say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
-import { words as social } from '../text/social.js';
+import { noteOf, words as social } from '../text/social.js';
 import { colourOf, initialOf } from '../ui/avatar.js';
 import { save } from '../ui/device.js';
 import { h } from '../ui/dom.js';
@@ -25,14 +25,14 @@ const MAX_ROWS = 32;
 /** @param {Summary} summary @param {string} extension */
 const fileName = ({ night }, extension) => `bitcraps-night-${night}.${extension}`;
 
-/** Returns the standings, with the columns of `bitcraps standings --csv` that a closed table has. @param {Summary} summary */
+/** Returns the standings, with the columns of `bitcraps standings --csv --wide` that a closed table has. @param {Summary} summary */
 export function standingsCsv({ night, rows, others, bank }) {
   const period = `night ${night}`;
   return csvOf([
-    ['period', 'kind', 'rank', 'player', 'key', 'bought_in', 'chips', 'net'],
+    ['period', 'kind', 'rank', 'player', 'key', 'bought_in', 'chips', 'net', 'place', 'received'],
     ...[...rows]
       .sort((a, b) => a.rank - b.rank)
-      .map(({ rank, name, key, boughtIn, chips, net }) => [
+      .map(({ rank, name, key, boughtIn, chips, net, place, received }) => [
         period,
         'player',
         rank,
@@ -41,9 +41,11 @@ export function standingsCsv({ night, rows, others, bank }) {
         boughtIn,
         chips ?? '',
         net,
+        place ?? '',
+        received,
       ]),
-    ...(others ? [[period, 'others', '', '', '', '', '', others]] : []),
-    [period, 'bank', '', '', '', '', '', bank],
+    ...(others ? [[period, 'others', '', '', '', '', '', others, '', '']] : []),
+    [period, 'bank', '', '', '', '', '', bank, '', ''],
   ]);
 }
 
@@ -105,6 +107,7 @@ function paintStandings(painter, { rows, others, bank }) {
   ];
   lines.forEach((line, index) => {
     const [y, { name, net }] = [(index + 0.5) * ROW, line];
+    const note = 'rank' in line && noteOf(line);
     if ('rank' in line) {
       painter.text({ tone: 'tone-quiet', text: String(line.place ?? '–'), x: 14, y, align: 'end', size: 12 });
       painter.fill(colourOf(line), `M22 ${y}a9 9 0 0 0 18 0a9 9 0 0 0-18 0`);
@@ -113,7 +116,7 @@ function paintStandings(painter, { rows, others, bank }) {
     }
     painter.text({
       tone: 'rank' in line ? 'tone-ink' : 'tone-quiet',
-      text: name,
+      text: note ? `${name} (${note})` : name,
       x: 48,
       y,
       align: 'start',

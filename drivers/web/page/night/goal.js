@@ -1,10 +1,11 @@
 // @ts-check
 /**
- * The header's countdown for a night with a goal: the rolls that are left, and who leads.
+ * The race in the header: the rolls that are left, and the player's place and gap to the leader. Spectators see who leads.
  *
  * @module
  */
 
+import { isSandbox } from '../node/routes.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
 import { byId, h, mark, redraw } from '../ui/dom.js';
@@ -16,48 +17,58 @@ const text = words.goal;
 /** With this many rolls left, the countdown stands out. */
 const FINAL_ROLLS = 5;
 
+const ordinals = new Intl.PluralRules('en', { type: 'ordinal' });
 const element = h('p', { id: 'goal', role: 'status' });
 
 /** @param {Game} game @param {boolean} isTv */
 export function showGoal(game, isTv) {
   const left = game.night.rollsLeft;
-  document.body.classList.toggle('has-goal', left !== null);
-  if (left === null) return element.remove();
+  const race = raceOf(game, isTv);
+  // The sandbox's header belongs to the validators.
+  const isShown =
+    !game.night.isInLobby && (left !== null || (race.own?.place && race.placed.length > 1 && !isSandbox()));
+  document.body.classList.toggle('has-goal', Boolean(isShown));
+  if (!isShown) return element.remove();
   if (!element.isConnected) byId('verified').after(element);
   // The host can call the last hand early. The goal calls it before the last counted roll.
-  const isLastHand = left === 0 || (left > 1 && Boolean(game.seat?.hosting?.last_hand));
-  const leaders = leadersOf(game);
-  mark(element, { 'data-left': left, 'data-final': isLastHand || left <= FINAL_ROLLS });
-  redraw(element, [left, isLastHand, leaders, isTv], () => [
-    h(
-      'strong',
-      {},
-      ...(isLastHand ? [h('em', {}, text.lastHand)] : [h('b', {}, chips(left)), text.left[Number(left > 1)]]),
-    ),
+  const isLastHand = left === 0 || (left !== 1 && Boolean(game.seat?.hosting?.last_hand));
+  const title = isLastHand ? text.lastHand : game.table?.name;
+  mark(element, { 'data-left': left, 'data-final': isLastHand || (left ?? Infinity) <= FINAL_ROLLS });
+  const line = describe(race);
+  redraw(element, [left, title, line], () => [
+    isLastHand || left === null
+      ? h('strong', { class: !isLastHand && 'table-name', 'aria-hidden': !isLastHand && 'true' }, h('em', {}, title))
+      : h('strong', {}, h('b', {}, chips(left)), text.left[Number(left > 1)]),
     ' ',
-    h('span', { id: 'leader' }, ...describe(leaders, isTv)),
+    h('span', { id: 'leader' }, ...line.map((part, index) => part && h(index === 1 ? 'bdi' : 'span', {}, part))),
   ]);
 }
 
-/** The players in first place; nobody while all are level at zero. @param {Game} game */
-function leadersOf({ night: { record }, table, node }) {
-  if (!record) return [];
-  const bettors = [...record.bettors.tonight, ...(table?.bets ?? []).map(({ player }) => player)];
-  const rows = ranking(record.standings, 'tonight', bettors).filter(({ place }) => place !== null);
-  return (rows.some(({ net }) => net !== 0) ? rows : [])
-    .filter(({ place }) => place === 1)
-    .map(({ player, net }) => ({ ...node.company.person(player.peer), net }));
+/** The state of the contest. Nobody has a place while all are level at zero. @param {Game} game @param {boolean} isTv */
+function raceOf({ night: { record }, table, node }, isTv) {
+  const staking = table?.bets.map(({ player }) => player);
+  const all = record ? ranking(record.standings, 'tonight', record, staking) : [];
+  const rows = (all.some(({ place, net }) => place && net) ? all : all.filter(({ isLate }) => isLate)).map((row) => ({
+    ...row,
+    ...node.company.person(row.player.peer),
+  }));
+  const placed = rows.filter(({ place }) => place !== null);
+  return { placed, own: rows.find(({ isYou }) => isYou && !isTv) };
 }
 
-/** @param {ReturnType<typeof leadersOf>} leaders @param {boolean} isTv */
-function describe(leaders, isTv) {
-  const [leader] = leaders;
-  if (!leader) return [text.level];
-  const who =
-    leaders.length > 1
-      ? [h('span', {}, say(text.tie, { n: leaders.length }))]
-      : leader.isYou && !isTv
-        ? [h('span', {}, text.youLead)]
-        : [h('bdi', {}, leader.name), h('span', {}, text.leads)];
-  return [...who, h('b', {}, ` ${signed(leader.net)}`)];
+/** Returns the text before a name, the name, and the text after it. @param {ReturnType<typeof raceOf>} race */
+function describe({ placed, own }) {
+  const [first, second] = placed;
+  if (own?.isLate) return [text.late];
+  if (!first) return [text.level];
+  const leaders = placed.filter(({ place }) => place === 1).length;
+  if (own?.place && own.place > 1) {
+    const place = `${own.place}${text.ordinals[ordinals.select(own.place)] ?? 'th'}`;
+    const behind = say(text.behind, { place, n: chips(first.net - own.net) });
+    return leaders > 1 ? [behind] : [`${behind} `, first.name];
+  }
+  if (leaders > 1) return [say(own?.place ? text.youTie : text.tie, { n: leaders })];
+  const n = second ? chips(first.net - second.net) : signed(first.net);
+  if (own?.place) return [say(second ? text.ahead : text.youAlone, { n })];
+  return ['', first.name, say(second ? text.leads : text.alone, { n })];
 }

@@ -9,9 +9,8 @@
 import { sleep } from '../node/server.js';
 import { clock, leadOf, say, sentence } from '../text/format.js';
 import { words } from '../text/night.js';
-import { byId, h, mark, redraw } from '../ui/dom.js';
-import { icon } from '../ui/icons.js';
-import { BACK, BREAK } from './state.js';
+import { byId, mark, put } from '../ui/dom.js';
+import { BACK, BREAK } from './notices.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
 
@@ -21,33 +20,29 @@ const [RESPONSE_MS, CHECK_MS] = [10_000, 100];
 /** The longest wait for current terms before a break is requested. */
 const REFRESH_MS = 2000;
 
-const card = h('div', { id: 'hold', role: 'status' });
 let isSending = false;
+/** The sentence that screen readers have heard. */
+let announced = '';
 
 /** The table's status during a break or rest. @param {Game} game @returns {import('../table/status.js').Status | null} */
-export function holdStatusOf({ night: { hold }, seat, isBroke }) {
+export function holdStatusOf({ night: { hold }, node, seat, isBroke }, isTv = false) {
   if (!hold) return null;
+  const asker = hold.kind === 'break' && hold.by ? node.company.person(hold.by) : null;
+  const pattern = asker ? (asker.isYou && !isTv ? text.askedByYou : text.askedBy) : text.status[hold.kind];
+  const until = hold.until_ms ? say(text.until, { time: clock(hold.until_ms) }) : '';
   const button = hold.kind === 'break' ? 'endBreak' : 'endRest';
-  return { sentence: text.status[hold.kind], button: seat?.seated || !isBroke ? button : 'held' };
+  return {
+    sentence: `${say(pattern, { name: asker?.name ?? '', until })} ${isTv ? text.howOnTv[hold.kind] : text.betsStay}`,
+    button: seat?.seated || !isBroke ? button : 'held',
+  };
 }
 
-/** Shows a card on the felt during a break or rest. @param {Game} game @param {boolean} isTv */
-export function showHold({ night: { hold }, node }, isTv) {
-  // Screen readers announce only the changes of a status that is already there.
-  if (!card.isConnected) byId('more-bets').after(card);
-  const asker = hold?.by ? node.company.person(hold.by) : null;
-  mark(card, { 'data-kind': hold?.kind });
-  redraw(card, [hold, asker, isTv], () => {
-    if (!hold) return [];
-    const asked = asker && say(asker.isYou && !isTv ? text.askedByYou : text.askedBy, { name: asker.name });
-    const why = hold.kind === 'rest' ? text.allAway : asked;
-    return [
-      h('strong', {}, icon('pause'), text.title[hold.kind]),
-      why && h('p', {}, why),
-      h('p', {}, text[isTv ? 'howOnTv' : 'how'][hold.kind]),
-      hold.until_ms ? h('p', { class: 'quiet' }, say(text.until, { time: clock(hold.until_ms) })) : null,
-    ];
-  });
+/** Highlights the status line during a break or rest, and has screen readers announce it. @param {Game} game */
+export function showHold(game) {
+  const status = holdStatusOf(game)?.sentence ?? '';
+  mark(byId('play'), { 'data-hold': game.night.hold?.kind });
+  if (status && status !== announced) put(byId('call'), status);
+  announced = status;
 }
 
 /** The menu's entry for starting or ending a break. @param {Game} game @returns {import('../menu/menu.js').Entry[]} */

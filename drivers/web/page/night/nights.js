@@ -10,7 +10,7 @@
 import { tidyAddress, wantsTv } from '../join/address.js';
 import { hasCode, retry, sleep } from '../node/server.js';
 import { findTables } from '../social/lobby.js';
-import { isNamed } from '../social/names.js';
+import { isNamed, setHost } from '../social/names.js';
 import { words } from '../text/night.js';
 import { COLOURS } from '../ui/avatar.js';
 import { Closing } from './closing.js';
@@ -168,6 +168,7 @@ export class Nights {
 
   /** Updates the record, or starts one for another night. @param {string} host @param {Night} night @param {string} [name] */
   #adopt(host, night, name) {
+    setHost(host);
     const before = this.#record;
     const record = before?.isOf(host, night) ? before : new NightRecord(this.#game.node.condition.network, host, night);
     const isNews = record.update(night) || record !== before;
@@ -206,7 +207,7 @@ export class Nights {
     const wasClosed = this.#hasEnded;
     this.#hide();
     tidyAddress(/^tables$/, night.table);
-    void game.visit(night.table).then(() => wasClosed && game.tell(words.newNight));
+    void game.visit(night.table).then(() => wasClosed && !game.seat?.hosting?.paused && game.tell(words.newNight));
   }
 
   /** Leaves a table that is known to have closed, if the page has lost its connection before it noticed. */
@@ -239,6 +240,11 @@ export class Nights {
     node.company.ended = standings;
     if (!record) return this.#closing.hide();
     const isMissed = record === this.#missed;
+    const previous = night.terms?.previous;
+    if (previous?.started_ms === record.night.started_ms) {
+      record.updateContest({ contenders: null, ...previous });
+      record.addBettors(previous.bettors ?? []);
+    }
     const isLoading = !isMissed && this.#filled !== this.#fillKey(record);
     this.#closing.show(summaryOf(record, { own: node.key.peer, name: node.condition.name, isLoading, isMissed }));
     if (this.#hasEnded && !record.isSeen && !document.hidden) {

@@ -23,6 +23,8 @@ export class NightRecord {
   members = new Map();
   /** The players who are known to have had a bet decided. @type {{tonight: string[], overall: string[]}} */
   bettors = { tonight: [], overall: [] };
+  /** @type {import('../../types.js').Contest} */
+  contest = { contenders: null, received: {} };
   /** When the host announced that it was stopping, on the page's clock; 0 once it is back. */
   stoppedAt = 0;
   /** Whether the page has shown the final standings. */
@@ -50,6 +52,7 @@ export class NightRecord {
         members,
         log,
         bettors,
+        contest,
         stoppedAt,
         isSeen,
         leadMs,
@@ -67,6 +70,7 @@ export class NightRecord {
       [record.stoppedAt, record.isSeen] = [Number(stoppedAt ?? 0), Boolean(isSeen ?? !night.is_open)];
       record.leadMs = Number(leadMs ?? 0);
       record.addBettors(bettors?.tonight ?? [], bettors?.overall ?? []);
+      record.updateContest(contest ?? {});
       if (log) record.log = RollLog.parse(night.started_ms, log);
       return record;
     } catch {
@@ -75,7 +79,7 @@ export class NightRecord {
   }
 
   store() {
-    const { network, host, night, name, log, bettors, stoppedAt, isSeen, leadMs } = this;
+    const { network, host, night, name, log, bettors, contest, stoppedAt, isSeen, leadMs } = this;
     const brief = {
       version: VERSION,
       network,
@@ -84,6 +88,7 @@ export class NightRecord {
       name,
       members: [...this.members],
       bettors,
+      contest,
       stoppedAt,
       isSeen,
       leadMs,
@@ -146,6 +151,21 @@ export class NightRecord {
       tonight: [...new Set([...bettors.tonight, ...tonight])],
       overall: [...new Set([...bettors.overall, ...tonight, ...overall])],
     };
+  }
+
+  /** Replaces the parts that are given. @param {Partial<import('../../types.js').Contest>} news */
+  updateContest({ contenders = this.contest.contenders, received }) {
+    this.contest = { contenders: contenders && [...contenders], received: received ?? this.contest.received };
+  }
+
+  /** Whether a player can have a place tonight. @param {string} key */
+  isContender(key) {
+    return this.contest.contenders?.some((prefix) => key.startsWith(prefix)) ?? true;
+  }
+
+  /** The chips that a player has received from others tonight. @param {string} key */
+  receivedBy(key) {
+    return Object.entries(this.contest.received).find(([prefix]) => key.startsWith(prefix))?.[1] ?? 0;
   }
 
   /** The standings in the form that an open table has. Chips are `NaN` where they are not known. */

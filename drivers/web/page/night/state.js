@@ -13,51 +13,15 @@ import { hasCode, sleep } from '../node/server.js';
 import { STALL_MS } from '../node/stall.js';
 import { leadOf } from '../text/format.js';
 import { words } from '../text/night.js';
+import { BREAK, BREAKS, STOPPED, isNotice, termsOf } from './notices.js';
 
 /** @typedef {import('../../types.js').NightTerms} NightTerms */
 /** @typedef {import('./record.js').NightRecord} NightRecord */
 
-/** The start of the host's announcements. */
-const NOTICE = '[night] ';
-export const STOPPED = `${NOTICE}the host has stopped`;
-const PLAN =
-  /^\[night\] (?:no goal, limit or break; |(?:(\d+) rolls?, through roll (\d+); )?(?:\d+ re-buys? each; )?(?:(break) until somebody says \/back; |play (rests) until a player with bets is back; )?)$/;
-/** The start of the host's messages about breaks, which are apart from the other terms. */
-export const BREAKS = '[breaks] the host has turned breaks ';
-/** The chat lines with which players start and end a break. */
-export const [BREAK, BACK] = ['/break', '/back'];
 /** The delays before the retries of a request. The host's program learns of a block a moment after the page. */
 const RETRIES_MS = [300, 700, 1000, 2000, 4000];
 /** The time for which a host that has announced its stop may still respond. */
 const STOPPING_MS = 3000;
-
-/** Whether a chat line is meant for programs. @param {{from: string, text: string}} line @param {string} host */
-export const isSignal = ({ from, text }, host) =>
-  text === BREAK || text === BACK || (from === host && (text.startsWith(NOTICE) || text.startsWith(BREAKS)));
-
-/**
- * The terms that a notice states, or `null` if it is not a plan (`formats.md`, Night notices).
- *
- * @param {string} notice @param {{night: {table: number, started_ms: number}}} record @returns {NightTerms | null}
- */
-export function termsOf(notice, { night }) {
-  const plan = PLAN.exec(`${notice}; `);
-  if (!plan) return null;
-  const [, rolls, last, isBreak, isRest] = plan;
-  const kind = isBreak ? 'break' : isRest ? 'rest' : null;
-  return {
-    table: night.table,
-    started_ms: night.started_ms,
-    first_round: null,
-    goal: rolls ? { rolls: Number(rolls), last_round: Number(last) } : null,
-    rebuys: null,
-    hold: kind && { kind },
-    next_break: null,
-    bettors: null,
-    season_bettors: null,
-    closed: null,
-  };
-}
 
 /** Fires `change` when it has changed the record. */
 export class NightState extends EventTarget {
@@ -66,7 +30,7 @@ export class NightState extends EventTarget {
   #record = null;
   /** @type {NightTerms | null} */
   #terms = null;
-  /** The terms in the latest notice, and the record for which it was read. @type {{record: NightRecord, terms: NightTerms | null} | null} */
+  /** The terms in the notices, and the record for which they were read. @type {{record: NightRecord, terms: Partial<NightTerms> | null} | null} */
   #announced = null;
   /** The circumstances of the latest request. */
   #occasion = '';
@@ -92,14 +56,19 @@ export class NightState extends EventTarget {
       if (type !== 'said') return;
       if (from === game.node.key.peer) this.#hasAsked ||= text.trim().toLowerCase() === BREAK;
       if (from !== this.record?.host) return;
-      if (text.startsWith(NOTICE)) this.#hear(text);
+      if (isNotice(text)) this.#hear(text);
       else if (text.startsWith(BREAKS)) this.#hearOfBreaks(text);
     });
   }
 
   /** The record of the night at the page's table, if there is one. */
   get record() {
-    return this.#record?.night.table === this.#game.id ? this.#record : null;
+    return this.recordOf(this.#game.id);
+  }
+
+  /** The record of the night at a table, which may have closed. @param {number | null} table */
+  recordOf(table) {
+    return this.#record?.night.table === table ? this.#record : null;
   }
 
   /** `null` until they are known, and with an older host. */
@@ -123,6 +92,11 @@ export class NightState extends EventTarget {
     return (this.#game.seat?.hosting?.paused && this.terms?.hold) || null;
   }
 
+  /** Whether the table is paused until the host starts the night. */
+  get isInLobby() {
+    return Boolean(this.#game.seat?.hosting?.paused && this.terms?.lobby && !this.hold);
+  }
+
   /** Whether the host has turned breaks off. */
   get breaksOff() {
     const { record } = this;
@@ -144,6 +118,7 @@ export class NightState extends EventTarget {
   /** Notes that the record is current, and may have changed. @param {NightRecord} record */
   follow(record) {
     if (record !== this.#record) [this.#record, this.#terms] = [record, null];
+    if (!this.#terms) record.updateContest(this.#announcedFor(record) ?? {});
     this.#review();
   }
 
@@ -185,8 +160,8 @@ export class NightState extends EventTarget {
   /** Reads the table's chat, because a notice can arrive before the record is proved. @param {NightRecord} record */
   #announcedFor(record) {
     if (this.#announced?.record !== record) {
-      const lines = this.#hostLines(record);
-      this.#announced = { record, terms: lines.map(({ text }) => termsOf(text, record)).findLast(Boolean) ?? null };
+      const parts = this.#hostLines(record).flatMap(({ text }) => termsOf(text) ?? []);
+      this.#announced = { record, terms: parts.length ? Object.assign({}, ...parts) : null };
     }
     return this.#announced.terms;
   }
@@ -208,9 +183,12 @@ export class NightState extends EventTarget {
       this.#changed();
     } else {
       const record = this.record;
-      const terms = record && termsOf(notice, record);
-      if (terms) this.#announced = { record, terms };
-      if (!this.#terms) this.#game.changed();
+      const terms = termsOf(notice);
+      if (record && terms) {
+        this.#announced = { record, terms: { ...this.#announcedFor(record), ...terms } };
+        record.updateContest(terms);
+        this.#changed();
+      }
       this.#clearStop();
       void this.refresh();
     }
@@ -236,6 +214,8 @@ export class NightState extends EventTarget {
     this.#terms = record.night.is_open ? terms : { ...terms, goal: this.#terms?.goal ?? null };
     record.leadMs = terms.lead_ms ?? 0;
     record.addBettors(terms.bettors ?? [], terms.season_bettors ?? []);
+    // After the close, only the host's own node still knows the contest.
+    if (record.night.is_open || terms.closed) record.updateContest(terms);
     if (terms.closed) record.freeze(terms.closed);
     this.#changed();
   }

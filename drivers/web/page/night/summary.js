@@ -18,6 +18,8 @@ import { ranking } from './ranking.js';
  * @property {number} colour
  * @property {number} rank
  * @property {number | null} place See `ranking`.
+ * @property {boolean} isLate Whether their first bet came after the last counted roll.
+ * @property {number} received
  * @property {number} net
  * @property {number} boughtIn
  * @property {number | null} chips
@@ -36,13 +38,15 @@ export function summaryOf(record, { own, name, isLoading, isMissed = false }) {
   const nameOf = (/** @type {string} */ key) => members.get(key)?.name ?? `player ${key.slice(0, 6)}`;
   /** @param {'tonight' | 'overall'} period @returns {Row[]} */
   const rowsOf = (period) =>
-    ranking(record.standings, period, record.bettors[period]).map(
-      ({ player: { peer: key }, rank, place, net, bought_in: boughtIn }) => ({
+    ranking(record.standings, period, record).map(
+      ({ player: { peer: key }, rank, place, isLate, received, net, bought_in: boughtIn }) => ({
         key,
         name: nameOf(key),
         colour: members.get(key)?.colour ?? 0,
         rank,
         place,
+        isLate,
+        received,
         net,
         boughtIn,
         chips: members.get(key)?.balance ?? null,
@@ -128,7 +132,8 @@ function verdictOf(all) {
           ? verdict.downEach
           : verdict.down
         : verdict.level;
-  const detail = [say(result, values), best <= 0 && rows.length > 1 && verdict.houseWon].filter(Boolean).join(' ');
+  const hasHouseWon = all.every(({ isHost, net }) => isHost || net <= 0);
+  const detail = [say(result, values), hasHouseWon && rows.length > 1 && verdict.houseWon].filter(Boolean).join(' ');
   return { winners: rows.length === 1 && best < 0 ? [] : winners, title: say(title, values), detail };
 }
 

@@ -7,7 +7,7 @@
 
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/night.js';
-import { words as social } from '../text/social.js';
+import { noteOf, words as social } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
 import { h } from '../ui/dom.js';
 import { MAX_LINES } from './charts.js';
@@ -81,7 +81,8 @@ function headOf(middle) {
 
 /** @param {Row} row @param {Record<string, unknown>} attributes @param {import('../ui/dom.js').Child[]} middle */
 function playerRow(row, attributes, ...middle) {
-  const { key, name, place, net, isYou, isHost } = row;
+  const { key, name, place, net, isYou, isHost, isLate } = row;
+  const note = noteOf(row, place === null && !isLate ? (isHost ? words.isBank : words.noBets) : '');
   return h(
     'tr',
     {
@@ -104,7 +105,7 @@ function playerRow(row, attributes, ...middle) {
           'span',
           {},
           h('bdi', {}, isYou ? say(text.you, { name }) : name),
-          place === null && h('small', { class: 'quiet' }, isHost ? words.isBank : words.noBets),
+          note && h('small', { class: 'quiet' }, note),
         ),
       ),
     ),

@@ -66,6 +66,7 @@ export class PageNode extends EventTarget {
   /** @type {Invitation | null} */ #invitation = null;
   /** @type {string | null} The key of the ticket's chips. */ #voucher = null;
   /** @type {string | null} The network's keys, until a response shows that they work. */ #newKeys = null;
+  /** @type {string | null} Kept here too, because the store may be full. */ #genesis = null;
   #hasResponse = false;
   #medium = connection?.type;
 
@@ -178,6 +179,11 @@ export class PageNode extends EventTarget {
   /** Whether no node serves the page, which a gateway or a static host then does. */
   get isStandalone() {
     return !this.#routes.server;
+  }
+
+  /** The network's genesis file; empty until it has arrived. */
+  get genesis() {
+    return unhex(this.#genesis ?? this.#profile.read('genesis') ?? '');
   }
 
   /** The connections to nodes. */
@@ -583,6 +589,7 @@ export class PageNode extends EventTarget {
     if (name === 'keys') this.#newKeys = value;
     else this.#profile.write(name, String(value));
     if (name !== 'genesis') return;
+    this.#genesis = value;
     this.#profile.markLatest();
     // The core starts over with new links, which need no retry delay.
     this.#links.want(false);

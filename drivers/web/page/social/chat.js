@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isSignal } from '../night/state.js';
+import { isSignal } from '../night/notices.js';
 import { causeOf } from '../node/server.js';
 import { clock } from '../text/format.js';
 import { trouble, words } from '../text/social.js';
@@ -185,6 +185,7 @@ export class Chat extends EventTarget {
           { class: 'chat-bubble' },
           h('bdi', { class: `coloured ${colourOf(person)}` }, person.isYou ? words.you : person.name),
           ' ',
+          line.from === this.#scene?.host.key && h('b', { class: 'host-mark' }, words.chat.host),
           h('time', { class: 'quiet' }, clock(line.at_ms)),
           h('p', { dir: 'auto' }, line.text),
         ),

@@ -21,6 +21,12 @@ const players = new Map();
 /** @type {Map<string, Promise<boolean>>} */
 const pending = new Map();
 let responses = 0;
+let host = '';
+
+/** Names the account of the game's host, which keeps a label such as `Host anna` beside a look-alike. @param {string} key */
+export function setHost(key) {
+  host = key;
+}
 
 /** Removes accents and folds width. @param {string} name */
 function unaccented(name) {
@@ -67,7 +73,8 @@ export function label(key) {
     !/^(player|crapsl)/.test(own.skeleton) &&
     !(/\d/.test(own.name) && /^[\da-flo]{6,}$/.test(own.skeleton));
   const isShared = others.some(([, other]) => other.skeleton === own.skeleton);
-  return isOrdinary && !isShared ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
+  const isHostTitle = key === host && /^(Game host$|Host )/.test(own.name);
+  return isOrdinary && (!isShared || isHostTitle) ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
 }
 
 /** Whether the player is known to have a visible name. @param {string} key */

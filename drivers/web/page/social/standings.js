@@ -7,10 +7,11 @@
  */
 
 import { ranking } from '../night/ranking.js';
+import { describeTerms } from '../night/terms.js';
 import { chips, say, signed } from '../text/format.js';
-import { trouble, words } from '../text/social.js';
+import { noteOf, trouble, words } from '../text/social.js';
 import { avatar } from '../ui/avatar.js';
-import { h, put, redraw } from '../ui/dom.js';
+import { h, put, redraw, tell } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
 
 /** @typedef {import('../table/game.js').Game} Game */
@@ -40,6 +41,7 @@ export class Standings {
   #game;
   #sheet = new Sheet('standings-sheet', text.title);
   #content = h('div', { class: 'standings' });
+  #terms = h('p', { class: 'quiet' });
   /** @type {HTMLElement | null} */
   #board = null;
   /** @type {Period} */
@@ -58,12 +60,14 @@ export class Standings {
   #results = '';
   /** The scene for which the game was fetched. @type {object | null} */
   #scene = null;
+  /** The round and the known transfers at the latest fetch. */
+  #transfers = '';
   #isFetching = false;
 
   /** @param {Game} game */
   constructor(game) {
     this.#game = game;
-    put(this.#sheet.body, this.#switch, this.#content);
+    put(this.#sheet.body, this.#switch, this.#content, this.#terms);
     game.addEventListener('change', () => void this.#update());
   }
 
@@ -93,7 +97,11 @@ export class Standings {
     if (!this.#sheet.isOpen && !this.#board) return;
     this.#draw();
     const scene = this.#game.node.company.latest(this.#game.id);
-    if (!scene || scene === this.#scene || this.#isFetching) return;
+    if (!scene || this.#isFetching) return;
+    // A transfer changes no result. One that the host does not announce shows after the next roll.
+    const transfers = JSON.stringify([scene.table.round, this.#game.night.record?.contest.received]);
+    if (transfers !== this.#transfers) [this.#transfers, this.#results] = [transfers, ''];
+    else if (scene === this.#scene) return;
     [this.#scene, this.#isFetching] = [scene, true];
     try {
       await this.#fetch(scene.table.id);
@@ -127,14 +135,17 @@ export class Standings {
     const missing = () => [h('p', { class: 'quiet' }, view === null ? text.noGame : words.loading)];
     this.#switch.hidden = !view;
     for (const button of this.#periods) button.setAttribute('aria-pressed', String(button.value === this.#period));
-    const shown = [view === null, view, people, night.record?.bettors];
+    tell(this.#terms, this.#period === 'tonight' ? describeTerms(night.terms).join(' ') : '');
+    this.#terms.hidden = !this.#terms.textContent;
+    const record = view && night.recordOf(view.table);
+    const shown = [view === null, view, people, record?.bettors, record?.contest];
     redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
     if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
   }
 
   /** @param {GameView} view @param {Period} period @param {boolean} isBoard */
   #table(view, period, isBoard) {
-    const players = ranking(view, period, this.#game.night.record?.bettors[period]);
+    const players = ranking(view, period, this.#game.night.recordOf(view.table));
     const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
     const listed = isBoard ? players.slice(0, BOARD_ROWS) : players;
@@ -144,6 +155,7 @@ export class Standings {
       // The host's account holds the network's supply, which is not for a shared screen.
       const isPrivate = isBoard && row.player.peer === view.host.peer;
       const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
+      const note = noteOf(row, !isBoard && row.bought_in > 0 ? say(text.boughtIn, { n: chips(row.bought_in) }) : '');
       return h(
         'tr',
         { class: isOwn && 'own' },
@@ -159,13 +171,11 @@ export class Standings {
               'span',
               {},
               h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
-              !isBoard &&
-                row.bought_in > 0 &&
-                h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) })),
+              note && h('small', { class: 'quiet' }, note),
             ),
           ),
         ),
-        h('td', { class: row.chips >= LONG && 'long' }, isPrivate || Number.isNaN(row.chips) ? '' : held),
+        h('td', { class: row.chips >= LONG ? 'held long' : 'held' }, isPrivate || Number.isNaN(row.chips) ? '' : held),
         netCell(row.net),
       );
     });

@@ -1,8 +1,8 @@
 // @ts-check
 /**
- * The dock: the chip tray, the betting tools and the main button. A button that cannot act keeps its
- * place and the keyboard focus, and says why when it is pressed. The main button is disabled for a moment
- * after its meaning changes, because a tap may have been meant for the previous one.
+ * The dock: the chip tray, the betting tools and the main button. A tool is shown only while it applies, in a place of
+ * its own, so nothing moves. One that has the focus stays until it loses it, and says why it cannot act. The main button
+ * is disabled for a moment after its meaning changes, because a tap may have been meant for the previous one.
  *
  * @module
  */
@@ -25,6 +25,8 @@ const ACTIONS = {
   noTable: 'lobby',
   rebuy: 'rebuy',
   sit: 'sit',
+  sitIn: 'sit',
+  start: 'start',
   back: 'back',
   endBreak: 'resume',
   endRest: 'resume',
@@ -117,6 +119,9 @@ export class Controls extends EventTarget {
       'aria-disabled': String(game.isRolling || !wagers.switchable.length),
       'data-off': wagers.areOff,
     });
+    // No tool applies during a roll, but they should not blink with each one.
+    for (const tool of game.isRolling ? [] : [this.#undo, this.#repeat, this.#press, this.#down, this.#off])
+      mark(tool, { 'data-applies': tool.getAttribute('aria-disabled') === 'false' });
     tell(this.#offLabel, wagers.areOff ? controls.on : controls.off);
     mark(this.#more, { 'aria-disabled': String(!game.seat), 'aria-expanded': String(isMoreOpen) });
     tell(this.#moreLabel, isMoreOpen ? controls.back : controls.more);

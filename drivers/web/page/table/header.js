@@ -18,15 +18,14 @@ export function emptyHeader(sound) {
   put(byId('standings'), icon('trophy'));
   put(byId('chat'), icon('chat'));
   put(byId('leave-tv'), icon('close'));
+  // Only the TV view, which has no menu, shows this button.
   const mute = byId('mute');
   const showMute = () => {
     put(mute, icon(sound.isMuted ? 'muted' : 'sound'));
     mark(mute, { 'aria-pressed': String(sound.isMuted) });
   };
-  mute.addEventListener('click', () => {
-    sound.toggle();
-    showMute();
-  });
+  mute.addEventListener('click', () => sound.toggle());
+  sound.addEventListener('change', showMute);
   showMute();
 }
 

@@ -14,15 +14,15 @@ import { short } from '../ui/pieces.js';
 const { preview: text } = words;
 const TOTALS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
 
-/** @param {HTMLElement} element @param {import('../../types.js').Scene | null} scene */
-export function showPreview(element, scene) {
+/** @param {HTMLElement} element @param {import('../../types.js').Scene | null} scene @param {string} terms Shown while there is no bet. */
+export function showPreview(element, scene, terms) {
   const nets = scene?.preview;
-  redraw(element, nets ?? null, () => {
+  redraw(element, [nets, terms], () => {
     if (!nets) return [];
     return [
       nets.length
         ? h('ol', { 'aria-label': text.label }, ...TOTALS.map((total) => cell(total, nets)))
-        : h('p', {}, text.none),
+        : h('p', {}, terms || text.none),
     ];
   });
 }

@@ -53,7 +53,7 @@ export class Rail {
   show({ game, roll, isTv }) {
     /** @type {Shown[]} */
     const players = [
-      ...(game.scene?.players ?? []).map((player) => ({ ...player, state: stateOf(player) })),
+      ...(game.scene?.players ?? []).map((player) => ({ ...player, state: stateOf(player, game.night.isInLobby) })),
       ...this.members.arrivals.map((person) => ({ ...person, state: /** @type {const} */ ('arrived') })),
     ];
     const isOwn = (/** @type {Shown} */ player) => player.isYou && !isTv;
@@ -95,11 +95,12 @@ export class Rail {
   }
 }
 
-/** @param {ScenePlayer} player @returns {'left' | 'away' | 'shooter' | 'ready' | 'betting'} */
-function stateOf({ seated, away, shooter, ready }) {
+/** @param {ScenePlayer} player @param {boolean} isInLobby @returns {'left' | 'away' | 'shooter' | 'here' | 'ready' | 'betting'} */
+function stateOf({ seated, away, shooter, ready }, isInLobby) {
   if (!seated) return 'left';
   if (away) return 'away';
   if (shooter) return 'shooter';
+  if (isInLobby) return 'here';
   return ready ? 'ready' : 'betting';
 }
 

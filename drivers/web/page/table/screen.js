@@ -9,8 +9,10 @@
 import { Felt } from '../felt/felt.js';
 import { listen } from '../felt/gestures.js';
 import { MoreBets } from '../felt/more.js';
+import { hostLink } from '../host/host-link.js';
 import { endHold, showHold } from '../night/hold.js';
 import { showGoal } from '../night/goal.js';
+import { NightLobby, startNight } from '../night/start.js';
 import { chips, say } from '../text/format.js';
 import { words } from '../text/table.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
@@ -28,7 +30,7 @@ import { Wagers } from './wagers.js';
 
 /** @typedef {import('./game.js').Game} Game */
 /** @typedef {import('../felt/spot.js').Spot} Spot */
-/** @typedef {{felt: Felt, dice: Dice, controls: Controls, notice: Notice}} Furniture */
+/** @typedef {{felt: Felt, dice: Dice, controls: Controls, notice: Notice}} TableParts */
 
 /**
  * The rest of the page, as far as the table needs it.
@@ -47,7 +49,7 @@ const TICK_MS = 250;
 /** The states of the main button in which the table waits for this player as its shooter. */
 const TURN = ['roll', 'rollEarly', 'needsLine', 'needsBet'];
 
-/** Draws the parts of the table that need no data. @returns {Furniture} */
+/** Draws the parts of the table that need no data. @returns {TableParts} */
 export function emptyTable() {
   ignoreDoubleTaps();
   const notice = new Notice();
@@ -85,7 +87,7 @@ export class Screen {
   /** The latest tap that took a bet down. @type {{spot: Spot, at: number} | null} */
   #cleared = null;
 
-  /** @param {Furniture} furniture @param {Game} game @param {Surroundings} surroundings */
+  /** @param {TableParts} parts @param {Game} game @param {Surroundings} surroundings */
   constructor({ felt, dice, controls, notice }, game, surroundings) {
     this.felt = felt;
     this.dice = dice;
@@ -96,6 +98,7 @@ export class Screen {
     this.wagers = new Wagers(game);
     this.autopilot = new Autopilot(game);
     this.guide = new Guide(this.wagers);
+    this.lobby = new NightLobby(game, surroundings.members);
     this.rail = new Rail(byId('rail'), {
       members: surroundings.members,
       showAll: surroundings.openStandings,
@@ -118,8 +121,7 @@ export class Screen {
 
   #followGame() {
     const { game, dice, notice, surroundings } = this;
-    on(game, 'change', () => this.draw());
-    on(surroundings.rebuy, 'change', () => this.draw());
+    for (const source of [game, surroundings.rebuy, hostLink]) on(source, 'change', () => this.draw());
     on(game, 'tell', (/** @type {{words: string, isBad: boolean}} */ message) => notice.say(message));
     on(game, 'dice', (/** @type {import('./game.js').Throw} */ roll) => {
       this.#table = game.id;
@@ -271,6 +273,7 @@ export class Screen {
     const { game, wagers, surroundings } = this;
     const { action } = this.controls;
     if (action === 'lobby') surroundings.openLobby();
+    else if (action === 'start') void startNight(game);
     else if (action === 'resume') void endHold(game);
     else if (action === 'rebuy') void surroundings.rebuy.request();
     else if (action === 'sit' || action === 'back') void game.sit();
@@ -327,7 +330,8 @@ export class Screen {
     this.controls.show(wagers, status, { isTakingDown: this.#mode === 'down', isMoreOpen });
     this.#showPurse();
     showGoal(game, isTv);
-    showHold(game, isTv);
+    showHold(game);
+    this.lobby.show(isTv);
     mark(byId('play'), {
       'data-round': game.seat?.round ?? null,
       'data-rolling': game.isRolling,

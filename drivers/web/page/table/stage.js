@@ -6,6 +6,7 @@
  */
 
 import { nameOf, numberOf } from '../felt/bets.js';
+import { termsForArrival } from '../night/terms.js';
 import { chips, say, signed } from '../text/format.js';
 import { words } from '../text/table.js';
 import { byId, h, mark, redraw, tell } from '../ui/dom.js';
@@ -75,17 +76,19 @@ export function spoken(roll, balance) {
 
 /** @param {Game} game @param {import('./dice.js').Dice} dice @param {boolean} isTv */
 export function showStage(game, dice, isTv) {
-  const { seat, scene } = game;
+  const { seat, scene, night } = game;
   const point = seat?.point ? say(stage.point, { n: seat.point }) : stage.noPoint;
   const roll = scene?.roll?.round === dice.shown?.round ? scene?.roll : null;
-  const name = dice.shown ? callOf(roll?.own ?? dice.shown) : stage.welcome;
+  const name = night.isInLobby ? stage.lobby : dice.shown ? callOf(roll?.own ?? dice.shown) : stage.welcome;
   redraw(byId('words'), name, () => [h('span', { class: name.length > LONG_CALL && 'long' }, name)]);
   mark(byId('words'), { 'data-call': roll?.own.call ?? null });
 
   const own = roll && !isTv ? resultOf(roll.own) : '';
   const winners = roll && (isTv || !seat?.seated) ? winnersOf(game, roll) : [];
   const standing = roll?.own.call === 'point_set' && seat?.point ? say(needOf(seat, isTv), { n: seat.point }) : point;
-  const line = own || (seat ? standing : '');
+  const line = night.isInLobby
+    ? say(stage.night, { n: night.record?.night.night ?? 1 })
+    : own || (seat ? standing : '');
   const decided = own && roll ? roll.own.bets.filter(({ net }) => net) : [];
   const parts =
     decided.length > MAX_LISTED ? '' : decided.map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ');
@@ -99,7 +102,8 @@ export function showStage(game, dice, isTv) {
   mark(byId('net'), { 'data-net': Math.sign(own ? (roll?.own.net ?? 0) : (winners[0]?.net ?? 0)) });
 
   showHistory(game, seat ? point : '');
-  showPreview(byId('preview'), scene);
+  const hasPlayed = night.record?.bettors.tonight.includes(seat?.player ?? '');
+  showPreview(byId('preview'), scene, hasPlayed ? '' : termsForArrival(night.terms));
 }
 
 /** Shows the recent rolls, newest first, and the length of the hand. @param {Game} game @param {string} point */

@@ -6,7 +6,9 @@
  */
 
 import { holdStatusOf } from '../night/hold.js';
+import { lobbyStatusOf } from '../night/start.js';
 import { listNames, say } from '../text/format.js';
+import { words as nightWords } from '../text/night.js';
 import { words } from '../text/table.js';
 import { lacksLineBet } from './autopilot.js';
 import { plain } from './game.js';
@@ -66,7 +68,8 @@ export function publicStatusOf(game) {
   const shooter = scene.players.find((player) => player.shooter);
   const late = game.betting.seconds ? scene.players.filter(({ awaited }) => awaited) : [];
   if (hosting?.closing) return status.closing;
-  if (hosting?.paused) return holdStatusOf(game)?.sentence ?? status.paused;
+  if (game.night.isInLobby) return nightWords.lobby.waiting;
+  if (hosting?.paused) return holdStatusOf(game, true)?.sentence ?? status.paused;
   if (game.isRolling) return status.rolling;
   if (!shooter) return words.tv.noShooter;
   const sentence = late.length
@@ -82,7 +85,8 @@ function exceptionOf(game, { seat }, rebuy) {
     return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
   if (game.isRemoved) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
-  if (hosting?.paused) return holdStatusOf(game) ?? { sentence: status.paused, button: 'paused' };
+  if (hosting?.paused)
+    return lobbyStatusOf(game) ?? holdStatusOf(game) ?? { sentence: status.paused, button: 'paused' };
   // With a point on, a shooter needs no chips to roll for the others.
   const isNeeded = game.isShooter && !seat.away && !seat.cannot_roll && game.others.length > 0;
   if (game.isBroke && !seat.on_table && !isNeeded) {

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The TV view for a shared screen: the felt beside the join code and the standings. Until a night's first roll it is a
+ * The TV view for a shared screen: the felt beside the standings and the join code. Until a night's first roll it is a
  * lobby, in which `tv-lobby.css` gives the felt's place to the invitation and the players. `tv` in the address's
  * fragment turns the view on.
  *
@@ -9,6 +9,7 @@
 
 import { askForTv } from '../join/address.js';
 import { joinCode, qrCode } from '../menu/invite.js';
+import { describeTerms } from '../night/terms.js';
 import { post } from '../node/server.js';
 import { say } from '../text/format.js';
 import { joinText } from '../text/join.js';
@@ -52,7 +53,7 @@ export class Tv {
     this.#showLobby();
     if (!isOn) return;
     const standings = h('div', { id: 'tv-standings' }, h('h2', {}, tv.standings), this.standings.element);
-    put(byId('tv'), this.#code, this.#welcome, standings);
+    put(byId('tv'), this.#welcome, standings, this.#code);
     await this.showCode();
   }
 
@@ -63,10 +64,16 @@ export class Tv {
     document.body.classList.toggle('tv-lobby', isLobby);
     if (!isLobby) return;
     const name = game.table?.name;
-    redraw(this.#welcome, [name, view.night], () => [
+    const terms = describeTerms(game.night.terms);
+    const note =
+      view.night > 1
+        ? say(game.night.isInLobby ? tv.laterLobby : tv.laterNight, { n: view.night })
+        : joinText.join.about;
+    redraw(this.#welcome, [name, note, terms], () => [
       pair([5, 4], 'red'),
       h('h2', {}, name),
-      h('p', {}, view.night > 1 ? say(tv.laterNight, { n: view.night }) : joinText.join.about),
+      h('p', {}, note),
+      h('ul', {}, ...terms.map((term) => h('li', {}, term))),
     ]);
   }
 

@@ -1,36 +1,56 @@
 // @ts-check
 /**
- * The English text of a night's goal, breaks and closing screen.
+ * The English text of a night's terms, lobby, race, breaks and closing screen.
  *
  * @module
  */
 
 export const words = {
+  terms: {
+    goal: 'Best net result after {n} rolls and a last hand wins.',
+    oneRoll: 'Best net result after one hand wins.',
+    noGoal: 'Best net result at the close wins.',
+    fewRebuys: ['No re-buys.', '1 re-buy each.'],
+    rebuys: '{n} re-buys each.',
+    noLimit: 'Re-buys on request.',
+    equal: 'All are topped up to {n} chips.',
+    late: 'The counted rolls are over. You can play the last hand, but get no place.',
+  },
+  lobby: {
+    label: 'Lobby',
+    terms: 'Tonight',
+    count: 'Who’s here: {n}',
+    waiting: 'The night starts when the host says that everybody is in.',
+    youStart: 'Nobody can bet until you start the night.',
+    started: 'Everybody’s in. Place your bets!',
+  },
   goal: {
     left: [' roll left', ' rolls left'],
     lastHand: 'Last hand',
-    leads: ' leads',
-    youLead: 'You lead',
-    tie: '{n} tied at',
+    /** @type {Record<string, string>} */
+    ordinals: { one: 'st', two: 'nd', few: 'rd' },
+    behind: '{place}, {n} behind',
+    ahead: '1st, {n} ahead',
+    youTie: 'Tied for 1st',
+    youAlone: 'You’re at {n}',
+    late: 'Late: no place',
+    leads: ' leads by {n}',
+    alone: ' is at {n}',
+    tie: '{n} tied for 1st',
     level: 'No leader yet',
   },
   hold: {
     ask: 'Ask for a break',
     end: 'End the break',
-    title: { break: 'Break', rest: 'The table is resting' },
-    status: {
-      break: 'The table is on a break. All bets stay up.',
-      rest: 'The table rests until somebody is back. All bets stay up.',
-    },
-    askedBy: '{name} asked for a break.',
-    askedByYou: 'You asked for a break.',
-    allAway: 'Everybody with a bet is away.',
-    how: { break: 'Any player can tap “End break”.', rest: 'Any player can tap “Play on”.' },
+    status: { break: 'The table is on a break{until}.', rest: 'All are away, so the table rests{until}.' },
+    askedBy: '{name} asked for a break{until}.',
+    askedByYou: 'You asked for a break{until}.',
+    until: ' until {time}',
+    betsStay: 'Bets stay up.',
     howOnTv: {
       break: 'To play on, tap “End break” on your phone.',
       rest: 'To continue, tap “Play on” on your phone.',
     },
-    until: 'It ends by itself at {time}.',
     muted: 'The host has muted you. Ask another player, or the host.',
     off: 'The host has turned breaks off. Ask the host to pause.',
     tooSoon: 'The table has just had a break. Ask again after the next roll.',
@@ -38,8 +58,8 @@ export const words = {
     unanswered: 'The host’s computer did not respond. Try again, or ask the host.',
   },
   rebuys: {
-    none: 'Tonight has no re-buys. A friend can send you chips.',
-    usedUp: 'No re-buys left: tonight’s limit is {n}. A friend can send you chips.',
+    none: 'Tonight has no re-buys.',
+    usedUp: 'No re-buys left: tonight’s limit is {n}.',
   },
   stopped: {
     title: 'The host has stopped',
@@ -103,6 +123,8 @@ export const words = {
   next: 'The next night will open on this page.',
   late: 'This night is over. You can play in the next one, which will open on this page.',
   again: 'Play again',
+  againEqual: 'Play again with equal chips',
+  equalHow: 'With equal chips, you top everybody up to the largest stack.',
   missed: 'This night has ended, and the next one has started.',
   toTable: 'Go to the table',
   newNight: 'A new night has started.',

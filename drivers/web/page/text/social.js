@@ -5,7 +5,7 @@
  * @module
  */
 
-import { chips, sentence } from './format.js';
+import { chips, say, sentence } from './format.js';
 
 /** Returns `1 roll` or `2 rolls`. @param {number} count @param {string} noun */
 export const counted = (count, noun) => `${chips(count)} ${noun}${count === 1 ? '' : 's'}`;
@@ -16,6 +16,13 @@ export function trouble(error) {
   return code === 'busy' ? 'No answer from the table. Try again in a moment.' : sentence(error);
 }
 
+/** Returns the line under a name in the standings. @param {{isLate: boolean, received: number}} row @param {string} [first] */
+export function noteOf({ isLate, received }, first = '') {
+  const { standings } = words;
+  const parts = [first, isLate && standings.late, received && say(standings.received, { n: chips(received) })];
+  return parts.filter(Boolean).join(', ');
+}
+
 export const words = {
   you: 'You',
   loading: 'Loading…',
@@ -23,6 +30,7 @@ export const words = {
   chat: {
     title: 'Chat',
     log: 'Messages',
+    host: 'Host',
     none: 'No messages yet.',
     label: 'Message',
     hint: 'Say something…',
@@ -48,6 +56,8 @@ export const words = {
     net: 'Net',
     you: '{name} (you)',
     boughtIn: 'Bought in for {n}',
+    late: 'late',
+    received: 'received\u00a0{n}',
     others: 'Other players',
     bank: 'The bank',
     more: 'and {n} more',
@@ -109,6 +119,8 @@ export const words = {
     heads: ['Player', 'Bet', 'Stake', 'Paid'],
     result: { win: 'won', lose: 'lost', push: 'returned' },
     details: 'Technical details',
+    saveGenesis: 'Save the genesis',
+    offline: 'The genesis lists this game’s validators. With both files, anybody can check this roll offline:',
     /** The steps of the check, by their names in the core. */
     steps: /** @type {Record<string, string>} */ ({
       subject: 'Roll',

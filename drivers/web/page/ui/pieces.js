@@ -5,7 +5,7 @@
  * @module
  */
 
-import { colourOf, initialOf } from './avatar.js';
+import { colourOf, initialOf, isBot } from './avatar.js';
 import { h, s } from './dom.js';
 
 /** The chips of the tray. */
@@ -36,10 +36,19 @@ export function chip(amount) {
   return clay(`chip-${CHIPS.findLast((value) => amount >= value) ?? 1}`, label, [18, 16, 12][label.length - 1] ?? 10);
 }
 
-/** A chip with a player's colour and initial. @param {import('./avatar.js').Person} person */
+/**
+ * A chip with a player's colour and initial, or a robot's face for a bot. It has no digit, which would read as an amount.
+ *
+ * @param {import('./avatar.js').Person} person
+ */
 export function marker(person) {
-  const initial = initialOf(person);
-  return clay(`marker ${colourOf(person)}`, initial, /^\d\d$/.test(initial) ? 19 : 23);
+  if (!isBot(person)) return clay(`marker ${colourOf(person)}`, initialOf(person).replace(/\d/, ''), 23);
+  return s(
+    'svg',
+    { class: `chip marker bot ${colourOf(person)}`, viewBox: '0 0 40 40', 'aria-hidden': 'true' },
+    s('rect', { class: 'chip-body', width: 40, height: 40 }),
+    s('path', { class: 'chip-text', d: 'M8 10h8v9H8zM24 10h8v9h-8zM10 26h20v5H10z' }),
+  );
 }
 
 /** A marker that stands for several players. @param {number} count */

@@ -63,7 +63,8 @@ const EFFECTS = {
   },
 };
 
-export class Sound {
+/** Fires `change` when it is muted or unmuted. */
+export class Sound extends EventTarget {
   isMuted = isSet('muted');
   #wasTouched = false;
   /** @type {AudioContext | null} */
@@ -72,6 +73,7 @@ export class Sound {
   #noise = null;
 
   constructor() {
+    super();
     for (const name of ['click', 'keydown']) addEventListener(name, () => this.#unlock(), { capture: true });
   }
 
@@ -80,6 +82,7 @@ export class Sound {
     remember('muted', this.isMuted);
     this.#unlock();
     this.play('chip');
+    this.dispatchEvent(new Event('change'));
   }
 
   #unlock() {

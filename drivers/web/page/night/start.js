@@ -1,0 +1,112 @@
+// @ts-check
+/**
+ * The start of a night. Until the host says that everybody is in, a lobby with the terms and the players takes the
+ * felt's place. The TV has its own, in `table/tv.js`.
+ *
+ * @module
+ */
+
+import { hostLink } from '../host/host-link.js';
+import { say, sentence } from '../text/format.js';
+import { joinText } from '../text/join.js';
+import { words } from '../text/night.js';
+import { avatar, isBot } from '../ui/avatar.js';
+import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
+import { later } from '../ui/later.js';
+import { Guard } from '../ui/taps.js';
+import { describeTerms } from './terms.js';
+
+/** @typedef {import('../table/game.js').Game} Game */
+
+const text = words.lobby;
+
+/** The table's status in the lobby. @param {Game} game @returns {import('../table/status.js').Status | null} */
+export function lobbyStatusOf({ night, seat, isBroke }) {
+  if (!night.isInLobby) return null;
+  if (hostLink.state?.night) return { sentence: text.youStart, button: 'start' };
+  return { sentence: text.waiting, button: seat?.seated ? 'isIn' : isBroke ? 'watching' : 'sitIn' };
+}
+
+/** Tells the host's program that everybody is in. @param {Game} game */
+export const startNight = (game) => hostLink.use({ type: 'start' }).catch((error) => game.tell(sentence(error), true));
+
+export class NightLobby {
+  #game;
+  #members;
+  #terms = h('ul', { id: 'lobby-terms' });
+  #count = h('h3', { 'aria-live': 'polite' });
+  #players = h('ul', { id: 'lobby-players' });
+  #element = h(
+    'section',
+    { id: 'night-lobby', 'aria-label': text.label, tabindex: 0, hidden: true },
+    h(
+      'div',
+      {},
+      h('h3', {}, text.terms),
+      this.#terms,
+      h('button', { type: 'button', class: 'bare', onclick: explain }, joinText.join.rules),
+    ),
+    h('div', {}, this.#count, this.#players),
+  );
+  /** A tap that was meant for the lobby must not bet. */
+  #guard = new Guard((isOn) => mark(byId('felt'), { 'data-guarded': isOn }));
+  /** The night for which the page has taken a seat. A player who then leaves stays out. @type {object | null} */
+  #attended = null;
+
+  /** @param {Game} game @param {import('../social/members.js').Members} members */
+  constructor(game, members) {
+    this.#game = game;
+    this.#members = members;
+    byId('felt').before(this.#element);
+  }
+
+  /** @param {boolean} isTv */
+  show(isTv) {
+    const { night, scene } = this.#game;
+    const isShown = night.isInLobby && !isTv;
+    if (!isTv) this.#attend();
+    if (isShown === this.#element.hidden) this.#toggle(isShown);
+    if (!isShown) return;
+    const terms = describeTerms(night.terms);
+    redraw(this.#terms, terms, () => terms.map((term) => h('li', {}, term)));
+    const players = [...(scene?.players ?? []), ...this.#members.arrivals]
+      .map(({ name, colour }) => ({ name, colour }))
+      .sort((a, b) => Number(isBot(a)) - Number(isBot(b)));
+    tell(this.#count, say(text.count, { n: players.length }));
+    redraw(this.#players, players, () =>
+      players.map((player) => h('li', {}, avatar(player), h('bdi', {}, player.name))),
+    );
+  }
+
+  /** @param {boolean} isShown */
+  #toggle(isShown) {
+    const game = this.#game;
+    const focused = document.activeElement;
+    this.#element.hidden = !isShown;
+    mark(byId('play'), { 'data-lobby': isShown });
+    if (isShown) put(byId('call'), [lobbyStatusOf(game)?.sentence, ...describeTerms(game.night.terms)].join(' '));
+    else if (game.seat?.hosting?.paused === false) {
+      this.#guard.start();
+      game.confirm(text.started);
+    }
+    if (focused?.closest('#play') && !focused.closest('#rail')) byId('go').focus({ preventScroll: true });
+  }
+
+  /** Takes a seat, which is how a member from an earlier night appears in the lobby and gets equal chips. */
+  #attend() {
+    const game = this.#game;
+    const { record, terms, isInLobby } = game.night;
+    const own = game.seat?.player;
+    if (!record || !own || record === this.#attended || own === record.host || game.isRemoved) return;
+    const isListed = (/** @type {'tonight' | 'overall'} */ period) =>
+      record.night[period].players.some(({ key }) => key === own);
+    const awaitsChips = terms?.equal_chips && !isListed('tonight');
+    if (!isListed('overall') || !(isInLobby || awaitsChips)) return;
+    this.#attended = record;
+    void game.sit();
+  }
+}
+
+async function explain() {
+  (await later(() => import('../table/rules.js'))).openRules();
+}

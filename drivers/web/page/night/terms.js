@@ -1,0 +1,30 @@
+// @ts-check
+/**
+ * A night's terms in words, for every screen at which a player arrives.
+ *
+ * @module
+ */
+
+import { chips, say } from '../text/format.js';
+import { words } from '../text/night.js';
+
+/** @typedef {Partial<import('../../types.js').NightTerms>} Terms */
+
+const text = words.terms;
+
+/** Returns a short sentence for each term; none while they are unknown. @param {Terms | null} terms */
+export function describeTerms(terms) {
+  if (!terms) return [];
+  const { goal, rebuys, equal_chips: level } = terms;
+  return [
+    goal ? say(goal.rolls === 1 ? text.oneRoll : text.goal, { n: chips(goal.rolls) }) : text.noGoal,
+    rebuys ? say(text.fewRebuys[rebuys.limit] ?? text.rebuys, { n: rebuys.limit }) : text.noLimit,
+    ...(level ? [say(text.equal, { n: chips(level) })] : []),
+  ];
+}
+
+/** Returns one line for somebody who has not bet tonight; an empty one if the host has set no terms. @param {Terms | null} terms */
+export function termsForArrival(terms) {
+  if (terms?.contenders) return text.late;
+  return terms?.goal || terms?.rebuys || terms?.equal_chips ? describeTerms(terms).join(' ') : '';
+}
