@@ -13,7 +13,7 @@ use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
 use dlmalloc::GlobalDlmalloc;
 
-use crate::{Control, Input, Output, Sandbox};
+use crate::{Control, Input, Output, Pace, Sandbox};
 
 #[global_allocator]
 static HEAP: GlobalDlmalloc = GlobalDlmalloc;
@@ -113,6 +113,13 @@ pub extern "C" fn handle(now: f64, what: u32, number: f64) {
 pub extern "C" fn control(now: f64, validator: usize, what: usize) -> u32 {
     let apply = |control: &Control| instance().sandbox().control(time(now), validator, *control);
     u32::from(Control::ALL.get(what).map(apply) != Some(Ok(())))
+}
+
+/// Sets the bots' [`Pace`]. `needs_visitor` is 0 or 1.
+#[unsafe(no_mangle)]
+pub extern "C" fn pace(now: f64, roll_pause_ms: u32, needs_visitor: u32) {
+    let pace = Pace { roll_pause_ms, needs_visitor: needs_visitor != 0 };
+    instance().sandbox().handle(time(now), Input::Paced(pace));
 }
 
 /// Returns the next action: 0 (none), 1 (send the output on a link), 2 (close a link), 3 (the

@@ -1,19 +1,22 @@
-//! Three bots. They pass the dice until the visitor has had them, wait while the visitor bets, and
-//! rest while the visitor is away.
+//! Three bots, which play with or without the visitor. They pass the dice until a seated visitor
+//! has had them, and wait while the visitor bets.
 
+use alloc::vec;
 use alloc::vec::Vec;
-use alloc::{format, vec};
 
 use bitcraps_protocol::chain::{Operation, SignedTransaction};
 use bitcraps_protocol::craps::{Bet, Chips, Moment, Phase, Player, Table};
 use bitcraps_protocol::identity::Address;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 
 use crate::house::TABLE;
 use crate::wallet::Wallet;
 
+/// The page marks a bet with its player's initial, where a number would look like an amount.
+const NAMES: [&str; BOTS] = ["Ada-bot", "Ben-bot", "Cy-bot"];
 const BOTS: usize = 3;
 const LINE_BET: Chips = Chips(10);
 /// The bets from which a bot draws one for each roll. It skips one that is not available.
@@ -27,13 +30,21 @@ const OTHER_BETS: [(&str, u64); 8] = [
     ("hard:8", 2),
     ("yo", 1),
 ];
-/// The least time between a roll and a bot's next one, in which the page shows the dice.
-const ROLL_PAUSE_MS: u64 = 2_500;
 /// Bots bet after resting for this many blocks, about an hour. The chain closes a table that has
 /// been idle for a day and about 4,300 blocks.
 const MAX_REST_BLOCKS: u64 = 3_600;
 
+/// The pace of the bots, which the page sets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Pace {
+    /// The least time between the start of a round and a bot's throw, in milliseconds.
+    pub roll_pause_ms: u32,
+    /// Whether they start a hand only while the visitor is at the table, which saves CPU time.
+    pub needs_visitor: bool,
+}
+
 pub(crate) struct Bots {
+    pub(crate) pace: Pace,
     wallets: [Wallet; BOTS],
     rng: Rng,
     has_visitor_shot: bool,
@@ -42,32 +53,43 @@ pub(crate) struct Bots {
 impl Bots {
     pub(crate) fn new(rng: &Rng) -> Self {
         let mut rng = rng.fork("bots");
-        Self { wallets: [(); BOTS].map(|()| Wallet::new(&mut rng)), rng, has_visitor_shot: false }
+        let wallets = [(); BOTS].map(|()| Wallet::new(&mut rng));
+        Self { pace: Pace::default(), wallets, rng, has_visitor_shot: false }
     }
 
     pub(crate) fn addresses(&self) -> impl Iterator<Item = Address> {
         self.wallets.iter().map(Wallet::address)
     }
 
-    pub(crate) fn act(&mut self, node: &Node) -> Vec<SignedTransaction> {
+    pub(crate) fn latest_transactions(&self) -> impl Iterator<Item = &SignedTransaction> {
+        self.wallets.iter().flat_map(Wallet::latest_transactions)
+    }
+
+    pub(crate) fn act(&mut self, node: &Node, time: BlockTime) -> Vec<SignedTransaction> {
         let Some(entry) = node.state().table(TABLE) else { return Vec::new() };
         let table = &entry.table;
         self.has_visitor_shot |= table.shooter().is_some_and(|shooter| !self.is_bot(shooter));
         let mut transactions = Vec::new();
         for bot in 0..BOTS {
-            let operations = self.decide(bot, node, table);
+            let operations = self.decide(bot, node, table, time);
             transactions.extend(self.wallets[bot].sign(node, operations));
         }
         transactions
     }
 
-    fn decide(&mut self, bot: usize, node: &Node, table: &Table) -> Vec<Operation> {
+    fn decide(
+        &mut self,
+        bot: usize,
+        node: &Node,
+        table: &Table,
+        time: BlockTime,
+    ) -> Vec<Operation> {
         let peer = self.wallets[bot].address().peer;
         let player = Player(peer.0);
         let round = table.round();
         let Phase::Betting { opened } = table.phase() else { return vec![] };
         let Some(seat) = table.seats().iter().find(|it| it.player == player && !it.leaving) else {
-            let name = Text::new(format!("bot-{}", bot + 1)).expect("a short name");
+            let name = Text::new(NAMES[bot]).expect("a short name");
             let rename = node.state().name(&peer).is_none().then_some(Operation::SetName { name });
             return rename.into_iter().chain([Operation::Sit { table: TABLE }]).collect();
         };
@@ -76,7 +98,7 @@ impl Bots {
             .iter()
             .any(|it| !it.leaving && !self.is_bot(it.player) && !table.is_away(it.player));
         let may_rest = node.header().height.0 < opened.height.0 + MAX_REST_BLOCKS;
-        if !has_visitor && table.point().is_none() && may_rest {
+        if self.pace.needs_visitor && !has_visitor && table.point().is_none() && may_rest {
             return vec![];
         }
         let is_shooter = table.shooter() == Some(player);
@@ -90,7 +112,8 @@ impl Bots {
             return bets.chain([Operation::Ready { table: TABLE, round }]).collect();
         }
         let now = Moment { height: node.header().height, time: node.header().time };
-        let may_roll = now.time >= opened.time.plus_millis(ROLL_PAUSE_MS)
+        // The pause runs on without blocks, so a throw is waiting when a lost quorum returns.
+        let may_roll = time >= opened.time.plus_millis(self.pace.roll_pause_ms.into())
             && table.roll_refusal(Some(player), now).is_none();
         line.or_else(|| may_roll.then_some(Operation::Roll { table: TABLE, round }))
             .into_iter()

@@ -8,7 +8,7 @@
 //!  page/worker.js ─► abi.rs (wasm32 only) ─► Sandbox ─► World: nodes, disks, links, event queue
 //!                                              ├──────► Faults: the visitor's controls
 //!                                              ├──────► House and bots
-//!                                              └──────► Trace: the votes in the journals
+//!                                              └──────► Trace: the journals and diagnostics
 //! ```
 
 extern crate alloc;
@@ -26,10 +26,12 @@ mod world;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::diagnostic::StallCause;
 use bitcraps_protocol::event::{Command, LinkId, Notice};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
@@ -39,11 +41,14 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use crate::bots::Bots;
+pub use crate::bots::Pace;
 use crate::faults::Faults;
 pub use crate::faults::{Control, NotOfferedError, ValidatorState, ValidatorView};
 use crate::house::House;
 use crate::trace::Trace;
-pub use crate::trace::{MAX_VIEWS, Outcome, TracedView, TracedVote, VoteKind};
+pub use crate::trace::{
+    Conviction, Failure, MAX_VIEWS, Outcome, Share, TracedView, TracedVote, VoteKind,
+};
 pub use crate::world::VALIDATORS;
 use crate::world::{Report, World};
 
@@ -51,6 +56,8 @@ use crate::world::{Report, World};
 const EVENTS_PER_TICK: usize = 32;
 /// How far the network may fall behind the caller's clock before it skips the difference.
 const MAX_LAG: Duration = Duration::from_secs(3);
+/// The least interval at which the house and the bots act without a new block.
+const PLAY_INTERVAL: Duration = Duration::from_millis(250);
 const QUORUM: usize = VALIDATORS - (VALIDATORS - 1) / 3;
 
 /// Four validators, a house and bots.
@@ -67,6 +74,7 @@ pub struct Sandbox {
     skipped: Duration,
     /// The height at which the house and the bots last acted.
     played: Height,
+    played_at: Time,
     /// The latest [`Update::Network`].
     network: Option<NetworkView>,
     outputs: VecDeque<Output>,
@@ -99,6 +107,8 @@ pub enum Input {
         /// Milliseconds since the Unix epoch.
         unix_ms: u64,
     },
+    /// The page changed the bots' pace.
+    Paced(Pace),
     /// The deadline has passed.
     Tick,
 }
@@ -146,6 +156,17 @@ pub enum Update {
         /// The offence, as the core describes it.
         what: &'static str,
     },
+    /// A final block proves that a validator has equivocated.
+    Conviction(Conviction),
+    /// A validator's diagnostics report that it has fetched what it missed.
+    Fetched {
+        /// The validator.
+        validator: usize,
+        /// The validator that sent blocks; `None` for a snapshot.
+        from: Option<usize>,
+        /// The height that it has reached.
+        height: u64,
+    },
 }
 
 /// The network's state.
@@ -159,6 +180,17 @@ pub struct NetworkView {
     pub has_quorum: bool,
     /// The validators.
     pub validators: [ValidatorView; VALIDATORS],
+    /// The reports of the validators that wait for others.
+    pub stalls: Vec<StallView>,
+}
+
+/// A validator's own diagnosis of an overdue block.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct StallView {
+    /// The validator.
+    pub reporter: usize,
+    /// The validators that it finds absent or unreachable.
+    pub absent: Vec<usize>,
 }
 
 /// The progress of a network's start.
@@ -188,6 +220,7 @@ impl Sandbox {
             bots,
             skipped: Duration::ZERO,
             played: Height(0),
+            played_at: now,
             network: None,
             outputs: VecDeque::new(),
         }
@@ -201,6 +234,7 @@ impl Sandbox {
             Input::Received { link, frame } => self.world.receive(link, frame),
             Input::Closed { link } => self.world.hang_up(link),
             Input::WallClock { unix_ms } => self.world.set_wall_clock(now, unix_ms),
+            Input::Paced(pace) => self.bots.pace = pace,
             Input::Tick => {
                 for _ in 0..EVENTS_PER_TICK {
                     if !self.world.step(now) {
@@ -208,6 +242,7 @@ impl Sandbox {
                     }
                     self.read_reports();
                 }
+                self.play();
                 self.publish_network();
             }
         }
@@ -227,6 +262,12 @@ impl Sandbox {
     ) -> Result<(), NotOfferedError> {
         self.catch_up(now);
         self.faults.apply(&mut self.world, validator, control)?;
+        // The only copy of a bot's transaction may have been with that validator.
+        for transaction in self.bots.latest_transactions() {
+            for validator in 0..VALIDATORS {
+                self.world.submit(validator, Command::Submit(transaction.clone()));
+            }
+        }
         self.read_reports();
         self.publish_network();
         Ok(())
@@ -272,7 +313,11 @@ impl Sandbox {
                 Report::Page(output) => self.outputs.push_back(output),
                 Report::Durable { from, entry } => {
                     self.faults.on_durable(&mut self.world, from, &entry);
-                    self.trace.on_durable(from, &entry);
+                    self.outputs.extend(self.trace.on_durable(from, &entry).map(Output::Update));
+                }
+                Report::Diagnostic { from, diagnostic } => {
+                    let update = self.trace.on_diagnostic(from, &diagnostic);
+                    self.outputs.extend(update.map(Output::Update));
                 }
                 Report::Notice { from, notice } => {
                     self.faults.on_notice(&mut self.world, from, &notice);
@@ -285,15 +330,18 @@ impl Sandbox {
         }
     }
 
-    /// Lets the house and the bots act, once for each height.
+    /// Lets the house and the bots act: at each new height, and at intervals in between.
     fn play(&mut self) {
         let Some((validator, node)) = self.world.best_node() else { return };
-        if node.header().height <= self.played {
+        let height = node.header().height;
+        let now = self.world.now();
+        if height < self.played || height == self.played && now < self.played_at + PLAY_INTERVAL {
             return;
         }
-        self.played = node.header().height;
+        self.played = height;
+        self.played_at = now;
         let mut transactions = self.house.act(node, &self.bots);
-        transactions.extend(self.bots.act(node));
+        transactions.extend(self.bots.act(node, self.world.wall_clock()));
         if let Some(ticket) = self.house.take_ticket(node) {
             self.outputs.push_back(Output::Update(Update::Ticket(ticket)));
             // Receipts then name their signers as the panel does.
@@ -315,10 +363,20 @@ impl Sandbox {
             height: self.world.height().0,
             has_quorum: voters >= QUORUM,
             validators,
+            stalls: (0..VALIDATORS).filter_map(|validator| self.stall(validator)).collect(),
         };
         if self.network.as_ref() != Some(&network) {
             self.network = Some(network.clone());
             self.outputs.push_back(Output::Update(Update::Network(network)));
         }
+    }
+
+    fn stall(&self, reporter: usize) -> Option<StallView> {
+        let node = self.world.node(reporter)?;
+        let stall = node.stall(self.world.now())?;
+        (stall.cause == StallCause::AbsentValidators).then(|| StallView {
+            reporter,
+            absent: self.trace.machines_of(node.header().epoch, &stall.validators),
+        })
     }
 }

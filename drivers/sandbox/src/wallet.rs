@@ -11,7 +11,7 @@ use bitcraps_protocol::rng::Rng;
 
 /// The proof-of-work difficulty of an identity: 2^8 hashes.
 pub(crate) const WORK_BITS: u8 = 8;
-/// A transaction's lifetime in blocks. One that was refused, or lost in a crash, is then replaced.
+/// A transaction's lifetime in blocks. One that was refused is then replaced.
 const LIFETIME: u64 = 8;
 
 #[derive(Clone)]
@@ -25,6 +25,7 @@ pub(crate) struct Wallet {
     identity: Identity,
     /// The last nonce of the latest batch, and the height at which that expires.
     pending: Option<(Nonce, Height)>,
+    latest: Vec<SignedTransaction>,
 }
 
 impl Identity {
@@ -37,11 +38,16 @@ impl Identity {
 
 impl Wallet {
     pub(crate) fn new(rng: &mut Rng) -> Self {
-        Self { identity: Identity::new(rng), pending: None }
+        Self { identity: Identity::new(rng), pending: None, latest: Vec::new() }
     }
 
     pub(crate) const fn address(&self) -> Address {
         self.identity.address
+    }
+
+    /// Returns the latest batch, which may be final already.
+    pub(crate) fn latest_transactions(&self) -> &[SignedTransaction] {
+        &self.latest
     }
 
     /// Signs the operations, unless the account does not exist or its last batch is pending.
@@ -63,6 +69,7 @@ impl Wallet {
             let transaction = Transaction { sender: *sender, nonce, expires, operation };
             transaction.sign(keypair, header.network).signed().clone()
         };
-        operations.into_iter().zip(nonces).map(sign).collect()
+        self.latest = operations.into_iter().zip(nonces).map(sign).collect();
+        self.latest.clone()
     }
 }

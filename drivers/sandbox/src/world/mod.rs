@@ -10,6 +10,7 @@ use core::time::Duration;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::diagnostic::Diagnostic;
 use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice};
 use bitcraps_protocol::identity::{Address, Epoch};
 use bitcraps_protocol::journal::Entry;
@@ -75,6 +76,7 @@ pub(crate) enum Report {
     Page(Output),
     Durable { from: Source, entry: Box<Entry> },
     Notice { from: Source, notice: Notice },
+    Diagnostic { from: Source, diagnostic: Box<Diagnostic> },
 }
 
 /// The node from which a report comes.
@@ -82,6 +84,7 @@ pub(crate) enum Report {
 pub(crate) struct Source {
     pub(crate) validator: usize,
     pub(crate) is_copy: bool,
+    pub(crate) is_cut_off: bool,
     pub(crate) epoch: Epoch,
 }
 
@@ -161,6 +164,14 @@ impl World {
         self.execute(validator);
     }
 
+    pub(crate) const fn now(&self) -> Time {
+        self.now
+    }
+
+    pub(crate) const fn wall_clock(&self) -> BlockTime {
+        BlockTime(self.unix_offset_ms.wrapping_add(self.now.as_micros() / 1000))
+    }
+
     pub(crate) const fn genesis(&self) -> &Genesis {
         &self.genesis
     }
@@ -211,7 +222,9 @@ impl World {
         setup.config.snapshots.interval = SNAPSHOT_INTERVAL;
         setup.config.snapshots.threshold = 2 * SNAPSHOT_INTERVAL;
         let node = Node::new(setup, self.now, machine.disk.durable.iter().cloned());
-        machine.node.insert(node.expect("the journal is intact")).begin_with_newest_rules();
+        let node = machine.node.insert(node.expect("the journal is intact"));
+        node.begin_with_newest_rules();
+        node.enable_diagnostics();
         self.execute(index);
         self.report_wall_clock(index);
         self.rewire();
@@ -263,7 +276,7 @@ impl World {
 
     fn report_wall_clock(&mut self, machine: usize) {
         let skew = if machine == COPY { COPY_CLOCK_SKEW_MS } else { 0 };
-        let unix_ms = self.unix_offset_ms.wrapping_add(self.now.as_micros() / 1000 + skew);
+        let unix_ms = self.wall_clock().0.wrapping_add(skew);
         self.deliver(machine, Event::WallClock { unix_ms });
     }
 
@@ -304,6 +317,12 @@ impl World {
                 self.schedule(Duration::ZERO, Task::Deliver(index, event));
             }
         }
+        while let Some(diagnostic) =
+            self.machines[index].node.as_mut().and_then(Node::poll_diagnostic)
+        {
+            let from = self.source(index);
+            self.reports.push_back(Report::Diagnostic { from, diagnostic: diagnostic.into() });
+        }
         let machine = &mut self.machines[index];
         machine.deadline = machine.node.as_ref().and_then(Node::deadline);
     }
@@ -321,8 +340,13 @@ impl World {
     }
 
     fn source(&self, index: usize) -> Source {
-        let Machine { validator, disk, .. } = &self.machines[index];
-        Source { validator: *validator, is_copy: index == COPY, epoch: disk.epoch }
+        let Machine { validator, disk, is_cut_off, .. } = &self.machines[index];
+        Source {
+            validator: *validator,
+            is_copy: index == COPY,
+            is_cut_off: *is_cut_off,
+            epoch: disk.epoch,
+        }
     }
 
     fn schedule(&mut self, delay: Duration, task: Task) {

@@ -2,6 +2,7 @@
 //! controls and for equivocation.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod show;
 mod visit;
 
 use std::collections::BTreeSet;
@@ -256,6 +257,14 @@ fn voting_twice_marks_that_key_within_ten_views() {
             _ => None,
         });
         assert_eq!(BTreeSet::from_iter(accused), [cheat].into(), "seed {seed}");
+        let proofs = Vec::from_iter(visit.updates.iter().filter_map(|update| match update {
+            Update::Conviction(conviction) => Some(&conviction.votes[..]),
+            _ => None,
+        }));
+        let [[first, second]] = proofs[..] else { panic!("seed {seed}: {proofs:?}") };
+        assert_eq!([first.validator, second.validator], [cheat; 2]);
+        let shown = [first, second].map(|it| (it.kind, &it.block, it.time_ms, it.highest));
+        assert_ne!(shown[0], shown[1], "seed {seed}");
         for control in [Control::Wipe, Control::VoteTwice] {
             assert_eq!(visit.sandbox.control(visit.now, other, control), Err(NotOfferedError));
         }

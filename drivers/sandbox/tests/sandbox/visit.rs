@@ -11,7 +11,8 @@ use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bitcraps_sandbox::{
-    Control, Input, NetworkView, Output, Sandbox, TracedView, Update, VALIDATORS, ValidatorState,
+    Control, Input, NetworkView, Output, Pace, Sandbox, TracedView, Update, VALIDATORS,
+    ValidatorState,
 };
 use bitcraps_web::{Happened, Page, Setup};
 use serde_json::{Value, json};
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 pub(crate) const UNIX_MS: u64 = 1_800_000_000_000;
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// As in the page's script.
+pub(crate) const ROLL_PAUSE_MS: u32 = 2_500;
 const WANTED_LINKS: usize = 2;
 const REDIAL_DELAY: Duration = Duration::from_millis(250);
 
@@ -52,7 +54,15 @@ impl Visit {
         visit
     }
 
-    /// Starts a network, which has no dice key yet.
+    /// Starts a network whose bots play by themselves, and opens the page.
+    pub(crate) fn watching(seed: u64) -> Self {
+        let mut visit = Self::starting(seed);
+        visit.pace(Pace { roll_pause_ms: ROLL_PAUSE_MS, needs_visitor: false });
+        visit.run_until("the ticket", |visit| visit.page.is_some());
+        visit
+    }
+
+    /// Starts a network, which has no dice key yet. Its bots wait for the visitor.
     pub(crate) fn starting(seed: u64) -> Self {
         let mut visit = Self {
             sandbox: Sandbox::new(rng(seed).bytes32(), Time::ZERO, UNIX_MS),
@@ -69,6 +79,7 @@ impl Visit {
             responses: BTreeMap::new(),
             headers: BTreeMap::new(),
         };
+        visit.pace(Pace { roll_pause_ms: ROLL_PAUSE_MS, needs_visitor: true });
         visit.step(Time::ZERO);
         visit
     }
@@ -88,6 +99,10 @@ impl Visit {
 
     pub(crate) fn is_healthy(&self) -> bool {
         self.network().validators.iter().all(|it| it.state == ValidatorState::Voting)
+    }
+
+    pub(crate) fn pace(&mut self, pace: Pace) {
+        self.sandbox.handle(self.now, Input::Paced(pace));
     }
 
     pub(crate) fn control(&mut self, validator: usize, control: Control) {
@@ -247,7 +262,7 @@ impl Visit {
                     Update::View(view) => {
                         drop(self.views.insert((view.epoch, view.view), view.clone()))
                     }
-                    Update::Evidence { .. } => {}
+                    Update::Evidence { .. } | Update::Conviction(_) | Update::Fetched { .. } => {}
                 }
                 self.updates.push(update);
             }
