@@ -108,6 +108,20 @@ fn manual_shows_the_output_of_verify() {
 }
 
 #[test]
+fn verify_names_the_genesis_option_without_the_network_of_the_receipt() {
+    let home = tempfile::tempdir().unwrap();
+    let verify = |options: &[&str]| {
+        let mut command = command(home.path(), &["verify", &format!("{KEPT}/3.receipt")]);
+        let output = command.args(options).output().unwrap();
+        (String::from_utf8_lossy(&output.stderr).contains("--genesis FILE"), output.status.code())
+    };
+    assert_eq!(verify(&[]), (true, Some(2)));
+    answer(home.path(), &["network", "new", "--validator", &answer(home.path(), &["key", "card"])]);
+    assert_eq!(verify(&[]), (true, Some(1)));
+    assert_eq!(verify(&["--genesis", &format!("{KEPT}/3.genesis")]), (false, Some(0)));
+}
+
+#[test]
 fn verify_says_that_a_lone_validator_must_be_trusted() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("host");

@@ -12,11 +12,11 @@ use bitcraps_host::api::{
 use bitcraps_host::saved_text::decoded;
 use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
-use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Receipt, Step, Trust};
 use bitcraps_protocol::wire::{decode, is_cut_short};
-use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
+use bitcraps_tokio::data_dir::{DataDir, DataDirError, read_genesis, write_whole};
 
 use crate::cli::args::{self, Roll};
 use crate::cli::exit::{No, Usage};
@@ -29,6 +29,8 @@ use crate::cli::session::Session;
 /// longest receipt; as much again is allowed for its other fields.
 const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
 const HEADER_BYTES: usize = 1024;
+const GENESIS_ADVICE: &str = "Name the genesis of the receipt's game with --genesis FILE. The page \
+    saves it under \"Check the dice\", and a node has it as `genesis` in its data directory";
 
 pub(crate) async fn write(
     data_dir: &DataDir,
@@ -79,12 +81,14 @@ pub(crate) fn verify(
     output: Output,
 ) -> anyhow::Result<()> {
     let args::Verify { file, genesis, header, roll, player } = arguments;
-    let (trusted_genesis, trusted_header);
+    let is_own_network = genesis.is_none() && header.is_none();
+    let trusted_genesis;
+    let trusted_header;
     let trust = if let (None, Some(header)) = (&genesis, &header) {
         trusted_header = read_header(header)?;
         Trust::Header(&trusted_header)
     } else {
-        trusted_genesis = genesis.map_or_else(|| data_dir.genesis(), |path| read_genesis(&path))?;
+        trusted_genesis = find_genesis(data_dir, genesis.as_deref())?;
         Trust::Genesis(&trusted_genesis)
     };
     let player = player.map(|player| api::parse_peer(&player)).transpose();
@@ -107,7 +111,25 @@ pub(crate) fn verify(
             ))
             .into())
         }
+        Some(FailedView { step, why }) if is_own_network && step == Step::Network.to_string() => {
+            Err(No(format!(
+                "{step}: {why}. It was compared with the game in your data directory. {GENESIS_ADVICE}"
+            ))
+            .into())
+        }
         Some(FailedView { step, why }) => Err(No(format!("{step}: {why}")).into()),
+    }
+}
+
+/// Reads the genesis at `path`, or else that of the data directory.
+fn find_genesis(data_dir: &DataDir, path: Option<&Path>) -> anyhow::Result<Genesis> {
+    match path.map_or_else(|| data_dir.genesis(), read_genesis) {
+        Err(DataDirError::NoNetwork { directory }) => Err(Usage(format!(
+            "the data directory {} has no network yet. {GENESIS_ADVICE}",
+            directory.display()
+        ))
+        .into()),
+        found => Ok(found?),
     }
 }
 
