@@ -10,6 +10,7 @@
 //!         | 0 ‖ 1 ‖ nonce, u32 LE ‖ most, u16 LE     hello: a central asks for a link
 //!         | 0 ‖ 2 ‖ nonce, u32 LE ‖ channel ‖ most, u16 LE
 //!                                                    welcome; channel 0 refuses the link
+//!         | 0 ‖ 3 … 6 ‖ …                            joining; see `join/frame.rs`
 //! ```
 //!
 //! `most` is the longest frame that the sender can handle. The peripheral decides the length of

@@ -21,7 +21,8 @@ pub enum Profile {
 pub struct Policy {
     /// Maximum number of links that an adapter opens.
     pub outbound: usize,
-    /// Maximum number of links that an adapter accepts. It stops advertising when it has that many.
+    /// Maximum number of links that an adapter accepts. It stops advertising when it has that many,
+    /// unless guests can get a ticket from it.
     pub inbound: usize,
     /// The minimum signal strength of a usable device, in dBm. Below −90, connections are
     /// unstable.

@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use bitcraps_host::api::BluetoothView;
+use bitcraps_host::api::RadioOffer;
 use bitcraps_host::{LinkInbound, LinkSink, Links};
 use bitcraps_protocol::event::{CloseReason, Endpoint, LinkKind};
 use bitcraps_protocol::rng::Rng;
@@ -18,6 +20,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::greeting::Card;
+use crate::monitor::Monitor;
 use crate::policy::Policy;
 use crate::radio::{Command, Condition, Event, Radio};
 use crate::transport::{Input, Key, Output, TRANSPORT, Transport};
@@ -44,14 +47,14 @@ pub struct Config {
     pub seed: [u8; 32],
 }
 
-/// The advice for a failed radio, which is retried indefinitely.
-const NEXT: &str = "switch the adapter on (`bluetoothctl power on`), and check that the \
-                    Bluetooth service is running; or set `bluetooth = false`";
+/// The advice for a failed radio, whose reason already names the remedy.
+const NEXT: &str = "the node keeps trying; to play without Bluetooth, use `--bluetooth off`";
 
 /// The Bluetooth links of a node, run on a separate thread. Dropping it closes them.
 pub struct Bluetooth {
     stop: watch::Sender<bool>,
     tables: watch::Sender<u8>,
+    offer: watch::Sender<Option<RadioOffer>>,
     thread: Option<thread::JoinHandle<()>>,
     report: Arc<Mutex<Report>>,
 }
@@ -67,7 +70,7 @@ pub struct Report {
     pub near: Vec<Near>,
     /// Number of links.
     pub links: usize,
-    /// Number of frames sent, including those of this crate.
+    /// Number of frames sent, including those of this crate and every copy of a notification.
     pub frames_out: u64,
     /// Size of these frames, in bytes.
     pub bytes_out: u64,
@@ -101,12 +104,13 @@ impl Bluetooth {
     pub fn start(links: Links, config: Config, radio: impl Radio + 'static) -> io::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let (tables, counted) = watch::channel(0);
+        let (offer, offered) = watch::channel(None);
         let report = Arc::new(Mutex::new(Report::default()));
         let reported = report.clone();
         let thread = thread::Builder::new()
             .name("bitcraps-bluetooth".to_owned())
-            .spawn(move || live(&links, &config, radio, &stopped, &counted, &reported))?;
-        Ok(Self { stop, tables, thread: Some(thread), report })
+            .spawn(move || live(&links, &config, radio, &stopped, &counted, &offered, &reported))?;
+        Ok(Self { stop, tables, offer, thread: Some(thread), report })
     }
 
     /// Returns the state of the radio.
@@ -118,6 +122,12 @@ impl Bluetooth {
     /// more.
     pub fn tables(&self) -> watch::Sender<u8> {
         self.tables.clone()
+    }
+
+    /// Returns a channel for the data that guests get when they join.
+    #[doc(hidden)]
+    pub fn offer(&self) -> watch::Sender<Option<RadioOffer>> {
+        self.offer.clone()
     }
 
     /// Closes all links. Blocks until that is done, for a second at most.
@@ -147,6 +157,7 @@ fn live(
     mut radio: impl Radio,
     stopped: &watch::Receiver<bool>,
     tables: &watch::Receiver<u8>,
+    offer: &watch::Receiver<Option<RadioOffer>>,
     report: &Mutex<Report>,
 ) {
     let mut life = 0u64;
@@ -161,7 +172,7 @@ fn live(
         let open = *tables.borrow_and_update();
         let transport = Transport::new(config.card, open, config.policy.clone(), rng);
         let turning = || {
-            let driver = Driver::new(links, transport, tables, report);
+            let driver = Driver::new(links, transport, tables, offer.clone(), report);
             let retry_after = config.policy.retry_after;
             runtime.block_on(driver.run(&mut radio, stopped.clone(), retry_after));
         };
@@ -175,6 +186,7 @@ fn live(
                 bytes_out: report.bytes_out,
                 ..Report::default()
             };
+            show(links, Monitor::default().view(&report));
         }
         // Stops tasks that the radio has left running.
         runtime.shutdown_timeout(GOODBYE);
@@ -186,15 +198,30 @@ fn live(
     }
 }
 
+/// Passes the radio's state to the host. The problems of an adapter do not degrade the node,
+/// whose owner may have switched it off on purpose.
+fn show(links: &Links, view: BluetoothView) {
+    match &view.failure {
+        Some(reason) => links.services().fails("bluetooth", reason, NEXT),
+        None if view.adapters.is_empty() => {}
+        None => links.services().works("bluetooth"),
+    }
+    links.services().set_bluetooth(view);
+}
+
 /// The driver until it stops or panics.
 struct Driver<'a> {
     links: &'a Links,
     transport: Transport,
     /// Number of open tables.
     tables: watch::Receiver<u8>,
+    offer: watch::Receiver<Option<RadioOffer>>,
     report: &'a Mutex<Report>,
     began: Instant,
+    monitor: Monitor,
     publish_at: Time,
+    /// Whether an update of the report waits for `publish_at`.
+    is_report_stale: bool,
     inbounds: BTreeMap<Key, LinkInbound>,
     requests: mpsc::UnboundedReceiver<Request>,
     /// Unbounded, since the node sends at most a window of frames for each link.
@@ -213,6 +240,7 @@ impl<'a> Driver<'a> {
         links: &'a Links,
         transport: Transport,
         tables: watch::Receiver<u8>,
+        offer: watch::Receiver<Option<RadioOffer>>,
         report: &'a Mutex<Report>,
     ) -> Self {
         let (requester, requests) = mpsc::unbounded_channel();
@@ -227,9 +255,12 @@ impl<'a> Driver<'a> {
             links,
             transport,
             tables,
+            offer,
             report,
             began: Instant::now(),
+            monitor: Monitor::default(),
             publish_at: Time::ZERO,
+            is_report_stale: false,
             inbounds: BTreeMap::new(),
             requests,
             requester,
@@ -247,7 +278,7 @@ impl<'a> Driver<'a> {
         loop {
             let (commander, commands) = mpsc::channel(COMMANDS);
             let (reporter, mut events) = mpsc::channel(EVENTS);
-            let mut running = pin!(radio.run(commands, reporter));
+            let mut running = pin!(radio.run_monitored(commands, reporter, self.monitor.clone()));
             let lost = tokio::select! {
                 () = self.turn(&commander, &mut events, &mut stopped) => None,
                 reason = &mut running => Some(reason),
@@ -276,12 +307,15 @@ impl<'a> Driver<'a> {
         events: &mut mpsc::Receiver<Event>,
         stopped: &mut watch::Receiver<bool>,
     ) {
+        let mut results = self.monitor.changes();
         loop {
             self.perform(commander);
-            let deadline = self.transport.deadline().map(|at| {
-                let at = Duration::from_micros(at.as_micros());
-                tokio::time::Instant::from_std(self.began + at)
-            });
+            let publish_at = self.is_report_stale.then_some(self.publish_at);
+            let deadline =
+                self.transport.deadline().into_iter().chain(publish_at).min().map(|at| {
+                    let at = Duration::from_micros(at.as_micros());
+                    tokio::time::Instant::from_std(self.began + at)
+                });
             let due = async {
                 match deadline {
                     Some(at) => sleep_until(at).await,
@@ -299,9 +333,14 @@ impl<'a> Driver<'a> {
                     Request::Close { link } => Input::Close { link },
                 },
                 Some(event) = events.recv() => self.heard(event),
+                Ok(()) = self.offer.changed() => {
+                    self.transport.set_offer(self.offer.borrow_and_update().clone());
+                    Input::Tick
+                }
                 Ok(()) = self.tables.changed() => {
                     Input::Tables { open: *self.tables.borrow_and_update() }
                 }
+                Ok(()) = results.changed() => Input::Tick,
                 () = due => Input::Tick,
             };
             let now = self.now();
@@ -321,10 +360,8 @@ impl<'a> Driver<'a> {
         match &event {
             Event::Adapter { adapter, condition: Condition::On { advertises: true } } => {
                 tracing::info!(%adapter, "Bluetooth is on");
-                self.links.services().works("bluetooth");
             }
             Event::Adapter { adapter, condition: Condition::On { advertises: false } } => {
-                self.links.services().works("bluetooth");
                 tracing::info!(%adapter, "Bluetooth is on; this node finds others, but they cannot \
                     find it, since the adapter or the operating system cannot advertise");
             }
@@ -396,7 +433,8 @@ impl<'a> Driver<'a> {
         let now = self.now();
         let mut report = lock(self.report);
         report.links = self.inbounds.len();
-        if now < self.publish_at {
+        self.is_report_stale = now < self.publish_at;
+        if self.is_report_stale {
             return;
         }
         self.publish_at = now + PUBLISH_EVERY;
@@ -413,17 +451,13 @@ impl<'a> Driver<'a> {
             rssi: sighting.rssi,
         });
         report.near = near.collect();
+        self.monitor.count_copies(&mut report);
+        show(self.links, self.monitor.view(&report));
     }
 
     /// The radio has failed, so all links are down.
     fn lose(&mut self, reason: String) {
-        let mut report = lock(self.report);
-        // Logged once, not with every attempt.
-        if report.lost.as_ref() != Some(&reason) {
-            self.links.services().fails("bluetooth", reason.as_str(), NEXT);
-        }
-        report.lost = Some(reason);
-        drop(report);
+        lock(self.report).lost = Some(reason);
         self.publish_at = Time::ZERO;
         self.transport.handle(self.now(), Input::Lost);
     }

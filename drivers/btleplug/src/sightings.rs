@@ -13,6 +13,8 @@ const MOST: usize = 256;
 /// Time for which a device counts as in range after its last advertisement: several cycles of the
 /// slowest scan.
 const NEAR: Duration = Duration::from_secs(90);
+/// Silence after which a device counts as having been away: longer than a cycle of any scan.
+const AWAY: Duration = Duration::from_secs(20);
 /// Shortest time between two reports of the same device to the node.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 /// Pause after the first failure. It doubles with each further one, up to [`LONGEST_PAUSE`].
@@ -45,6 +47,10 @@ pub(crate) struct Sightings {
 impl Sightings {
     pub(crate) fn note(&mut self, now: Time, port: Port, beacon: Beacon, rssi: Option<i16>) {
         if let Some(known) = self.seen.get_mut(&port) {
+            // Its absence explains the failures, so a guest who returns need not wait.
+            if known.heard + AWAY <= now {
+                known.try_from = now;
+            }
             known.rssi = rssi.or(known.rssi);
             (known.beacon, known.heard) = (beacon, now);
             return;
@@ -168,6 +174,17 @@ mod tests {
         sightings.failed(at(30), &port("hci0", 1));
         assert!(!sightings.is_to_be_told(at(30), &port("hci0", 1)));
         assert!(sightings.is_to_be_told(at(31), &port("hci0", 1)));
+    }
+
+    #[test]
+    fn only_a_device_that_was_away_skips_its_backoff() {
+        for (heard, ways) in [(19, 0), (20, 1)] {
+            let mut sightings = Sightings::default();
+            sightings.note(at(0), port("hci0", 1), BEACON, None);
+            (0..7).for_each(|_| sightings.failed(at(10), &port("hci0", 1)));
+            sightings.note(at(heard), port("hci0", 1), BEACON, None);
+            assert_eq!(sightings.ways(at(heard), &port("", 1).device).len(), ways);
+        }
     }
 
     #[test]

@@ -1,6 +1,12 @@
 //! Bluetooth LE links, available with the `bluetooth` feature.
 
+#[cfg_attr(not(feature = "bluetooth"), path = "radio/no_join.rs")]
+mod join;
+
+use std::sync::Arc;
+
 use bitcraps_host::Handle;
+use bitcraps_host::api::Service;
 use bitcraps_host::config::Settings;
 
 /// An error from starting Bluetooth. A missing or failing adapter is not an error; it is retried.
@@ -8,8 +14,8 @@ use bitcraps_host::config::Settings;
 pub enum RadioError {
     /// The crate was built without the `bluetooth` feature.
     #[error(
-        "this build has no Bluetooth support; rebuild with --features bluetooth-vendored, \
-         or use --bluetooth off"
+        "this build has no Bluetooth support; use --bluetooth off, or reinstall with: {}",
+        crate::features::install_command("bluetooth-vendored")
     )]
     NotBuilt,
     /// The operating system could not provide a thread or random bytes.
@@ -32,18 +38,27 @@ pub struct Heard {
     pub rssi: Option<i16>,
 }
 
+/// Tries the adapters of the settings for a few seconds. Returns `None` without Bluetooth support.
+#[doc(hidden)]
+pub async fn inspect(config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+    built::inspect(config).await
+}
+
 /// Fails if this build has no Bluetooth support.
-pub(crate) const fn check() -> Result<(), RadioError> {
+#[doc(hidden)]
+pub const fn check() -> Result<(), RadioError> {
     if cfg!(feature = "bluetooth") { Ok(()) } else { Err(RadioError::NotBuilt) }
 }
 
 pub use built::{Radio, look_around};
+#[doc(hidden)]
+pub use join::{fetch_genesis, redeem_code};
 
 #[cfg(not(feature = "bluetooth"))]
 mod built {
     use std::time::Duration;
 
-    use super::{Handle, Heard, RadioError, Settings};
+    use super::{Arc, Handle, Heard, RadioError, Service, Settings};
 
     /// The Bluetooth links of a node; uninhabited in this build.
     pub enum Radio {}
@@ -52,6 +67,7 @@ mod built {
         pub(crate) fn start(
             config: &Settings,
             _handle: &Handle,
+            _service: &Arc<Service>,
         ) -> Result<Option<Self>, RadioError> {
             if config.bluetooth.value { Err(RadioError::NotBuilt) } else { Ok(None) }
         }
@@ -59,6 +75,10 @@ mod built {
         pub(crate) async fn stop(self) {
             match self {}
         }
+    }
+
+    pub(super) async fn inspect(_config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+        None
     }
 
     /// Scans for nodes; not supported in this build.
@@ -85,7 +105,7 @@ mod built {
     use tokio::task::JoinSet;
     use tokio::time::sleep;
 
-    use super::{Handle, Heard, RadioError, Settings};
+    use super::{Arc, Handle, Heard, RadioError, Service, Settings};
     use crate::task::blocking;
 
     const TABLE_COUNT_INTERVAL: Duration = Duration::from_secs(5);
@@ -94,13 +114,14 @@ mod built {
     pub struct Radio {
         bluetooth: Bluetooth,
         /// Aborted on drop.
-        _tables: JoinSet<()>,
+        _tasks: JoinSet<()>,
     }
 
     impl Radio {
         pub(crate) fn start(
             config: &Settings,
             handle: &Handle,
+            service: &Arc<Service>,
         ) -> Result<Option<Self>, RadioError> {
             if !config.bluetooth.value {
                 return Ok(None);
@@ -118,9 +139,10 @@ mod built {
             let system = System { adapters: config.adapters.value.clone() };
             let bluetooth = Bluetooth::start(handle.links(), radio, system);
             let bluetooth = bluetooth.map_err(RadioError::Start)?;
-            let mut tables = JoinSet::new();
-            tables.spawn(count_tables(handle.clone(), bluetooth.tables()));
-            Ok(Some(Self { bluetooth, _tables: tables }))
+            let mut tasks = JoinSet::new();
+            tasks.spawn(count_tables(handle.clone(), bluetooth.tables()));
+            tasks.spawn(super::join::update_offer(service.clone(), bluetooth.offer()));
+            Ok(Some(Self { bluetooth, _tasks: tasks }))
         }
 
         pub(crate) async fn stop(self) {
@@ -138,6 +160,11 @@ mod built {
             });
             sleep(TABLE_COUNT_INTERVAL).await;
         }
+    }
+
+    pub(super) async fn inspect(config: &Settings) -> Option<bitcraps_host::api::BluetoothView> {
+        let system = System { adapters: config.adapters.value.clone() };
+        Some(bitcraps_btleplug::inspect(system, Duration::from_secs(3)).await)
     }
 
     /// Scans for nodes for the duration `span`.

@@ -1,12 +1,13 @@
 //! The handshake that opens a link over a connection: the central sends a hello, and the peripheral
-//! answers with a welcome that assigns a channel or refuses the link.
+//! answers with a welcome that assigns a channel or refuses the link. A guest who has no node yet
+//! gets answers without a link.
 
 use bitcraps_protocol::event::Direction;
 use bitcraps_protocol::time::Time;
 
 use super::{Link, NOBODY, Output, Transport};
 use crate::greeting::{CHANNELS, Channel, LEAST_FRAME_BYTES, MOST_FRAME_BYTES, Nonce, Packet};
-use crate::radio::{Adapter, Port, Role};
+use crate::radio::{Adapter, Command, Port, Role};
 
 impl Transport {
     /// A connection is ready. Asks for a link over it.
@@ -19,6 +20,22 @@ impl Transport {
             }
         } else if !self.dials.greet(now, port, nonce) {
             self.disconnect_if_unused(port);
+        }
+    }
+
+    /// Answers a write that may be from a guest who joins.
+    pub(super) fn answer_guest(
+        &mut self,
+        now: Time,
+        port: &Port,
+        frame: &[u8],
+        most_bytes: Option<u16>,
+    ) {
+        let frame_bytes = most_bytes.unwrap_or(LEAST_FRAME_BYTES).min(self.policy.frame_bytes);
+        for frame in self.guests.handle(now, port, frame, frame_bytes) {
+            let port = port.clone();
+            let send = Command::Send { port, role: Role::Peripheral, frame, token: NOBODY };
+            self.outputs.push_back(Output::Radio(send));
         }
     }
 

@@ -17,6 +17,7 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use bitcraps_host::api::RadioOffer;
 use bitcraps_protocol::event::{Direction, Endpoint};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -25,6 +26,7 @@ use bytes::Bytes;
 use crate::greeting::{
     Beacon, Card, Channel, HEADER_BYTES, LEAST_FRAME_BYTES, MOST_FRAME_BYTES, Nonce, Packet,
 };
+use crate::join::Server;
 use crate::policy::{Cycle, Duty, Policy};
 use crate::radio::{self, Adapter, Command, Condition, Device, Port, Role, Token};
 use crate::sightings::{Sighting, Sightings};
@@ -137,6 +139,7 @@ pub struct Transport {
     adapters: BTreeMap<Adapter, State>,
     sightings: Sightings,
     dials: Dials,
+    guests: Server,
     links: BTreeMap<Key, Link>,
     /// Links by connection and role: at most one of each role.
     by_port: BTreeMap<(Port, Role), Key>,
@@ -173,7 +176,7 @@ struct Link {
 
 impl Transport {
     /// Creates a transport without adapters. `card` and the number of open `tables` are advertised.
-    /// `rng` must not be used for anything else.
+    /// `rng` must be secret, and used for nothing else.
     ///
     /// # Panics
     ///
@@ -184,6 +187,7 @@ impl Transport {
         Self {
             beacon: Beacon { card, tables },
             policy,
+            guests: Server::new(rng.fork("guests")),
             rng,
             adapters: BTreeMap::new(),
             sightings: Sightings::default(),
@@ -210,6 +214,12 @@ impl Transport {
             Input::Tick => {}
         }
         self.turn(now);
+    }
+
+    /// Sets the data for guests who join.
+    #[doc(hidden)]
+    pub fn set_offer(&mut self, offer: Option<RadioOffer>) {
+        self.guests.set_offer(offer);
     }
 
     /// Returns the next output, oldest first.
@@ -253,7 +263,9 @@ impl Transport {
     fn dial(&mut self, now: Time, endpoint: Endpoint) {
         let card = self.sightings.card(&device_of(&endpoint));
         // If both nodes dial, one of them waits, since one connection is enough.
-        let yields = card.is_some_and(|card| card.node < self.beacon.card.node);
+        let advertises = |it: &State| it.on.as_ref().is_some_and(|on| on.advertises);
+        let yields = self.adapters.values().any(advertises)
+            && card.is_some_and(|card| card.node < self.beacon.card.node);
         let waiting = self.dials.add(now, endpoint, yields, &mut self.rng);
         if let Err(endpoint) = waiting {
             self.outputs.push_back(Output::DialFailed { endpoint });
@@ -303,8 +315,11 @@ impl Transport {
                 });
             }
             radio::Event::Received { port, role, frame, most_bytes } => {
-                let Some(packet) = Packet::decode(&frame) else { return };
-                self.heard(now, port, role, packet, most_bytes);
+                if let Some(packet) = Packet::decode(&frame) {
+                    self.heard(now, port, role, packet, most_bytes);
+                } else if role == Role::Peripheral {
+                    self.answer_guest(now, &port, &frame, most_bytes);
+                }
             }
             radio::Event::Left { token } => {
                 let link = Key(token.0);
@@ -551,7 +566,8 @@ impl Transport {
         };
         if on.advertises && on.advertise_at <= now {
             on.advertise_at = now + self.policy.advertise_every;
-            let wanted = inbound < self.policy.inbound;
+            // A guest needs no link here to get the ticket, which no other node may have.
+            let wanted = inbound < self.policy.inbound || self.guests.is_inviting();
             if wanted || on.is_advertising {
                 on.is_advertising = wanted;
                 let data = wanted.then(|| self.beacon.encode());

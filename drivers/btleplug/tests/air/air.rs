@@ -37,9 +37,16 @@ pub(crate) struct Air {
     pub(crate) hides_centrals: bool,
     /// The stations whose frames are dropped, except for hellos.
     pub(crate) mutes: Vec<usize>,
+    /// The stations that ignore guests who join, as release 0.5.0 does.
+    pub(crate) old_releases: Vec<usize>,
+    /// Whether a notification reaches all subscribers, as it does those of release 0.5.0.
+    pub(crate) shares_notifications: bool,
     pub(crate) connections_made: usize,
     pub(crate) mtus: BTreeSet<u16>,
+    /// The bytes of all frames, once for each recipient.
     pub(crate) bytes: u64,
+    /// Those of them by which guests fetch a ticket and a genesis.
+    pub(crate) join_bytes: u64,
     pub(crate) longest: usize,
     pub(crate) lost: u64,
     pub(crate) repeated: u64,
@@ -67,9 +74,12 @@ impl Air {
             out_of_range: Vec::new(),
             hides_centrals: false,
             mutes: Vec::new(),
+            old_releases: Vec::new(),
+            shares_notifications: true,
             connections_made: 0,
             mtus: BTreeSet::new(),
             bytes: 0,
+            join_bytes: 0,
             longest: 0,
             lost: 0,
             repeated: 0,
@@ -155,7 +165,6 @@ impl Air {
                     assert!(frame.len() <= usize::from(mtu - 5).min(510), "{} bytes", frame.len());
                 }
                 self.longest = self.longest.max(frame.len());
-                self.bytes += frame.len() as u64;
                 let hears: Vec<(usize, Role, u16)> = self
                     .connections
                     .iter()
@@ -163,7 +172,10 @@ impl Air {
                         Role::Central => {
                             (it == connection).then_some((it.1, Role::Peripheral, mtu))
                         }
-                        Role::Peripheral => (it.1 == station).then_some((it.0, Role::Central, mtu)),
+                        Role::Peripheral => {
+                            let is_shared = self.shares_notifications && it.1 == station;
+                            (is_shared || it == connection).then_some((it.0, Role::Central, mtu))
+                        }
                     })
                     .collect();
                 for (other, heard_as, mtu) in hears {
@@ -185,6 +197,13 @@ impl Air {
         mtu: u16,
         frame: &bytes::Bytes,
     ) -> Vec<Later> {
+        self.bytes += frame.len() as u64;
+        if matches!(**frame, [0, 3..=6, ..]) {
+            self.join_bytes += frame.len() as u64;
+            if self.old_releases.contains(&to) {
+                return Vec::new();
+            }
+        }
         let is_greeting = frame.first() == Some(&0);
         if self.mutes.contains(&from) && !is_greeting {
             return Vec::new();
@@ -262,6 +281,11 @@ impl Air {
     pub(crate) fn silence(&mut self, station: usize) -> Vec<Later> {
         self.scanning.remove(&station);
         self.advertising.remove(&station);
+        self.isolate(station)
+    }
+
+    /// Ends a station's connections.
+    pub(crate) fn isolate(&mut self, station: usize) -> Vec<Later> {
         let its: Vec<_> = self
             .connections
             .keys()

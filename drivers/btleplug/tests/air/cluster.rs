@@ -3,29 +3,48 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bitcraps_btleplug::radio::{Condition, Event as Heard};
+use bitcraps_btleplug::greeting::MOST_FRAME_BYTES;
+use bitcraps_btleplug::join::{self, Credential, Found, JoinError, Search};
+use bitcraps_btleplug::radio::{Command, Condition, Event as Heard};
 use bitcraps_btleplug::transport::{Input, Key, Output, Transport};
 use bitcraps_btleplug::{Card, Profile};
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::{Action, Event, LinkId, LinkKind, Notice};
-use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::event::{Action, CommandId, Event, LinkId, LinkKind, Notice};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::testing::{EventQueue, MINUTE, Network, SECOND, TABLE, quick_rules};
+use bitcraps_protocol::testing::{
+    EventQueue, MINUTE, Network, NetworkBuilder, SECOND, TABLE, quick_rules,
+};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Text;
 
-use crate::air::{Air, Faults, adapter};
+use crate::air::{Air, Faults, Later, adapter};
 
 /// The limit on pending radio events.
 const MOST_QUEUED: usize = 4_000;
 
-struct Station {
-    transport: Transport,
+pub(crate) struct Station {
+    pub(crate) transport: Transport,
+    /// Only Linux does.
+    pub(crate) advertises: bool,
+    /// Has the radio until the node starts.
+    search: Option<Search>,
+    pub(crate) found: Option<Result<Found, JoinError>>,
     links: BTreeMap<Key, LinkId>,
     /// How many frames of each link the radio has and has not sent.
     in_flight: BTreeMap<Key, usize>,
     next_link: u64,
+}
+
+impl Station {
+    fn deadline(&self) -> Option<Time> {
+        self.search.as_ref().map(Search::deadline).or(self.transport.deadline())
+    }
+}
+
+fn transport(net: &Network, index: usize, rng: Rng) -> Transport {
+    let card = Card::of(net.genesis.network(), net.peer(index));
+    Transport::new(card, 0, Profile::Desktop.policy(), rng)
 }
 
 enum Step {
@@ -35,8 +54,9 @@ enum Step {
 }
 
 pub(crate) struct RadioCluster {
-    net: Network,
-    stations: Vec<Station>,
+    pub(crate) net: Network,
+    rng: Rng,
+    pub(crate) stations: Vec<Station>,
     queue: EventQueue<Step>,
     pub(crate) air: Air,
 }
@@ -49,46 +69,85 @@ impl RadioCluster {
     /// All validators, with chips. They have rules 1, so that the dice key is dealt.
     pub(crate) fn seeded(seed: u8, stations: usize, faults: Faults, sizes: &[u16]) -> Self {
         let net = Network::validators(stations).rules(bitcraps_protocol::chain::rules::FIRST);
+        let mut cluster = Self::stopped(seed, net, faults, sizes);
+        (0..stations).for_each(|index| cluster.start(index));
+        cluster
+    }
+
+    /// Returns a cluster in which no node runs yet.
+    pub(crate) fn stopped(seed: u8, net: NetworkBuilder, faults: Faults, sizes: &[u16]) -> Self {
         let mut net = net.links(|_, _| false).build().with_transport();
         net.any_may_close = true;
         let rng = Rng::new([seed; 32]);
-        let station = |index| {
-            let card = Card::of(net.genesis.network(), net.peer(index));
-            let own = rng.fork(&format!("radio {index}"));
-            let transport = Transport::new(card, 0, Profile::Desktop.policy(), own);
-            Station { transport, links: BTreeMap::new(), in_flight: BTreeMap::new(), next_link: 0 }
+        let station = |index| Station {
+            transport: transport(&net, index, rng.fork(&format!("radio {index}"))),
+            advertises: true,
+            search: None,
+            found: None,
+            links: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+            next_link: 0,
         };
-        let stations = (0..stations).map(station).collect();
-        let air = Air::new(rng.fork("air"), faults, sizes);
-        let mut cluster = Self { net, stations, queue: EventQueue::default(), air };
-        for index in 0..cluster.stations.len() {
-            cluster.net.hosts[index].seed = rng.fork(&format!("node {index}")).bytes32();
-            cluster.net.start(index);
-            cluster.return_radio(index);
+        let stations = (0..net.hosts.len()).map(station).collect();
+        for (index, host) in net.hosts.iter_mut().enumerate() {
+            host.seed = rng.fork(&format!("node {index}")).bytes32();
         }
+        let air = Air::new(rng.fork("air"), faults, sizes);
+        let mut cluster = Self { net, rng, stations, queue: EventQueue::default(), air };
         cluster.later(Duration::ZERO, Step::Beacons);
         cluster
     }
 
+    pub(crate) fn start(&mut self, index: usize) {
+        self.net.start(index);
+        self.return_radio(index);
+    }
+
+    /// Kills a node with its driver, and starts both again after `downtime`.
+    pub(crate) fn restart(&mut self, index: usize, downtime: Duration) {
+        self.net.crash(index);
+        self.lose_radio(index);
+        self.stations[index].transport = transport(&self.net, index, Rng::new(self.rng.bytes32()));
+        self.net.hosts[index].seed = self.rng.bytes32();
+        self.run_for(downtime);
+        self.start(index);
+    }
+
+    /// Starts the search of `bitcraps join`, whose result appears in [`Station::found`].
+    pub(crate) fn search(&mut self, index: usize, credential: Credential) {
+        let rng = Rng::new(self.rng.bytes32());
+        let search = Search::new(self.net.now, credential, MOST_FRAME_BYTES, rng);
+        self.stations[index].search = Some(search);
+        self.return_radio(index);
+    }
+
     pub(crate) fn return_radio(&mut self, index: usize) {
-        let condition = Condition::On { advertises: true };
+        let condition = Condition::On { advertises: self.stations[index].advertises };
         let event = Heard::Adapter { adapter: adapter(), condition };
         self.handle(index, Input::Radio(event));
     }
 
     pub(crate) fn lose_radio(&mut self, index: usize) {
-        for (delay, station, event) in self.air.silence(index) {
-            self.later(delay, Step::Heard { station, event });
-        }
+        self.on_air(|air| air.silence(index));
         self.handle(index, Input::Lost);
     }
 
     pub(crate) fn drop_connections(&mut self) {
-        for (delay, station, event) in self.air.disconnect_all() {
-            self.later(delay, Step::Heard { station, event });
-        }
+        self.on_air(Air::disconnect_all);
         self.run_for(Duration::from_millis(50));
         assert_eq!(self.links(), 0);
+    }
+
+    /// Changes the medium, and schedules the resulting events.
+    pub(crate) fn on_air(&mut self, change: impl FnOnce(&mut Air) -> Vec<Later>) {
+        for (delay, station, event) in change(&mut self.air) {
+            self.later(delay, Step::Heard { station, event });
+        }
+    }
+
+    fn command(&mut self, index: usize, command: Command) {
+        let now = self.net.now;
+        self.on_air(|air| air.execute(now, index, command));
     }
 
     fn later(&mut self, delay: Duration, step: Step) {
@@ -97,19 +156,34 @@ impl RadioCluster {
     }
 
     fn handle(&mut self, index: usize, input: Input) {
-        self.stations[index].transport.handle(self.net.now, input);
-        self.radio(index);
+        let Some(mut search) = self.stations[index].search.take() else {
+            self.stations[index].transport.handle(self.net.now, input);
+            return self.radio(index);
+        };
+        if let Input::Radio(event) = input {
+            search.handle(self.net.now, event);
+        } else {
+            search.tick(self.net.now);
+        }
+        while let Some(output) = search.poll() {
+            match output {
+                join::Output::Radio(command) => self.command(index, command),
+                join::Output::Progress(_) => {}
+                join::Output::Done(found) => {
+                    self.stations[index].found = Some(*found);
+                    return;
+                }
+            }
+        }
+        assert!(search.deadline() > self.net.now, "the search spins");
+        self.stations[index].search = Some(search);
     }
 
     /// Executes a transport's outputs.
     fn radio(&mut self, index: usize) {
         while let Some(output) = self.stations[index].transport.poll() {
             match output {
-                Output::Radio(command) => {
-                    for (delay, station, event) in self.air.execute(self.net.now, index, command) {
-                        self.later(delay, Step::Heard { station, event });
-                    }
-                }
+                Output::Radio(command) => self.command(index, command),
                 Output::Up { link: key, mtu, direction, endpoint } => {
                     let station = &mut self.stations[index];
                     station.next_link += 1;
@@ -187,22 +261,23 @@ impl RadioCluster {
             Step::Heard { station, event } => self.handle(station, Input::Radio(event)),
             Step::Tick { station } => self.handle(station, Input::Tick),
             Step::Beacons => {
-                for (delay, station, event) in self.air.beacons() {
-                    self.later(delay, Step::Heard { station, event });
-                }
+                self.on_air(Air::beacons);
                 self.later(SECOND, Step::Beacons);
             }
         }
     }
 
     /// Runs until `done`, for at most `span`. Returns whether it is done.
-    fn run_until(&mut self, span: Duration, mut done: impl FnMut(&Self) -> bool) -> bool {
+    pub(crate) fn run_until(
+        &mut self,
+        span: Duration,
+        mut done: impl FnMut(&Self) -> bool,
+    ) -> bool {
         let end = self.net.now + span;
         while !done(self) {
             let stations = self.stations.iter().zip(0..);
-            let timer = stations
-                .filter_map(|(station, index)| Some((station.transport.deadline()?, index)))
-                .min();
+            let timer =
+                stations.filter_map(|(station, index)| Some((station.deadline()?, index))).min();
             let timer = timer.map(|(at, station)| (at, Step::Tick { station }));
             let deadlines =
                 self.queue.deadline().into_iter().chain(timer.as_ref().map(|(at, _)| *at));
@@ -280,10 +355,15 @@ impl RadioCluster {
         assert!(self.run_until(5 * MINUTE, settled), "{}", self.net.node(1).waiting_for());
     }
 
-    /// Submits, and waits until it is final there and for the player, station 1.
-    fn complete(&mut self, index: usize, operation: Operation) {
+    pub(crate) fn submit(&mut self, index: usize, operation: Operation) -> CommandId {
         let id = self.net.submit(index, operation).expect("the operation is valid");
         self.execute();
+        id
+    }
+
+    /// Submits, and waits until it is final there and for the player, station 1.
+    fn complete(&mut self, index: usize, operation: Operation) {
+        let id = self.submit(index, operation);
         let done = |cluster: &Self| {
             let height = cluster.net.done(index, id);
             height.is_some_and(|height| cluster.net.node(1).status().height >= height)
@@ -296,7 +376,7 @@ impl RadioCluster {
         assert!(self.run_until(2 * MINUTE, |cluster| cluster.net.is_level()));
         self.net.assert_equal_states();
         for host in &self.net.hosts {
-            assert_eq!(host.keys, StoredKeys::nothing(), "this network is not private");
+            assert_eq!(host.keys, self.net.hosts[0].keys);
             let blamed = host.notices.iter().find(|notice| {
                 matches!(notice, Notice::Evidence { .. } | Notice::Misbehaved { .. })
             });

@@ -3,6 +3,9 @@
 
 mod air;
 mod cluster;
+mod game;
+mod joining;
+mod status;
 mod thread;
 
 use std::time::Duration;
@@ -122,6 +125,7 @@ fn middle_node_relays_for_the_ends() {
 #[expect(clippy::print_stdout, reason = "figures for people")]
 fn bytes_on_the_air() {
     let mut cluster = RadioCluster::new(4, CALM, &[517]);
+    cluster.air.shares_notifications = false;
     cluster.gather();
     cluster.play(1);
     cluster.finish_the_hand();
@@ -132,7 +136,7 @@ fn bytes_on_the_air() {
     let before = cluster.air.bytes;
     cluster.play(10);
     let settled = (cluster.air.bytes - before) / 10;
-    println!("n = 4, one adapter each, 510-byte frames:");
+    println!("four validators on rules 1, one adapter each, 510-byte frames:");
     println!("  {settled} bytes on the air per settled roll, its bet included");
     println!("  {idle} bytes on the air in an idle minute");
     assert!(settled > 0 && idle < 100_000, "a quiet table is quiet");

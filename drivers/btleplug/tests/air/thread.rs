@@ -129,7 +129,6 @@ fn failed_radio_drops_its_links_and_restarts() {
     let inbox = Inbox::new();
     let ends = vec![(2, End::Lives), (1, End::Fails), (1, End::Panics)];
     let policy = Policy { retry_after: Duration::from_millis(300), ..Profile::Desktop.policy() };
-    // The lower identity dials at once; the higher one would yield for ten seconds.
     let card = Card { network: *b"netw", node: *b"alfa" };
     let config = Config { card, policy, seed: [7; 32] };
     let bluetooth = Bluetooth::start(Links::of(&inbox), config, Echo { ends }).unwrap();

@@ -39,6 +39,7 @@ mod openapi;
 mod page;
 mod purse;
 mod query_string;
+mod radio_offer;
 mod receipt;
 mod request;
 mod rotation;
@@ -66,6 +67,7 @@ pub use bitcraps_api::{
     build_receipt, changes, check, event, find_account, find_receipt_material, find_table, header,
     lines, parse_peer, status, supply, tables,
 };
+pub use bitcraps_api::{AdapterView, BluetoothView, NearbyNodeView};
 pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,
     TrustView, TrustedVerdict,
@@ -104,9 +106,13 @@ pub use night_link::{NIGHT_PATH, NightRequest, NightSettings};
 #[doc(hidden)]
 pub use night_link::{NightLink, NightState, PendingNightRequest, UNNAMED_HOST, bank_name};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
+#[doc(hidden)]
+pub use radio_offer::RadioOffer;
 pub use request::{ApiRequest, Call, Caller};
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use service::{SOCKET_NAME, Service};
+#[doc(hidden)]
+pub use short_code::radio::{RadioCode, RadioCodeError};
 pub use short_code::{InvitationWithCode, ShortCodeView};
 pub use stream::EventStream;
 pub use table_name::table_named;

@@ -7,6 +7,7 @@ mod guests;
 mod host_tools;
 mod keys;
 mod night;
+mod radio_offer;
 mod relayed_keys;
 mod short_codes;
 mod spending;

@@ -36,6 +36,7 @@ pub const TABLE: &[Row] = &[
     Row::network(&["history.redb"]).archived(),
     Row::network(&["idempotency-keys"]).secret().archived(),
     Row::network(&["ticket", "group-ticket", "genesis.key", "bots", "journal.replaced-*"]).secret(),
+    Row::network(&["bluetooth-ticket"]).secret(),
     Row::network(&["received", "application", "light", "faults", "old-branch", "game-backups"]),
     Row::network(&["journal.damaged-*", "history.redb.damaged"]),
     Row::directory(&["bitcraps.toml", "s3.toml", "api.token", "events.token", "gateway"]).secret(),

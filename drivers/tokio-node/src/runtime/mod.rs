@@ -317,7 +317,7 @@ impl Running {
             api.service().mutes_chat();
         }
         let lan = listens_on.and_then(|address| Lan::launch(config, handle, address));
-        let radio = Radio::start(config, handle)?;
+        let radio = Radio::start(config, handle, api.service())?;
         Ok(Services { tcp, internet, lan, radio, listens_on, own_hint, api, limits })
     }
 
@@ -349,6 +349,12 @@ impl Running {
     /// Returns whether Bluetooth is enabled.
     pub fn is_on_bluetooth(&self) -> bool {
         self.services.radio.is_some()
+    }
+
+    /// Returns the data that the node gives to guests if Bluetooth is enabled.
+    #[doc(hidden)]
+    pub async fn radio_offer(&self) -> Option<bitcraps_host::api::RadioOffer> {
+        self.services.api.service().radio_offer().await
     }
 
     /// Returns the API's TCP address, if any.

@@ -2,6 +2,8 @@
 //! program, so that it is linked once and tests that wait run beside others:
 //! `cargo test -p bitcraps-tokio --test nodes mesh::` runs those of one file.
 
+// They use Unix sockets, signals and shells. `.ci/windows` tests the Windows programs.
+#![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a failed test shows what led to it")]
 
@@ -38,6 +40,7 @@ mod history;
 mod hostile;
 mod http;
 mod idempotency;
+mod joining;
 mod keepsakes;
 mod kill;
 mod lan;

@@ -112,7 +112,7 @@ impl Service {
         is_local(address).then(|| address.to_owned())
     }
 
-    fn has_expired(&self, expires_ms: u64) -> bool {
+    pub(super) fn has_expired(&self, expires_ms: u64) -> bool {
         let block_ms = self.handle.status().time.as_millis();
         unix_ms().max(lock(&self.timekeeper).timeline().local_ms(block_ms)) >= expires_ms
     }

@@ -6,6 +6,7 @@
 //! codes. Only the spoken code is short enough to need a [`GuessLimit`].
 
 mod guesses;
+pub(super) mod radio;
 
 use std::str::FromStr;
 

@@ -48,6 +48,9 @@ pub(crate) struct JoinAs {
     /// Apply to become a validator; the current validators confirm with `network confirm`
     #[arg(long)]
     pub(crate) validate: bool,
+    /// Read the network's genesis from this file instead of fetching it from a node
+    #[arg(long, value_name = "FILE")]
+    pub(crate) genesis: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) join: Join,
 }

@@ -1,8 +1,10 @@
 //! Prints the invitation of `host`, with its terms and the next step.
 
+pub(super) mod bluetooth;
 mod layout;
 
 use anyhow::ensure;
+use bitcraps_host::api::night::NightPlan;
 use bitcraps_host::api::{
     CauseCode, Code, GameView, GroupInvitationView, GroupRenewal, HostLinkRequest, HostLinkView,
     ShortCodeView, TrustView,
@@ -11,11 +13,12 @@ use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::runtime::Running;
 use serde::Serialize;
 
+use self::bluetooth::BluetoothInvitation;
 use self::layout::{INDENT, Layout};
 use super::{game, invite, night, reach};
 use crate::cli::exit::refusal;
 use crate::cli::output::qr::Qr;
-use crate::cli::output::{aside, grouped, plain};
+use crate::cli::output::{aside, plain, quantity};
 use crate::cli::session::Session;
 
 /// The background that the console's `help` prints after the commands.
@@ -25,7 +28,8 @@ Dice      While this computer is the only validator, it can know the dice in
           that role with `join LINK --validate`. Type status to see who
           validates.
 Distance  Without a gateway, guests must be on your local network. For players
-          elsewhere, restart with --via GATEWAY.
+          elsewhere, restart with --via GATEWAY. Without any network, a host on
+          Linux can restart with --bluetooth on.
 Keys      This computer stores your key, and spare keys for players in browsers.
           Unless you set a passphrase with `key seal`, anyone who can read its
           files can spend those chips.";
@@ -41,6 +45,8 @@ const TV_BY_LINK: &str = "To show the game on a TV, open the link there with &tv
 struct Announcement {
     hosting: String,
     night: u32,
+    /// The night's terms.
+    plan: Option<NightPlan>,
     /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked or
     /// its secret is lost.
     link: Option<String>,
@@ -51,6 +57,9 @@ struct Announcement {
     dead_address: Option<String>,
     /// The link's short forms, if it leads to this node's page on the local network.
     short_code: Option<ShortCodeView>,
+    /// The way to join over Bluetooth, if that is on and the link has not expired.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bluetooth: Option<BluetoothInvitation>,
     /// The private link to the host's tools, if the page is served on a loopback address.
     host_link: Option<String>,
     #[serde(flatten)]
@@ -96,13 +105,17 @@ pub(super) async fn announce(
         None => None,
     };
     let limit = ticket.as_ref().and_then(|ticket| reach::limit(page, ticket));
+    let has_expired = game.invitation.as_ref().is_some_and(|invitation| invitation.expired);
+    let by_radio = ticket.as_deref().filter(|_| running.is_on_bluetooth() && !has_expired);
     let view = Announcement {
         hosting,
         night: game.night,
+        plan: game.plan.clone(),
         link,
         local_only: limit.is_some(),
         dead_address: reach::record_address(running),
         short_code,
+        bluetooth: by_radio.and_then(BluetoothInvitation::of),
         host_link: private.as_ref().map(|private| private.link.clone()),
         invitation,
         trust,
@@ -120,19 +133,25 @@ pub(super) async fn announce(
     let notes = moved.chain(limit.map(|limit| format!("note: {limit}")));
     let notes = notes.chain(reach::notes(running));
 
-    let has_expired = game.invitation.as_ref().is_some_and(|invitation| invitation.expired);
-    let qr = ticket.filter(|_| with_qr && !has_expired).map(|ticket| match &view.short_code {
+    // No phone can open the page of a computer without a network.
+    let is_for_phones = !reach::has_only_bluetooth(running);
+    let bluetooth = view.bluetooth.iter().flat_map(BluetoothInvitation::lines);
+    let with_qr = with_qr && is_for_phones && !has_expired;
+    let qr = ticket.filter(|_| with_qr).map(|ticket| match &view.short_code {
         Some(short) => Qr::of(&short.qr_link.to_uppercase()),
         None => Qr::of_ticket(page, &ticket),
     });
     let qr = qr.and_then(|qr| qr.inspect_err(|error| aside(&format!("warning: {error}"))).ok());
+    let invitation = how_to_join(&view, page.is_some(), qr.is_some()).filter(|_| is_for_phones);
     let mut layout = Layout {
         details: details(&view, &game, is_new, private.as_ref(), running.page_url().is_some()),
-        invitation: how_to_join(&view, page.is_some(), qr.is_some()).into_iter().collect(),
+        invitation: invitation.into_iter().collect(),
         qr,
-        status: terms_line(&view, &game).into_iter().chain(notes).collect(),
+        status: bluetooth.chain(terms_line(&view, &game)).chain(notes).collect(),
         next_steps: next_steps(private.is_some()),
     };
+    layout.status.extend(game::plan::is_contest(&game).then(|| game::plan::terms(&game)));
+    layout.status.extend(game.is_in_lobby().then(|| game::plan::HOW_TO_START.into()));
     layout.status.extend(private.is_none().then(|| PLAY_IN_TERMINAL.into()));
     layout.print(session.output)?;
     Ok(view.host_link)
@@ -172,12 +191,12 @@ fn details(
     serves_page: bool,
 ) -> Vec<String> {
     let mut lines = vec![format!(
-        "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
+        "hosting \"{}\": night {} {} at table {}, with a bank of {}",
         view.hosting,
         game.night,
         if is_new { "begins" } else { "continues" },
         game.table,
-        grouped(game.tonight.bank_chips)
+        quantity(game.tonight.bank_chips, "chip")
     )];
     match private {
         Some(private) => {
@@ -234,9 +253,9 @@ fn terms_line(view: &Announcement, game: &GameView) -> Option<String> {
         _ if view.link.is_none() => "still admits, but its secret is lost",
         free => {
             return Some(format!(
-                "{free} {} left, {} chips each, until {}{}",
+                "{free} {} left, {} each, until {}{}",
                 if free == 1 { "place" } else { "places" },
-                grouped(invitation.buy_in),
+                quantity(invitation.buy_in, "chip"),
                 game::text::local_time(invitation.expires_ms),
                 if invitation.needs_approval { ", with approval" } else { "" }
             ));

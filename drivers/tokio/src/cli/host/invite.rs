@@ -6,13 +6,14 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
+use super::announce::bluetooth::BluetoothInvitation;
 use super::game::{self, room};
 use super::night::{self, plan};
 use super::reach;
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
 use crate::cli::output::qr::Qr;
-use crate::cli::output::{aside, grouped};
+use crate::cli::output::{aside, grouped, quantity};
 use crate::cli::session::Session;
 
 /// The number of retries while another renewal is in progress.
@@ -26,6 +27,8 @@ struct Invited<'a, T> {
     link: Option<&'a str>,
     /// Whether the link, or else the ticket, works only on the local network.
     local_only: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bluetooth: Option<BluetoothInvitation>,
 }
 
 /// Prints a ticket or a link that contains it, optionally with a QR code.
@@ -38,7 +41,10 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
         if link && let Some(short) = super::announce::short_code(&session.client).await {
             aside(&format!("on the same Wi-Fi, open {} and type {}", short.address, short.code));
         }
-        return print(session, &invitation, &invitation.ticket, page, qr);
+        let has_radio = session.client.condition().await.is_ok_and(|it| it.bluetooth.is_some());
+        let bluetooth = BluetoothInvitation::of(&invitation.ticket).filter(|_| has_radio);
+        bluetooth.iter().for_each(|bluetooth| aside(&bluetooth.lines().join("\n")));
+        return print(session, &invitation, &invitation.ticket, page, qr, bluetooth);
     }
     let chips = chips.unwrap_or(0);
     let request = InvitationRequest { chips, table, relay };
@@ -57,7 +63,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
             grouped(chips)
         ));
     }
-    print(session, &invitation, &invitation.ticket, page, qr)
+    print(session, &invitation, &invitation.ticket, page, qr, None)
 }
 
 async fn page(session: &Session) -> anyhow::Result<String> {
@@ -115,13 +121,13 @@ pub(crate) fn terms(invitation: &GroupInvitationView) -> String {
     let expires = expires.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
     format!(
         "{} link admits up to {places} new {} to table {table} until {}{}\n\
-         each gets {} chips once; a leaked link costs at most {} chips",
+         each gets {} once; a leaked link costs at most {}",
         if invitation.is_new_link { "this new" } else { "the" },
         if places == 1 { "player" } else { "players" },
         expires.strftime("%Y-%m-%d %H:%M"),
         if invitation.needs_approval { ", with your approval" } else { "" },
-        grouped(buy_in),
-        grouped(budget)
+        quantity(buy_in, "chip"),
+        quantity(budget, "chip")
     )
 }
 
@@ -131,6 +137,7 @@ fn print(
     ticket: &str,
     page: Option<String>,
     with_qr: bool,
+    bluetooth: Option<BluetoothInvitation>,
 ) -> anyhow::Result<()> {
     if with_qr {
         Qr::of_ticket(page.as_deref(), ticket)?.show();
@@ -140,6 +147,6 @@ fn print(
     // Browsers do not send the fragment, so no server or proxy sees the ticket.
     let link = page.map(|page| format!("{page}#{ticket}"));
     let link = link.as_deref();
-    let view = Invited { invitation, link, local_only: limit.is_some() };
+    let view = Invited { invitation, link, local_only: limit.is_some(), bluetooth };
     session.output.answer(&view, || link.unwrap_or(ticket).to_owned())
 }

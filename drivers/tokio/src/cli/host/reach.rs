@@ -34,6 +34,7 @@ pub(crate) const OFFLINE_ADVICE: &str =
     "join a Wi-Fi network, start a hotspot, or restart with --advertise HOST:PORT";
 pub(crate) const WRONG_FAMILY: &str = "the node listens on IPv4, but this network has only IPv6";
 pub(crate) const IPV6_ADVICE: &str = r#"restart with --listen "[::]:7711" --web "[::]:7713""#;
+const ONLY_BLUETOOTH: &str = "note: this computer is not on a network, so guests need Bluetooth";
 const IPV6_LINK: &str = "note: guests need IPv6, and a router may block those on other networks";
 /// Windows asks once for each program, and blocks it if the prompt is dismissed.
 const FIREWALL_PROMPT: &str =
@@ -107,11 +108,20 @@ pub(super) fn notes(running: &Running) -> Vec<String> {
     if address.lacks_ipv6() {
         return wrong_family_warning();
     }
+    if has_only_bluetooth(running) {
+        return vec![ONLY_BLUETOOTH.into()];
+    }
     let mut notes = address.notes(&address.candidates());
     if cfg!(windows) && !address.is_loopback() && address.remote_connections == 0 {
         notes.push(FIREWALL_PROMPT.into());
     }
     notes
+}
+
+/// Whether guests can join over Bluetooth, but not over a network.
+pub(super) fn has_only_bluetooth(running: &Running) -> bool {
+    running.is_on_bluetooth()
+        && LinkAddress::of(running).is_some_and(|address| address.is_offline())
 }
 
 fn wrong_family_warning() -> Vec<String> {
@@ -139,7 +149,11 @@ pub(super) async fn watch(
         polls_without_ipv6 = if address.lacks_ipv6() { polls_without_ipv6 + 1 } else { 0 };
         let wrong_family = (polls_without_ipv6 == IPV6_POLLS).then_some(Change::WrongFamily);
         let Some(change) = watcher.poll(&address).or(wrong_family) else { continue };
-        let lines = change.lines(&address, &address.candidates());
+        let mut lines = change.lines(&address, &address.candidates());
+        if running.is_on_bluetooth() && matches!(change, Change::Offline | Change::NobodyConnected)
+        {
+            lines.push("This does not apply to guests on Bluetooth.".into());
+        }
         let mut result = output.answer(&json!({ "news": lines }), || lines.join("\n"));
         if result.is_ok() && matches!(change, Change::Moved { .. }) {
             result = print_invitation().await;

@@ -26,6 +26,9 @@ struct NetworkView {
     /// Its open tables, according to the node that reports the most.
     tables: TablesView,
     nodes: Vec<NodeView>,
+    /// The command that takes the host's code, if a node is in Bluetooth range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    join_command: Option<&'static str>,
 }
 
 #[derive(Default, Serialize)]
@@ -81,7 +84,7 @@ fn by_network(found: Vec<Found>) -> NearbyView {
     for Found { network, name, node, tables, addresses } in found {
         let known = networks.entry((network.clone(), name.clone())).or_insert_with(|| {
             let (name, tables) = (Some(name), TablesView::default());
-            NetworkView { network, name, tables, nodes: Vec::new() }
+            NetworkView { network, name, tables, nodes: Vec::new(), join_command: None }
         });
         let addresses = addresses.iter().map(ToString::to_string).collect();
         known.nodes.push(NodeView { node, addresses, device: None, rssi: None });
@@ -96,10 +99,17 @@ fn add_bluetooth(view: &mut NearbyView, heard: Vec<Heard>) {
         let index = view.networks.iter().position(|known| known.network.starts_with(&network));
         let index = index.unwrap_or_else(|| {
             let (nodes, tables) = (Vec::new(), TablesView::default());
-            view.networks.push(NetworkView { network, name: None, tables, nodes });
+            view.networks.push(NetworkView {
+                network,
+                name: None,
+                tables,
+                nodes,
+                join_command: None,
+            });
             view.networks.len() - 1
         });
         let known = &mut view.networks[index];
+        known.join_command = Some("bitcraps join CODE --bluetooth on");
         let addresses = Vec::new();
         known.nodes.push(NodeView { node, addresses, device: Some(device), rssi });
         // Prefer a report with names to a bare count.
@@ -118,12 +128,13 @@ fn words(view: &NearbyView) -> String {
         lines.push("no networks found; ask a friend for a ticket".to_owned());
         lines.extend(cfg!(target_os = "macos").then(|| MACOS_PERMISSION.to_owned()));
     }
-    for NetworkView { network, name, tables, nodes } in &view.networks {
+    for NetworkView { network, name, tables, nodes, join_command } in &view.networks {
         let name = name.as_ref().map_or("unnamed".to_owned(), |name| format!("\"{name}\""));
-        lines.push(format!(
-            "{name} ({}): to play, ask one of its players for a ticket",
-            short(network)
-        ));
+        let how = match join_command {
+            Some(command) => format!("ask its host for the code, and run: {command}"),
+            None => "ask one of its players for a ticket".into(),
+        };
+        lines.push(format!("{name} ({}): to play, {how}", short(network)));
         lines.extend(tables.named.iter().map(|it| format!("  table {}  {}", it.id, it.name)));
         let others = (tables.open as usize).saturating_sub(tables.named.len());
         if others > 0 {
@@ -181,11 +192,18 @@ mod tests {
             rssi: Some(-60),
         };
         add_bluetooth(&mut view, vec![heard("00"), heard("11")]);
+        let how = "to play, ask its host for the code, and run: bitcraps join CODE --bluetooth on";
         assert_eq!(
-            words(&view),
-            "\"friends\" (00ff): to play, ask one of its players for a ticket\n  table 1  \
-             kitchen\n  a  192.0.2.1:7711\n  b  Bluetooth AA:BB (-60 dBm)\nunnamed (11): to play, ask one of \
-             its players for a ticket\n  1 open table\n  b  Bluetooth AA:BB (-60 dBm)"
+            words(&view).lines().collect::<Vec<_>>(),
+            [
+                &format!("\"friends\" (00ff): {how}"),
+                "  table 1  kitchen",
+                "  a  192.0.2.1:7711",
+                "  b  Bluetooth AA:BB (-60 dBm)",
+                &format!("unnamed (11): {how}"),
+                "  1 open table",
+                "  b  Bluetooth AA:BB (-60 dBm)",
+            ]
         );
     }
 }

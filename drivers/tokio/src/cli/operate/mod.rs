@@ -1,5 +1,6 @@
 //! Running a node, and the commands that inspect, configure, back up and repair it.
 
+mod admission;
 mod arrival;
 pub(super) mod audit;
 pub(super) mod backup;

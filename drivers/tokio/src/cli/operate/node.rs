@@ -3,19 +3,17 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use bitcraps_host::api::{TrustView, apply_on_start};
-use bitcraps_host::gateway::{IrohEndpoint, Routes};
+use bitcraps_host::api::night::counted;
+use bitcraps_host::api::{RadioOffer, TrustView, apply_on_start};
+use bitcraps_host::gateway::Routes;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::net::tcp::Limits;
 use bitcraps_host::rescue::{Start, clear_acceptance};
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Exit, Handle};
-use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
-use bitcraps_tokio::fetch::fetch_genesis_via;
 use bitcraps_tokio::internet::Via;
 use bitcraps_tokio::runtime::{Claim, Identity, Running};
 use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
@@ -26,13 +24,13 @@ use tokio::time::timeout;
 
 use super::arrival::Arrival;
 use super::reset::reset;
-use super::{backup_wait, key};
+use super::{admission, backup_wait, key};
 use crate::cli::args::{Join, JoinAs, NodeArgs};
 use crate::cli::exit::{Stopped, Usage};
 use crate::cli::host::advice;
 use crate::cli::network::validators;
 use crate::cli::output::words::short;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::output::{Output, aside, quantity};
 use crate::cli::sys::{Signals, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
@@ -84,21 +82,26 @@ pub(crate) async fn run(
 }
 
 pub(crate) async fn join(
-    config: Settings,
-    JoinAs { join: arguments, name, validate }: JoinAs,
+    mut config: Settings,
+    JoinAs { join: arguments, name, validate, genesis }: JoinAs,
     output: Output,
 ) -> anyhow::Result<()> {
     if validate {
         validators::check_settings(&config)?;
     }
-    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
+    let (routed, genesis) =
+        admission::resolve(&mut config, &arguments.ticket, genesis.as_deref()).await?;
+    let RoutedTicket { invitation, pass, routes } = routed.clone();
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
     data_dir.check_network(ticket.network)?;
     output.words(&format!("joining \"{}\" ({})", ticket.name, ticket.network.short()))?;
     let is_new = !data_dir.has_genesis();
     if is_new {
-        let genesis = fetch(&config, &data_dir, ticket, &routes).await?;
+        let genesis = match genesis {
+            Some(genesis) => genesis,
+            None => admission::fetch(&config, &data_dir, &routed).await?,
+        };
         data_dir.adopt(&genesis)?;
         if let Some(inherited) = genesis.inheritance() {
             aside(&format!(
@@ -115,6 +118,9 @@ pub(crate) async fn join(
     };
     accept()?;
     accept_routes(&data_dir, &routes)?;
+    if config.bluetooth.value && group.is_some() {
+        RadioOffer::store_ticket(&data_dir, &routed)?;
+    }
     if let Some(table) = ticket.table {
         output.words(&format!(
             "you are invited to table {0}; play there with: bitcraps play {0}",
@@ -137,34 +143,6 @@ pub(crate) async fn join(
     reset(&data_dir, false)?;
     accept()?;
     serve(config, false, name, output, |_| {}).await
-}
-
-/// Fetches the genesis from the nodes in the settings and in the ticket. It stores nothing, so a
-/// failed join leaves no gateway behind for later starts to contact.
-async fn fetch(
-    config: &Settings,
-    data_dir: &DataDir,
-    ticket: &Ticket,
-    routes: &Routes,
-) -> anyhow::Result<Genesis> {
-    let via = Via::load(config, data_dir, &routes.gateways)?;
-    let (mut tcp, mut keys) = (Vec::new(), Vec::new());
-    for peer in &config.peers.value {
-        match peer.parse::<IrohEndpoint>() {
-            Ok(peer) => keys.push(peer.key),
-            Err(_) => tcp.push(peer.clone()),
-        }
-    }
-    tcp.extend(ticket.hints.iter().map(ToString::to_string));
-    keys.extend(routes.nodes.iter().map(|node| node.link));
-    let at_each =
-        |key| via.gateways.iter().cloned().map(move |gateway| IrohEndpoint { key, gateway });
-    let iroh: Vec<IrohEndpoint> = keys.into_iter().flat_map(at_each).collect();
-    let (roots, key) = (via.roots.as_deref(), ticket.key.as_ref());
-    fetch_genesis_via(&tcp, &iroh, roots, ticket.network, key).await.context(
-        "cannot fetch the network's genesis from the nodes in the ticket (ask for a new ticket, \
-         or name a running node with --peers)",
-    )
 }
 
 /// Stores a ticket's gateways and nodes for this and later starts.
@@ -221,7 +199,7 @@ pub(crate) async fn relay(
     }
     supervisor::notify_stopping();
     let carried = running.handle().status().relay.map_or(0, |relay| relay.carried);
-    let printed = output.words(&format!("stopping; relayed {carried} messages"));
+    let printed = output.words(&format!("stopping; relayed {}", counted(carried, "message")));
     stop(running).await?;
     Ok(printed?)
 }
@@ -353,6 +331,7 @@ async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow
         Ok(arrival) => arrival,
         Err(_) => {
             aside("the ticket's chips have not arrived yet; still trying");
+            explain_missing_link(running);
             arrival.await
         }
     };
@@ -360,11 +339,27 @@ async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow
     match never {}
 }
 
+/// Says why a node on Bluetooth has no peer, if it has none.
+fn explain_missing_link(running: &Running) {
+    let handle = running.handle();
+    let radio = handle.services().bluetooth().filter(|_| handle.status().peers.is_empty());
+    let Some(radio) = radio else { return };
+    aside(
+        "no node of the game is connected. Move closer to the host; if its Bluetooth links are all \
+         taken, a guest on Linux must be among them. For the nodes in range, run: bitcraps status",
+    );
+    radio.problems().iter().for_each(|problem| aside(&format!("warning: Bluetooth: {problem}")));
+}
+
 async fn take_chips(running: &Running, output: Output) {
     let printed = match running.redeem_ticket().await {
-        Ok(Claim::Received(amount)) => output.words(&format!("received {} chips", grouped(amount))),
-        Ok(Claim::ReceivedBefore(amount)) => output
-            .words(&format!("you have already received this ticket's {} chips", grouped(amount))),
+        Ok(Claim::Received(amount)) => {
+            output.words(&format!("received {}", quantity(amount, "chip")))
+        }
+        Ok(Claim::ReceivedBefore(amount)) => output.words(&format!(
+            "you have already received this ticket's {}",
+            quantity(amount, "chip")
+        )),
         Ok(Claim::TakenBefore) => {
             output.words("someone else has already redeemed this ticket's chips")
         }
@@ -402,6 +397,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<Trust
         );
     }
     let role = match status.validator {
+        Some(_) if status.validators == 1 => "the only validator".to_owned(),
         Some(index) => format!("validator {index} of {} (zero-based)", status.validators),
         None if status.light => "a light node".into(),
         None if status.relay.is_some() => "a relay".into(),
