@@ -179,9 +179,17 @@ pub struct RankView {
     #[serde(default)]
     pub has_bet: bool,
     /// The position among those who can win, from 1: members who have bet or have stakes up, except
-    /// the host's account, which holds the bank's chips. `None` for all others.
+    /// latecomers and the host's account, which holds the bank's chips. `None` for all others.
     #[serde(default)]
     pub place: Option<u64>,
+    /// Whether the night's last counted roll was over before the member had bet. It is false in the
+    /// overall standings, and on a node that has not heard the host's notice.
+    #[serde(default)]
+    pub is_late: bool,
+    /// The chips that the member got during the night by transfers, and from other tables. It is 0
+    /// in the overall standings, and on a node that has not heard the host's notice.
+    #[serde(default)]
+    pub received: u64,
 }
 
 /// The state from which a [`GameView`] is built.
@@ -223,7 +231,8 @@ impl GameView {
                 let shared = place;
                 for row in &mut *tied {
                     row.has_bet |= row.net != 0;
-                    let can_win = (row.has_bet || row.on_table > 0) && row.player != self.host;
+                    let has_played = row.has_bet || row.on_table > 0;
+                    let can_win = has_played && !row.is_late && row.player != self.host;
                     row.rank = rank;
                     row.place = can_win.then_some(shared);
                     place += u64::from(can_win);
@@ -328,6 +337,8 @@ impl Source<'_> {
             last_night: self.game.members.get(&row.player).map(|member| member.last_night),
             has_bet: false,
             place: None,
+            is_late: false,
+            received: 0,
         };
         StandingsView {
             players: standings.rows.iter().map(row).collect(),

@@ -9,7 +9,8 @@
 //! | has no visible name | `3fa91c07` |
 //!
 //! The digits are the start of the public key, extended until they are unique. Labels change when
-//! names do, so programs should store keys.
+//! names do, so programs should store keys. The account with a game's bank, such as `Host anna`,
+//! keeps its label when a guest imitates it.
 
 mod index;
 mod spelling;
@@ -30,6 +31,12 @@ pub use self::spelling::visible;
 use self::spelling::{ADDRESS_PREFIX, Spelling, caseless};
 use crate::{CauseCode, Code, RequestError, parse_peer};
 
+/// The name of a host who has chosen none.
+#[doc(hidden)]
+pub const UNNAMED_HOST: &str = "Game host";
+/// Starts the name of the bank's account once the host's page has taken the host's name.
+#[doc(hidden)]
+pub const BANK_PREFIX: &str = "Host ";
 /// The minimum number of digits after a name.
 const SUFFIX_DIGITS: usize = 4;
 /// The minimum number of digits that stand for an account without a name.
@@ -46,13 +53,19 @@ pub type Labels = BTreeMap<String, String>;
 #[derive(Clone, Debug)]
 pub struct Directory {
     index: Arc<Index>,
+    /// The only account that can have a bank's name without a suffix although it is shared.
+    host: Option<PeerId>,
 }
 
 impl Directory {
     /// Returns the directory of all accounts in `state`. With the `std` feature, only the first
     /// call for a state scans its accounts.
     pub fn of(state: &State) -> Self {
-        Self { index: Index::of(state) }
+        // Any guest can start a game, but cannot become a validator.
+        let cards = state.reconfiguration().into_iter().flat_map(|it| it.cards.iter());
+        let mut hosts = cards.map(|card| card.address.peer).filter(|it| state.game(it).is_some());
+        let host = hosts.next().filter(|_| hosts.next().is_none());
+        Self { index: Index::of(state), host }
     }
 
     /// Returns a directory of these accounts, with an empty name for those that have none. Its
@@ -60,7 +73,12 @@ impl Directory {
     pub fn among<'a>(accounts: impl IntoIterator<Item = (PeerId, &'a str)>) -> Self {
         let mut index = Index::default();
         index.apply(accounts.into_iter().map(|(peer, name)| (peer, Some(name))));
-        Self { index: Arc::new(index) }
+        Self { index: Arc::new(index), host: None }
+    }
+
+    /// Returns the directory for a view of the game of `host`.
+    pub(crate) fn hosted_by(self, host: PeerId) -> Self {
+        Self { host: Some(host), ..self }
     }
 
     /// Returns the label of `peer`, which contains no control or invisible characters.
@@ -70,7 +88,7 @@ impl Directory {
         };
         let namesakes = name.skeletons.iter().map(|it| self.index.adjacent_namesakes(it, peer));
         let namesakes: Vec<PeerId> = namesakes.flatten().collect();
-        if namesakes.is_empty() && name.is_ordinary() {
+        if (namesakes.is_empty() || self.is_bank(peer)) && name.is_ordinary() {
             return name.text.clone();
         }
         format!("{}#{}", name.text, unique_digits(peer, namesakes, SUFFIX_DIGITS))
@@ -109,6 +127,11 @@ impl Directory {
         let who = visible(who);
         let (name, digits) = split(&who);
         let typed = Spelling::of(name);
+        if let Some(bank) = self.host.filter(|host| self.is_bank(host))
+            && caseless(&self.label(&bank)) == caseless(&who)
+        {
+            return Ok(bank);
+        }
         let found = self.candidates(&typed, &digits);
         let message = match found[..] {
             [one] if !digits.is_empty() => return Ok(one),
@@ -138,6 +161,13 @@ impl Directory {
             self.index.spelling(peer).is_some_and(|it| caseless(&it.text) == caseless(&typed.text))
         };
         Some(self.candidates(&typed, "")).filter(|it| it.iter().any(is_same)).unwrap_or_default()
+    }
+
+    /// Whether `peer` is the host, under a name that `bitcraps host` gives. Other names have no
+    /// priority, or a host could take a player's.
+    fn is_bank(&self, peer: &PeerId) -> bool {
+        let name = self.index.spelling(peer).filter(|_| self.host == Some(*peer));
+        name.is_some_and(|name| name.text == UNNAMED_HOST || name.text.starts_with(BANK_PREFIX))
     }
 
     /// Returns the first accounts with a look-alike of `name`, unless it is empty, and a key that

@@ -3,6 +3,8 @@
 //! None of it is on the chain. The host's node knows all of it, and other nodes learn the
 //! [`NightPlan`] from notices in the table's chat.
 
+mod term;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -11,6 +13,8 @@ use alloc::vec::Vec;
 use bitcraps_protocol::chat;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use self::term::{Term, is_signal};
 use crate::{GameView, LineView};
 
 /// The chat message with which a seated player asks for a break.
@@ -47,6 +51,18 @@ pub struct NightPlan {
     /// Whether the host has turned breaks off, whatever `next_break` says.
     #[serde(default)]
     pub breaks_off: bool,
+    /// Whether the table is paused until the host says that everybody is in.
+    #[serde(default)]
+    pub lobby: bool,
+    /// The keys of the members who have come to the lobby. Only the host's node knows them.
+    #[serde(default)]
+    pub arrivals: BTreeSet<String>,
+    /// The number of chips to which the host tops up every member, in a rematch with equal chips.
+    pub equal_chips: Option<u64>,
+    /// The part of `equal_chips` that each member already had, by key. For the limit on re-buys,
+    /// it counts as bought in. Only the host's node knows it.
+    #[serde(default)]
+    pub brought: BTreeMap<String, u64>,
 }
 
 /// A number of rolls, after which the hand is played to its seven-out and the table closes.
@@ -106,7 +122,8 @@ pub struct NextBreak {
     pub players: BTreeMap<String, u64>,
 }
 
-/// The host's record of a night's bettors and closing buy-ins. Players are given by key.
+/// The host's record of a night's bettors and closing buy-ins. Players are given by key or,
+/// if the record is from notices, by its first digits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[doc(hidden)]
 pub struct NightResults {
@@ -116,6 +133,12 @@ pub struct NightResults {
     pub bettors: BTreeSet<String>,
     /// The night's players and their buy-ins when the table closed.
     pub closed: Option<BTreeMap<String, u64>>,
+    /// The players who bet in time for a place, once the last counted roll is over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub contenders: Option<BTreeSet<String>>,
+    /// The chips that players got from outside the game, until the table closed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub received: BTreeMap<String, u64>,
 }
 
 impl NightPlan {
@@ -132,14 +155,30 @@ impl NightPlan {
     }
 
     /// Returns the plan in the host's latest notice among `lines`, the chat of the game's table,
-    /// completed by the latest [`BREAKS_OFF`] or [`BREAKS_ON`].
+    /// completed by the latest messages about breaks, the lobby and equal chips.
     pub fn from_chat(game: &GameView, lines: &[LineView]) -> Option<Self> {
-        let since_start = lines.iter().rev().take_while(|line| line.at_ms >= game.started_ms);
-        let of_host = since_start.filter(|line| line.from == game.host.peer);
-        let texts: Vec<_> = of_host.map(|line| line.text.as_str()).collect();
+        let texts = host_texts(game, lines);
+        let mut lobby = None;
+        let mut equal_chips = None;
+        for term in texts.iter().rev().filter_map(|text| Term::parse(text)) {
+            match term {
+                Term::Lobby(is_open) => lobby = Some(is_open),
+                Term::EqualChips(chips) => equal_chips = Some(chips),
+                Term::Contenders(_) | Term::Received(_) => {}
+            }
+        }
         let link_buy_in = game.invitation.as_ref().map_or(0, |link| link.buy_in);
-        let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in, link_buy_in));
-        Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
+        let first_buy_in = equal_chips.unwrap_or(link_buy_in);
+        let plan = texts.iter().find_map(|text| Self::parse(text, game.buy_in, first_buy_in));
+        let plan = Self::with_breaks(plan, &texts, lines.len() >= chat::LINES)
+            .or_else(|| (lobby.is_some() || equal_chips.is_some()).then(Self::default))?;
+        Some(Self { lobby: lobby == Some(true), equal_chips, ..plan })
+    }
+
+    /// Whether `player`, who has `bought_in` chips tonight, may get a re-buy of `amount`.
+    pub fn allows_rebuy(&self, player: &str, bought_in: u64, amount: u64) -> bool {
+        let brought = self.brought.get(player).copied().unwrap_or(0);
+        self.rebuys.is_none_or(|limit| limit.allows(bought_in.saturating_add(brought), amount))
     }
 
     /// Applies the first message about breaks in `texts`. A host need not announce open play, but a
@@ -217,8 +256,21 @@ impl HoldKind {
 }
 
 impl NightResults {
-    /// Marks the bettors in `game` and, once the table has closed, undoes later arrivals and
-    /// re-buys in tonight's standings. Does nothing to another night.
+    /// Returns the results that the host has announced in `lines`, the chat of the game's table.
+    pub fn from_chat(game: &GameView, lines: &[LineView]) -> Self {
+        let mut results = Self { started_ms: game.started_ms, ..Self::default() };
+        for term in host_texts(game, lines).into_iter().rev().filter_map(Term::parse) {
+            match term {
+                Term::Contenders(keys) => results.contenders = keys,
+                Term::Received(chips) => results.received = chips,
+                Term::Lobby(_) | Term::EqualChips(_) => {}
+            }
+        }
+        results
+    }
+
+    /// Marks bettors, latecomers and received chips in `game` and, once the table has closed,
+    /// undoes later arrivals and re-buys in tonight's standings. Does nothing to another night.
     pub fn apply(&self, game: &mut GameView) {
         if game.started_ms != self.started_ms {
             return;
@@ -231,8 +283,28 @@ impl NightResults {
         for row in game.tonight.players.iter_mut().chain(&mut game.overall.players) {
             row.has_bet |= self.bettors.contains(&row.player.peer);
         }
+        for row in &mut game.tonight.players {
+            let is_meant = |digits: &String| row.player.peer.starts_with(digits.as_str());
+            row.is_late |= self.contenders.as_ref().is_some_and(|keys| !keys.iter().any(is_meant));
+            if let Some((_, chips)) = self.received.iter().find(|(key, _)| is_meant(key)) {
+                row.received = *chips;
+            }
+        }
         game.rank_players();
     }
+}
+
+impl GameView {
+    /// Whether the night waits for the host to say that everybody is in.
+    pub fn is_in_lobby(&self) -> bool {
+        self.paused && self.plan.as_ref().is_some_and(|plan| plan.lobby && plan.hold.is_none())
+    }
+}
+
+/// Returns the host's messages of this night, newest first.
+fn host_texts<'a>(game: &GameView, lines: &'a [LineView]) -> Vec<&'a str> {
+    let since_start = lines.iter().rev().take_while(|line| line.at_ms >= game.started_ms);
+    since_start.filter(|line| line.from == game.host.peer).map(|line| line.text.as_str()).collect()
 }
 
 /// Formats a number with a noun, which gets an `s` unless the number is 1.
@@ -256,6 +328,8 @@ mod tests {
         breaks_off: String,
         breaks_on: String,
         not_plans: Vec<String>,
+        terms: BTreeMap<String, Term>,
+        not_terms: Vec<String>,
     }
 
     #[test]
@@ -276,7 +350,15 @@ mod tests {
         }
         let others = [golden.stopped, golden.breaks_off, golden.breaks_on];
         assert_eq!(others, [STOPPED, BREAKS_OFF, BREAKS_ON]);
-        for text in golden.not_plans.iter().chain(&others) {
+        for (text, term) in &golden.terms {
+            assert_eq!(term.notice(), *text);
+            assert_eq!(Term::parse(text).as_ref(), Some(term), "{text}");
+            assert!(is_signal(text, true) && !is_signal(text, false), "{text}");
+        }
+        for text in golden.not_terms.iter().chain(golden.plans.keys()) {
+            assert_eq!(Term::parse(text), None, "{text}");
+        }
+        for text in golden.not_plans.iter().chain(&others).chain(golden.terms.keys()) {
             assert_eq!(parse(text), None, "{text}");
         }
     }

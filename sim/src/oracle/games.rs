@@ -194,7 +194,7 @@ impl Model {
     }
 }
 
-/// Standings (S1 to S4).
+/// Standings (T1 to T4).
 impl Model {
     /// Records a settlement: the net result of each player with a decided bet, and the bank's.
     pub(super) fn record_standings(

@@ -155,3 +155,16 @@ fn updated_index_equals_a_new_one() {
 fn no_label_looks_like_an_option() {
     assert_eq!(labels(&[("11", "--all"), ("22", "anna-lena")]), ["_-all#1100", "anna-lena"]);
 }
+
+#[test]
+fn bank_keeps_its_label_when_imitated_but_a_host_cannot_take_a_players_name() {
+    let names = directory(&[("a", "Host anna"), ("b", "Host anna.")]).hosted_by(key("a"));
+    for (digits, label) in [("a", "Host anna"), ("b", "Host anna.#b000")] {
+        assert_eq!(names.label(&key(digits)), label);
+        assert_eq!(names.find(label).unwrap(), key(digits));
+    }
+    assert!(names.find("Host anna.").is_err());
+    let names = directory(&[("a", "ben"), ("b", "ben")]).hosted_by(key("a"));
+    assert_eq!(names.label(&key("a")), "ben#a000");
+    assert!(names.find("ben").is_err());
+}

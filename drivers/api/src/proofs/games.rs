@@ -69,7 +69,7 @@ where
     keys.extend(game.members.keys().copied().map(StateKey::Account));
     let mut entries = Entries::default();
     entries.fetch(&prove, keys).await?;
-    let names = entries.directory(&people);
+    let names = entries.directory(&people).hosted_by(host);
     let source = Source {
         host,
         game: &game,

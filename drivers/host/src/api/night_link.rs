@@ -7,6 +7,9 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
+use bitcraps_api::names::BANK_PREFIX;
+#[doc(hidden)]
+pub use bitcraps_api::names::UNNAMED_HOST;
 use bitcraps_api::night::{NightPlan, NightResults};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::wire::limits::NAME_BYTES;
@@ -20,11 +23,6 @@ use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The path to which a [`NightRequest`] is posted.
 pub const NIGHT_PATH: &str = "/v1/night";
-/// The name of a host who has chosen none.
-#[doc(hidden)]
-pub const UNNAMED_HOST: &str = "Game host";
-/// Starts the name of the bank's account once the host's page has taken the host's name.
-const BANK_PREFIX: &str = "Host ";
 /// The maximum number of requests that wait for the program.
 const MAX_PENDING: usize = 8;
 
@@ -53,6 +51,17 @@ pub enum NightRequest {
     },
     /// Starts the next night, once the table has closed.
     PlayAgain {},
+    /// Ends the wait in the lobby: everybody is in. Repeating it changes nothing.
+    Start {},
+    /// Starts the next night on these terms, once the table has closed.
+    Rematch {
+        /// Whether it waits in the lobby, as every night of `host --lobby` does.
+        #[serde(default)]
+        lobby: bool,
+        /// Whether the host tops up every member to the largest stack of the last night.
+        #[serde(default)]
+        equal_chips: bool,
+    },
 }
 
 /// The settings of the current night or, once its table has closed, of the next one.
@@ -68,6 +77,9 @@ pub struct NightSettings {
     pub bots: u8,
     /// The maximum number of bots; 0 unless `bitcraps host` runs this node.
     pub max_bots: u8,
+    /// Whether the night waits for the host to say that everybody is in.
+    #[serde(default)]
+    pub in_lobby: bool,
 }
 
 /// Everything that the program publishes. Players are given by key.
@@ -77,6 +89,8 @@ pub struct NightState {
     pub settings: NightSettings,
     pub plan: NightPlan,
     pub results: NightResults,
+    /// The results of the night before.
+    pub previous: Option<NightResults>,
     /// The players who had a bet decided on any night.
     pub season_bettors: BTreeSet<String>,
     pub bots: BTreeSet<String>,

@@ -105,6 +105,8 @@ pub(super) enum HostTool {
     SetRebuys { limit: Option<u32> },
     SetBots { count: u8 },
     PlayAgain {},
+    Start {},
+    Rematch { lobby: bool, equal_chips: bool },
     TakeName {},
 }
 
@@ -170,6 +172,10 @@ impl HostTool {
             Self::SetRebuys { limit } => Some(NightRequest::SetRebuys { limit }),
             Self::SetBots { count } => Some(NightRequest::SetBots { count }),
             Self::PlayAgain {} => Some(NightRequest::PlayAgain {}),
+            Self::Start {} => Some(NightRequest::Start {}),
+            Self::Rematch { lobby, equal_chips } => {
+                Some(NightRequest::Rematch { lobby, equal_chips })
+            }
             _ => None,
         }
     }

@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use crate::cli::{answer, fails};
 use crate::cluster::{free_place, until};
 use crate::http;
-use crate::night::{Terminal, roll};
+use crate::night::{Terminal, chips, roll};
 use crate::web::Browser;
 
 /// Returns the arguments of a host at whose table the shooter has `shooter_ms`.
@@ -123,6 +123,74 @@ async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again()
 }
 
 #[tokio::test]
+async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let web = free_place();
+    let arguments = arguments(directory, 600_000, &web, "--rolls 1 --rebuys 0 --lobby");
+    let mut host = start(directory, &arguments);
+    let link = host.link().await;
+    host.prints("The best net result after 1 roll and the last hand wins; 0 re-buys each.").await;
+    let own = host.key().await;
+    let anna = Terminal::join(directory, "anna", &link, &["--light"]);
+    anna.prints("your name is").await;
+    anna.runs(&["sit", "1"]).await;
+    host.prints("in the lobby: anna so far").await;
+    fails(&anna.home, &["bet", "1", "pass", "5"]).await;
+    game_when(&anna, &own, GameView::is_in_lobby).await;
+    assert!(fails(&anna.home, &["break", "--end"]).await.contains("in the lobby"));
+    host.types("start").await;
+    host.prints("night 1 has begun").await;
+    anna.catches_up_with(&host).await;
+    assert!(roll(1, &[&anna]).await);
+    host.prints("this is the last hand").await;
+
+    let second = Terminal::join(directory, "second", &link, &[]);
+    second.prints("your name is").await;
+    second.runs(&["sit", "1"]).await;
+    second.runs(&["bet", "1", "field", "1"]).await;
+    second.runs(&["transfer", "anna", "400"]).await;
+    host.prints("anna has received 400 chips tonight, from second").await;
+    let is_marked = |game: &GameView| {
+        let rows = game.tonight.players.iter().filter(|row| row.player != game.host);
+        let mut rows = Vec::from_iter(rows.map(|it| (&*it.player.called, it.place, it.received)));
+        rows.sort_unstable();
+        rows == [("anna", Some(1), 400), ("second", None, 0)]
+    };
+    for node in [&host, &anna, &second] {
+        game_when(node, &own, is_marked).await;
+    }
+    while roll(1, &[&second, &anna]).await {}
+    host.prints("the table has closed").await;
+    let closed = game_when(&host, &own, is_marked).await;
+    let csv = ["standings", "--night", "1", "--csv", "--wide"];
+    let figures = host.runs(&csv).await;
+    assert!(figures.lines().any(|it| it.contains(",anna,") && it.ends_with(",1,400")), "{figures}");
+    second.catches_up_with(&host).await;
+    assert_eq!(second.runs(&csv).await, figures);
+
+    let stacks = |game: &GameView| Vec::from_iter(chips(game).into_iter().map(|row| row.2));
+    let level = stacks(&closed).into_iter().fold(500, u64::max);
+    host.runs(&["game", "again", "--equal-chips"]).await;
+    let figures = host.runs(&csv).await;
+    assert!(figures.contains(",1,400\n"), "{figures}");
+    host.process.kill().await.unwrap();
+    assert_eq!(host.runs(&csv).await, figures);
+    let host = start(directory, &arguments);
+    let private = host.prints("#host=").await;
+    assert!(host.runs(&["status"]).await.contains("waiting in the lobby"));
+    for player in [&anna, &second] {
+        game_when(player, &own, |game| game.night == 2).await;
+        player.runs(&["sit", "2"]).await;
+    }
+    let secret = private.split_once("#host=").unwrap().1.trim();
+    post(web.parse().unwrap(), "/host/tools", secret, json!({"type": "start"})).await;
+    let game = host.client.game(&own).await.unwrap();
+    assert_eq!((game.paused, stacks(&game)), (false, vec![level; 2]));
+    assert!(game.tonight.players.iter().all(|row| !row.is_late && row.received == 0));
+}
+
+#[tokio::test]
 async fn host_turns_breaks_off_and_on_again() {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path();
@@ -179,7 +247,8 @@ async fn page_of_the_host_takes_her_name_and_adds_a_bot_that_follows_the_rematch
     tool(json!({"type": "set_goal", "rolls": 20})).await;
     tool(json!({"type": "set_bots", "count": 1})).await;
     let state = post(web, "/host/state", secret, json!({"after": null})).await["state"].take();
-    let settings = json!({"rolls": 20, "rebuys": null, "bots": 1, "max_bots": 8});
+    let settings =
+        json!({"rolls": 20, "rebuys": null, "bots": 1, "max_bots": 8, "in_lobby": false});
     assert_eq!((&state["name"], &state["night"]), (&json!("hanna"), &settings));
     seats(&host, 1, 1).await;
     tool(json!({"type": "last_hand"})).await;

@@ -25,7 +25,7 @@ pub(crate) struct Settled {
     pub(crate) winnings: Winnings,
 }
 
-/// The net results of a roll, for a game's standings (`protocol/docs/games.md`, S1 to S3).
+/// The net results of a roll, for a game's standings (`protocol/docs/games.md`, T1 to T3).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Winnings {
     /// The sum of each player with a decided bet, even if it is zero.

@@ -156,9 +156,9 @@ impl Service {
         }
         // The host's program is about to decline such a request.
         if let HostTool::Rebuy { player } = &tool
-            && let Some(limit) = self.night.state().and_then(|state| state.plan.rebuys)
-            && let Some(member) = game.members.get(&parse_peer(player)?)
-            && !limit.allows(member.bought_tonight.0, game.buy_in.0)
+            && let Some(state) = self.night.state()
+            && let Some((key, member)) = game.members.get_key_value(&parse_peer(player)?)
+            && !state.plan.allows_rebuy(&key.to_string(), member.bought_tonight.0, game.buy_in.0)
         {
             return Err(RequestError::new(
                 Code::Refused,
@@ -303,6 +303,8 @@ fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, RequestErr
         | HostTool::SetRebuys { .. }
         | HostTool::SetBots { .. }
         | HostTool::PlayAgain {}
+        | HostTool::Start {}
+        | HostTool::Rematch { .. }
         | HostTool::TakeName {} => {
             unreachable!("the caller handles the tools that are not one operation")
         }

@@ -1,8 +1,8 @@
 //! Adds the [night's state](crate::api::NightState) to games, for programs and for pages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_api::night::NightPlan;
+use bitcraps_api::night::{NightPlan, NightResults};
 use bitcraps_api::shown;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chat::Room;
@@ -31,6 +31,19 @@ struct PageNight<'a> {
     bots: Vec<&'a String>,
     /// The buy-ins when the table closed. Pages take the winnings from proofs.
     closed: Option<&'a BTreeMap<String, u64>>,
+    /// The players who can get a place, once the last counted roll is over.
+    contenders: Option<&'a BTreeSet<String>>,
+    received: &'a BTreeMap<String, u64>,
+    /// The night before, for a page that has missed its close.
+    previous: Option<&'a NightResults>,
+}
+
+/// The origin of a game's off-chain state.
+enum Origin {
+    /// The program that runs this node's own game.
+    Program(StdArc<NightState>),
+    /// The host's notices in the chat.
+    Notices(NightResults),
 }
 
 impl Service {
@@ -56,12 +69,15 @@ impl Service {
         {
             return Ok(Answer::json(200, body));
         }
-        let (game, published) = match self.game_with_state(host).await {
+        let (game, origin) = match self.game_with_state(host).await {
             Err(failure) if failure.code == Code::NotFound => return Ok(Answer::of(&())),
             found => found?,
         };
         let Some(plan) = &game.plan else { return Ok(Answer::of(&())) };
-        let state = published.as_deref();
+        let (state, results) = match &origin {
+            Origin::Program(state) => (Some(&**state), &state.results),
+            Origin::Notices(results) => (None, results),
+        };
         let local_ms = lock(&self.timekeeper).timeline().local_ms(game.started_ms);
         let answer = Answer::of(&PageNight {
             table: game.table,
@@ -72,21 +88,19 @@ impl Service {
             bettors: state.map(|_| bettors(&game.tonight)),
             season_bettors: state.map(|_| bettors(&game.overall)),
             bots: state.iter().flat_map(|state| &state.bots).collect(),
-            closed: state
-                .and_then(|it| it.results.closed.as_ref())
-                .filter(|_| game.round.is_none()),
+            closed: results.closed.as_ref().filter(|_| game.round.is_none()),
+            contenders: results.contenders.as_ref(),
+            received: &results.received,
+            previous: state.and_then(|state| state.previous.as_ref()),
         });
-        if let (Some(state), Body::Json(body)) = (published, &answer.body) {
+        if let (Origin::Program(state), Body::Json(body)) = (origin, &answer.body) {
             self.night.cache_response(status.height, state, body.clone());
         }
         Ok(answer)
     }
 
-    /// Returns a game, and its published state if it is this node's.
-    async fn game_with_state(
-        &self,
-        host: PeerId,
-    ) -> Result<(GameView, Option<StdArc<NightState>>), RequestError> {
+    /// Returns a game with its off-chain state.
+    async fn game_with_state(&self, host: PeerId) -> Result<(GameView, Origin), RequestError> {
         let mut game = crate::api::games::find(&self.handle, host).await?;
         if let Some(link) = &mut game.invitation {
             let mut timekeeper = lock(&self.timekeeper);
@@ -99,30 +113,31 @@ impl Service {
         let state = self.night.state().filter(|state| {
             host == self.handle.status().peer && state.results.started_ms == game.started_ms
         });
-        if let Some(state) = &state {
+        if let Some(state) = state {
             for row in &mut game.overall.players {
                 row.has_bet |= state.season_bettors.contains(&row.player.peer);
             }
             state.results.apply(&mut game);
             game.plan = Some(state.plan.clone());
-        } else if game.round.is_some() {
-            let room = Room::Table(TableId(game.table));
-            let chat = if self.is_light {
-                ask::query_light(&self.handle, move |node: &LightNode| shown(node.lines(room)))
-                    .await?
-            } else {
-                ask::query(&self.handle, move |node: &Node| shown(node.lines(room))).await?
-            };
-            let started_ms = game.started_ms;
-            let local_ms = lock(&self.timekeeper).timeline().local_ms(started_ms);
-            // A light node dates the chat by its own clock.
-            if self.is_light && local_ms != started_ms {
-                game.started_ms = local_ms.saturating_sub(LIGHT_TOLERANCE_MS);
-            }
-            game.plan = NightPlan::from_chat(&game, &chat.lines);
-            game.started_ms = started_ms;
+            return Ok((game, Origin::Program(state)));
         }
-        Ok((game, state))
+        let room = Room::Table(TableId(game.table));
+        let chat = if self.is_light {
+            ask::query_light(&self.handle, move |node: &LightNode| shown(node.lines(room))).await?
+        } else {
+            ask::query(&self.handle, move |node: &Node| shown(node.lines(room))).await?
+        };
+        let started_ms = game.started_ms;
+        let local_ms = lock(&self.timekeeper).timeline().local_ms(started_ms);
+        // A light node dates the chat by its own clock.
+        if self.is_light && local_ms != started_ms {
+            game.started_ms = local_ms.saturating_sub(LIGHT_TOLERANCE_MS);
+        }
+        game.plan = NightPlan::from_chat(&game, &chat.lines).filter(|_| game.round.is_some());
+        let results = NightResults::from_chat(&game, &chat.lines);
+        results.apply(&mut game);
+        game.started_ms = started_ms;
+        Ok((game, Origin::Notices(results)))
     }
 }
 

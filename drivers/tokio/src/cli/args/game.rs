@@ -9,8 +9,7 @@ use super::{Change, any_chips};
 
 /// Appended to the help of `game`.
 pub(super) const EXAMPLES: &str = "\
-Example:
-  bitcraps game rebuy anna              pay anna the usual buy-in
+Example: bitcraps game rebuy anna       pay anna the usual buy-in
 
 More examples:
   bitcraps game show                    the invitation and the open requests
@@ -26,7 +25,8 @@ also without a game.";
 pub(super) const STANDINGS_HELP: &str = "\
 Net is the result of the bets decided at the game's table; with the bank's, it adds up to zero.
 Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
-tables and earlier nights. Only players who have bet get a place, and the host's account never does.
+tables and earlier nights. Received chips came from transfers and other tables that night.
+Only players who bet by the last counted roll get a place, and the host's account never does.
 --night and --nights also work while the node is stopped.";
 
 /// The subcommands of `game`. Only the tools need a running node.
@@ -107,6 +107,8 @@ pub(crate) enum Game {
     Mute(AtTable),
     /// Let a muted player chat again
     Unmute(AtTable),
+    /// Everybody is in: start the night that waits in the lobby
+    Start,
     /// Stop bets and rolls
     Pause(OwnTable),
     /// Continue after a pause
@@ -135,7 +137,14 @@ pub(crate) enum Game {
         count: u8,
     },
     /// Play again: begin the next night once the table has closed
-    Again,
+    Again {
+        /// Wait in the lobby until `start`, as every night of `host --lobby` does
+        #[arg(long)]
+        lobby: bool,
+        /// Top everybody up to the last night's largest stack, from your account
+        #[arg(long)]
+        equal_chips: bool,
+    },
     /// Revoke the group invitation and get its unused chips back
     Revoke(Change),
     /// Drop a member from the standings; they keep their chips and their seat
@@ -197,7 +206,8 @@ impl Game {
             | Self::Goal { .. }
             | Self::Rebuys { .. }
             | Self::Bots { .. }
-            | Self::Again
+            | Self::Start
+            | Self::Again { .. }
             | Self::Revoke(_)
             | Self::Return { .. }
             | Self::KeyCopies { .. }
@@ -298,6 +308,9 @@ pub(crate) struct Standings {
     /// Print CSV, for a spreadsheet
     #[arg(long, conflicts_with = "json")]
     pub(crate) csv: bool,
+    /// Add the columns place and received to the CSV
+    #[arg(long, requires = "csv")]
+    pub(crate) wide: bool,
     #[command(flatten)]
     pub(crate) game: Host,
 }

@@ -13,7 +13,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   bitcraps host                                     # defaults: 8 players with 1,000 chips each
   bitcraps host friday --buy-in 500 --min 5 --as anna
-  bitcraps host --rolls 50 --rebuys 1               # a contest: the best net result wins
+  bitcraps host --rolls 50 --rebuys 1 --lobby       # a contest: the best net result wins
   bitcraps host --approve --private --bots 2
 
 While it runs, type `help` for the host's commands. To play, open your private link, or run
@@ -67,10 +67,13 @@ pub(crate) struct Host {
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ROLLS)))]
     pub(crate) rolls: Option<u32>,
-    /// Number of re-buys that each player can get per night [default: no limit]
+    /// Number of re-buys per player and night [default: no limit]
     #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(0..=i64::from(MAX_REBUYS)))]
     pub(crate) rebuys: Option<u32>,
+    /// Allow no bets until you say that everybody is in, with `start`
+    #[arg(long)]
+    pub(crate) lobby: bool,
     /// Number of bots at the table
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=i64::from(MAX_BOTS)))]

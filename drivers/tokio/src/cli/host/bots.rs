@@ -35,6 +35,7 @@ pub(super) struct Wanted {
     pub(super) count: u8,
     pub(super) table: u32,
     pub(super) buy_in: u64,
+    pub(super) has_equal_chips: bool,
 }
 
 /// The settings that all bots of a game share.
@@ -180,12 +181,13 @@ async fn play(
     client: &Client,
     address: &str,
     number: u8,
-    Wanted { table, buy_in, .. }: Wanted,
+    Wanted { table, buy_in, has_equal_chips, .. }: Wanted,
 ) -> anyhow::Result<()> {
     let host = &seat.host;
     let account = host.account(address).await?;
     if account.balance < buy_in.div_ceil(REBUY_DIVISOR).max(1) {
-        let grant = OperationRequest::Grant { player: address.to_owned(), amount: buy_in };
+        let amount = if has_equal_chips { buy_in.saturating_sub(account.balance) } else { buy_in };
+        let grant = OperationRequest::Grant { player: address.to_owned(), amount };
         execute(&host.with_retries(u32::MAX), grant).await.context("cannot pay its buy-in")?;
     }
     let height = host.status().await?.height;

@@ -15,6 +15,7 @@ pub(super) mod moving;
 mod news;
 mod night;
 pub(super) mod reach;
+mod received;
 pub(super) mod rescue;
 pub(super) mod standings;
 mod stop;
@@ -132,6 +133,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
                 never = driver.run(requests) => match never {},
                 ended = news::report(session, &own, &humans) => ended,
                 never = fast_clock::report(running.handle()) => match never {},
+                never = announce::bluetooth::report(running, session.output) => match never {},
                 never = reach::watch(running, session.output, print_link) => match never {},
                 never = validators::report(running, trust, session.output) => match never {},
             }

@@ -10,6 +10,7 @@ use tokio::time::sleep;
 use super::game::page::word;
 use super::game::{plan, room};
 use super::key_requests::KeyRequests;
+use super::received::Reports;
 use super::standings::{self, Period};
 use crate::cli::dev::Humans;
 use crate::cli::output::labels;
@@ -25,6 +26,7 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
     let mut before = None;
     let mut asking = KeyRequests::default();
     let mut unnamed = Unnamed::default();
+    let mut received = Reports::default();
     loop {
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(mut game) = session.client.game(host).await
@@ -35,6 +37,7 @@ pub(super) async fn report(session: &Session, host: &str, humans: &Humans) -> an
             game.overall.players.retain(|row| !humans.is_bot(&row.player.peer));
             unnamed.hold_back(&mut game, before.as_ref());
             let mut lines = changes(before.as_ref(), &game);
+            lines.extend(received.news(&session.client, &game).await);
             lines.extend(full);
             if let Ok(copies) = session.client.key_copies().await {
                 lines.extend(asking.news(copies.waiting, Instant::now()));
@@ -125,6 +128,7 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
         lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
         lines.extend(standings::lines(now, Period::Tonight));
         lines.push("Type again to play another night, or quit to stop.".into());
+        lines.push("For a rematch with equal chips, type: again --equal-chips".into());
     }
     lines
 }

@@ -102,6 +102,9 @@ impl Night {
             let may_reuse = keeps_rules.is_some();
             let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
+            if host.lobby {
+                pause_for_lobby(client, table).await?;
+            }
             let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
             if let Some(GameView { night, .. }) = game {
@@ -131,7 +134,12 @@ impl Night {
 impl Rematch<'_> {
     /// Begins a night after the game's table has closed. The link keeps its terms, and the new
     /// table gets the `bans` of the old one.
-    pub(super) async fn start(&self, client: &Client, bans: &Bans) -> anyhow::Result<()> {
+    pub(super) async fn start(
+        &self,
+        client: &Client,
+        bans: &Bans,
+        lobby: bool,
+    ) -> anyhow::Result<()> {
         let own = client.status().await?.peer;
         let game = client.game(&own).await?;
         let previous = game.invitation.as_ref();
@@ -142,6 +150,9 @@ impl Rematch<'_> {
         let current = current.filter(|table| table.bets.is_empty());
         let plan = |funds| Plan::new(self.host, &link, self.rules.clone(), funds);
         let table = prepare_table(client, &own, current, true, self.name, plan).await?;
+        if lobby || self.host.lobby {
+            pause_for_lobby(client, table).await?;
+        }
         ban(client, table, bans).await?;
         execute(client, OperationRequest::StartNight { table, buy_in: game.buy_in }).await?;
         if previous.is_some_and(|link| !link.revoked) {
@@ -152,6 +163,22 @@ impl Rematch<'_> {
         }
         Ok(())
     }
+}
+
+/// Pauses a table before its night starts, so that no roll can count before the host's start. The
+/// director takes a night that begins paused to be in the lobby.
+async fn pause_for_lobby(client: &Client, table: u32) -> anyhow::Result<()> {
+    execute(client, OperationRequest::Pause { table }).await?;
+    // A fast program may have rolled already.
+    let deadline = Instant::now() + PROGRESS_INTERVAL;
+    while client.table(table).await?.rolling {
+        if Instant::now() >= deadline {
+            aside("warning: a roll from before the lobby is not settled yet, and will count");
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// Sets the host's name. One who gives none and has none would appear as hex digits.

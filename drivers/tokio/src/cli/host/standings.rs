@@ -32,8 +32,21 @@ const HOST: &str = "host";
 const KEY_DIGITS: usize = 8;
 /// The time limit for searching the history, which a node may still be indexing.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(5);
-const COLUMNS: [&str; 9] =
-    ["period", "kind", "rank", "player", "key", "bought_in", "chips", "on_table", "net"];
+const COLUMNS: [&str; 11] = [
+    "period",
+    "kind",
+    "rank",
+    "player",
+    "key",
+    "bought_in",
+    "chips",
+    "on_table",
+    "net",
+    "place",
+    "received",
+];
+/// The number of columns without `--wide`. Scripts rely on `net` being the last.
+const NARROW_COLUMNS: usize = 9;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Period {
@@ -55,20 +68,25 @@ struct Report<'a> {
 }
 
 pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Result<()> {
-    let Standings { tonight, overall, night, nights, csv, game } = arguments;
+    let Standings { tonight, overall, night, nights, csv, wide, game } = arguments;
+    let csv = csv.then_some(if wide { COLUMNS.len() } else { NARROW_COLUMNS });
     let game = if nights || night.is_some() {
         current(&session.client, game.host).await?
     } else {
         find::game(&session.client, game.host.as_deref()).await?
     };
     let game = with_bettors(&session.client, game).await;
+    let is_past = nights || night.is_some() || game.round.is_none();
+    if is_past && !session.output.json && !director::stored::exists(session.client.data_dir()) {
+        aside("note: only the host's computer keeps a record of latecomers and received chips");
+    }
     if nights {
         return print_nights(session, game, csv).await;
     }
     if let Some(night) = night {
         let game = numbered(&session.client, game, night).await?;
-        if csv {
-            return print_csv(&[(format!("night {night}"), &game, Period::Tonight)]);
+        if let Some(columns) = csv {
+            return print_csv(columns, &[(format!("night {night}"), &game, Period::Tonight)]);
         }
         return session.output.answer(&Report::of(&game, &[Period::Tonight]), || {
             let rows = lines(&game, Period::Tonight).join("\n");
@@ -81,9 +99,9 @@ pub(crate) async fn run(session: &Session, arguments: Standings) -> anyhow::Resu
         (false, true) => &[Period::Overall],
         _ => &[Period::Tonight, Period::Overall],
     };
-    if csv {
+    if let Some(columns) = csv {
         let section = |period: &Period| (period.name().to_owned(), &game, *period);
-        return print_csv(&periods.iter().map(section).collect::<Vec<_>>());
+        return print_csv(columns, &periods.iter().map(section).collect::<Vec<_>>());
     }
     session.output.answer(&Report::of(&game, periods), || {
         let section = |period: &Period| {
@@ -98,7 +116,8 @@ async fn with_bettors(client: &Client, mut game: GameView) -> GameView {
     let even = game.tonight.players.iter().filter(|row| !row.has_bet && row.net == 0);
     let even = even.map(|row| row.player.peer.clone()).collect();
     let bettors = bettors(client, game.table, game.started_ms, even).await;
-    NightResults { started_ms: game.started_ms, bettors, closed: None }.apply(&mut game);
+    NightResults { started_ms: game.started_ms, bettors, ..NightResults::default() }
+        .apply(&mut game);
     game
 }
 
@@ -170,16 +189,16 @@ async fn all_nights(client: &Client, game: GameView) -> anyhow::Result<Vec<GameV
     spawn_blocking(read).await?.context("cannot read the earlier nights")
 }
 
-async fn print_nights(session: &Session, game: GameView, csv: bool) -> anyhow::Result<()> {
+async fn print_nights(session: &Session, game: GameView, csv: Option<usize>) -> anyhow::Result<()> {
     let count = game.night as usize;
     let nights = all_nights(&session.client, game).await?;
     if nights.len() < count {
         aside(&format!("note: some nights are missing. {MISSING_BLOCKS}"));
     }
-    if csv {
+    if let Some(columns) = csv {
         let sections =
             nights.iter().map(|game| (format!("night {}", game.night), game, Period::Tonight));
-        return print_csv(&sections.collect::<Vec<_>>());
+        return print_csv(columns, &sections.collect::<Vec<_>>());
     }
     let reports: Vec<_> = nights.iter().map(|game| Report::of(game, &[Period::Tonight])).collect();
     session.output.answer(&json!({ "nights": reports }), || {
@@ -239,12 +258,14 @@ impl Period {
 /// dash, so no name can pass for the bank.
 pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     let view = period.of(game);
-    let mut rows = vec![["#", "player", "buy-ins", "chips", "net", ""].map(str::to_owned)];
+    let mut rows =
+        vec![["#", "player", "buy-ins", "received", "chips", "net", ""].map(str::to_owned)];
     for row in &ranking(game, period) {
         let name = name(game, row);
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
             (true, _) if name == HOST => "",
             (true, _) => HOST,
+            (false, _) if row.is_late && (row.has_bet || row.on_table > 0) => "late",
             (false, true) => "guest",
             (false, false) => "",
         };
@@ -253,13 +274,14 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
             row.place.map_or("-".to_owned(), |place| place.to_string()),
             name.into(),
             bought_in,
+            if row.received > 0 { grouped(row.received) } else { String::new() },
             chips,
             signed(row.net),
             role.to_owned(),
         ]);
     }
     let mut unranked = |name: &str, chips: &str, net: i128| {
-        rows.push(["", name, "", chips, &signed(net), ""].map(str::to_owned));
+        rows.push(["", name, "", "", chips, &signed(net), ""].map(str::to_owned));
     };
     if view.others_net != 0 {
         unranked("others", "", view.others_net);
@@ -270,10 +292,12 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
 
     let width = |text: &str| Span::raw(text).width();
     let widest = |column: usize| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0);
-    let [ranks, names, buy_ins, balances, nets] = [0, 1, 2, 3, 4].map(widest);
-    let line = |[rank, name, bought_in, chips, net, role]: &[String; 6]| {
+    let [ranks, names, buy_ins, gifts, balances, nets] = [0, 1, 2, 3, 4, 5].map(widest);
+    let has_received = view.players.iter().any(|row| row.received > 0);
+    let line = |[rank, name, bought_in, received, chips, net, role]: &[String; 7]| {
         let gap = " ".repeat(names - width(name));
-        let numbers = format!("{bought_in:>buy_ins$}  {chips:>balances$}  {net:>nets$}");
+        let received = if has_received { format!("  {received:>gifts$}") } else { String::new() };
+        let numbers = format!("{bought_in:>buy_ins$}{received}  {chips:>balances$}  {net:>nets$}");
         format!("{rank:>ranks$}  {name}{gap}  {numbers}  {role}").trim_end().to_owned()
     };
     rows.iter().map(line).collect()
@@ -299,14 +323,14 @@ fn name<'a>(game: &GameView, row: &'a RankView) -> &'a str {
     if is_unnamed && row.player.peer == game.host.peer { HOST } else { label }
 }
 
-/// Prints each section's rows, with its name as their period.
-fn print_csv(sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
+/// Prints the first `columns` of each section's rows, with its name as their period.
+fn print_csv(columns: usize, sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
     let mut table = csv::Writer::from_writer(Vec::new());
-    table.write_record(COLUMNS)?;
+    table.write_record(&COLUMNS[..columns])?;
     for (section, game, period) in sections {
         let view = period.of(game);
         for row in &view.players {
-            table.write_record([
+            let cells = [
                 section.clone(),
                 "player".to_owned(),
                 row.rank.to_string(),
@@ -316,21 +340,19 @@ fn print_csv(sections: &[(String, &GameView, Period)]) -> anyhow::Result<()> {
                 row.chips.to_string(),
                 row.on_table.to_string(),
                 row.net.to_string(),
-            ])?;
+                row.place.map(|place| place.to_string()).unwrap_or_default(),
+                if *period == Period::Tonight { row.received.to_string() } else { String::new() },
+            ];
+            table.write_record(&cells[..columns])?;
         }
-        let (others, bank) = (view.others_net.to_string(), view.bank_net.to_string());
-        table.write_record([section.as_str(), "others", "", "", "", "", "", "", &others])?;
-        table.write_record([
-            section.as_str(),
-            "bank",
-            "",
-            "",
-            "",
-            "",
-            &view.bank_chips.to_string(),
-            "",
-            &bank,
-        ])?;
+        let bank_chips = view.bank_chips.to_string();
+        for (kind, chips, net) in
+            [("others", "", view.others_net), ("bank", bank_chips.as_str(), view.bank_net)]
+        {
+            let net = net.to_string();
+            let cells = [section.as_str(), kind, "", "", "", "", chips, "", &net, "", ""];
+            table.write_record(&cells[..columns])?;
+        }
     }
     Ok(crate::cli::output::write_stdout(&table.into_inner()?)?)
 }
@@ -380,12 +402,27 @@ mod tests {
     }
 
     #[test]
+    fn latecomer_has_no_place_tonight_and_received_chips_get_a_column() {
+        let rows = [("ben", 500, -1), ("maya", 500, -101)];
+        let mut game = game(&rows, &rows);
+        let contenders = Some(["maya00".to_owned()].into());
+        let received = [("maya00".to_owned(), 499)].into();
+        NightResults { contenders, received, ..NightResults::default() }.apply(&mut game);
+        assert_eq!(
+            ranked(&game, Period::Tonight),
+            ["1 maya 500 499 7 -101", "- ben 500 7 -1 late"]
+        );
+        assert_eq!(ranked(&game, Period::Overall), ["1 ben 500 7 -1", "2 maya 500 7 -101"]);
+    }
+
+    #[test]
     fn breaking_even_wins_only_with_a_bet_and_a_closed_night_takes_no_latecomers() {
         let rows = [("anna", 500, 0), ("ben", 500, 0), ("late", 500, 0), ("maya", 1_000, -5)];
         let mut game = game(&rows, &rows);
         let closed = ["anna00", "ben00", "maya00"].map(|key| (key.to_owned(), 500));
         let bettors = ["ben00".to_owned()].into();
-        NightResults { started_ms: 0, bettors, closed: Some(closed.into()) }.apply(&mut game);
+        NightResults { bettors, closed: Some(closed.into()), ..NightResults::default() }
+            .apply(&mut game);
         let tonight = ["1 ben 500 7 0", "2 maya 500 7 -5", "- anna 500 7 0"];
         assert_eq!(ranked(&game, Period::Tonight), tonight);
         let ranks = game.tonight.players.iter().map(|row| (row.rank, row.place));

@@ -27,13 +27,35 @@ pub(super) struct Announcer {
     /// Those who have had the notice.
     informed: Audience,
     is_requested: bool,
+    /// The minimum interval before a changed notice.
+    change_interval: Duration,
 }
 
 impl Announcer {
     pub(super) fn new(assumed: String) -> Self {
         let notice = assumed.clone();
         let informed = Audience::new();
-        Self { assumed, notice, sent_at: Instant::now(), informed, is_requested: false }
+        Self {
+            assumed,
+            notice,
+            sent_at: Instant::now(),
+            informed,
+            is_requested: false,
+            change_interval: Duration::ZERO,
+        }
+    }
+
+    /// Limits the rate of changes too, for a subject that players can change at will.
+    pub(super) fn throttled(self) -> Self {
+        Self { change_interval: REPEAT_INTERVAL, ..self }
+    }
+
+    /// Has the next notice sent even if it is the assumed one, if an earlier run `has_announced`.
+    pub(super) fn after_restart(mut self, has_announced: bool) -> Self {
+        if has_announced {
+            self.notice.clear();
+        }
+        self
     }
 
     /// Starts afresh, for another table.
@@ -59,7 +81,8 @@ impl Announcer {
         let elapsed = self.sent_at.elapsed();
         let is_repeat_due = self.informed != *audience && elapsed >= REPEAT_INTERVAL
             || self.is_requested && elapsed >= REPLY_INTERVAL;
-        let is_due = notice != self.notice || is_repeat_due && notice != self.assumed;
+        let may_change = self.notice == self.assumed || elapsed >= self.change_interval;
+        let is_due = notice != self.notice && may_change || is_repeat_due && notice != self.assumed;
         if !is_due || !say(handle, table, notice).await {
             return false;
         }

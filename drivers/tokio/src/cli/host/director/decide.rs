@@ -14,6 +14,8 @@ use bitcraps_host::api::night::{
 use bitcraps_host::api::{CauseCode, Code, NightSettings, NightState, RequestError};
 use serde::{Deserialize, Serialize};
 
+use super::contest::{Contest, EqualChips, Lobby};
+
 pub(crate) const MAX_ROLLS: u32 = 10_000;
 pub(crate) const MAX_REBUYS: u32 = 100;
 pub(crate) const MAX_BOTS: u8 = 8;
@@ -43,6 +45,9 @@ pub(crate) struct Director {
     bots: BTreeSet<String>,
     /// Oldest first.
     earlier: VecDeque<NightResults>,
+    /// The equal chips for a rematch that is being started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_equal_chips: Option<EqualChips>,
 }
 
 /// A night's goal, limit on re-buys and number of bots.
@@ -71,6 +76,8 @@ struct Tonight {
     /// Whether breaks have been off, so that players must be told if they are on again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     were_breaks_off: bool,
+    #[serde(skip_serializing_if = "Contest::is_default")]
+    contest: Contest,
 }
 
 /// The game after one block.
@@ -80,6 +87,7 @@ pub(super) struct Scene {
     pub(super) started_ms: u64,
     pub(super) buy_in: u64,
     pub(super) link_buy_in: u64,
+    pub(super) host_chips: u64,
     /// `None` once it has closed.
     pub(super) table: Option<Table>,
     pub(super) members: BTreeMap<String, Member>,
@@ -115,6 +123,13 @@ pub(super) struct Member {
     pub(super) has_bet: bool,
     pub(super) bought_in: u64,
     pub(super) wants_rebuy: bool,
+    /// Whether the member is invited, and is neither the host's account nor removed.
+    pub(super) is_player: bool,
+    /// The balance plus the stakes on the table.
+    pub(super) chips: u64,
+    pub(super) net: i128,
+    /// The chips from outside the game, once they are known.
+    pub(super) received: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,6 +143,12 @@ pub(super) enum Input {
     GoalChosen(Option<u32>),
     RebuysChosen(Option<u32>),
     BotsChosen(u8),
+    /// `host` was started with `--lobby`, possibly during a night.
+    LobbyChosen,
+    /// The host has said that everybody is in.
+    StartChosen,
+    /// The host has chosen whether the next night has equal chips.
+    EqualChipsChosen(bool),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,6 +158,7 @@ pub(super) enum Action {
     Pause,
     Resume,
     DeclineRebuy(String),
+    TopUp { player: String, amount: u64 },
 }
 
 impl Director {
@@ -165,18 +187,27 @@ impl Director {
         input: Input,
     ) -> Result<Vec<Action>, RequestError> {
         self.observe(scene);
-        self.apply(scene, input)?;
-        let mut actions = Vec::new();
+        let mut actions = Vec::from_iter(self.apply(scene, input)?);
         if let Some(table) = scene.table.as_ref().filter(|table| !table.is_closing) {
             actions.extend(self.follow_goal(table));
             actions.extend(self.follow_hold(table, scene.now_ms));
+            let goal = self.goal();
+            let Tonight { contest, results, called_in, .. } = &mut self.tonight;
+            contest.is_cut_short |=
+                called_in.is_none() && (goal.is_some() || contest.lobby != Lobby::Unused);
+            contest.is_cut_short &= table.is_last_hand;
+            let is_over = contest.is_cut_short || goal.is_some_and(|it| it.left(table.round) == 0);
+            contest.follow_count(scene, table, is_over, results);
+            if !is_over {
+                // Before the table resumes.
+                actions = [contest.top_ups(scene), actions].concat();
+            }
         }
-        if let Some(limit) = self.rebuy_limit(scene) {
-            let refused = scene.members.iter().filter(|(_, member)| {
-                member.wants_rebuy && !limit.allows(member.bought_in, scene.buy_in)
-            });
-            actions.extend(refused.map(|(key, _)| Action::DeclineRebuy(key.clone())));
-        }
+        let plan = self.plan(scene);
+        let refused = scene.members.iter().filter(|(key, member)| {
+            member.wants_rebuy && !plan.allows_rebuy(key, member.bought_in, scene.buy_in)
+        });
+        actions.extend(refused.map(|(key, _)| Action::DeclineRebuy(key.clone())));
         Ok(actions)
     }
 
@@ -186,17 +217,13 @@ impl Director {
         Settings { rolls: settings.rolls, rebuys: settings.rebuys, bots: settings.bots } =
             self.settings;
         settings.max_bots = MAX_BOTS;
-        let mut plan = NightPlan::default();
-        plan.first_round = Some(self.tonight.first_round);
-        plan.goal = self.goal().filter(|_| scene.table.is_some());
-        plan.rebuys = self.rebuy_limit(scene);
-        plan.hold = self.tonight.hold.clone();
-        plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
-        plan.breaks_off = scene.breaks_off;
+        let plan = self.plan(scene);
+        settings.in_lobby = plan.lobby;
         NightState {
             settings,
             plan,
             results: self.tonight.results.clone(),
+            previous: self.earlier.back().cloned(),
             season_bettors: self.season_bettors.clone(),
             bots: self.bots.clone(),
         }
@@ -221,6 +248,11 @@ impl Director {
                 own.bettors.extend(night.bettors.iter().cloned());
                 if own.closed.is_some() && night.closed.is_some() {
                     own.closed.clone_from(&night.closed);
+                    own.contenders.clone_from(&night.contenders);
+                    own.received.clone_from(&night.received);
+                } else if own.closed.is_none() && own.contenders.is_none() {
+                    // The next step drops them if the count is not over.
+                    own.contenders.clone_from(&night.contenders);
                 }
             } else if night.started_ms < self.tonight.results.started_ms {
                 let index = self.earlier.partition_point(|own| own.started_ms < night.started_ms);
@@ -237,6 +269,10 @@ impl Director {
 
     pub(crate) const fn season_bettors(&self) -> &BTreeSet<String> {
         &self.season_bettors
+    }
+
+    pub(super) const fn lobby(&self) -> Lobby {
+        self.tonight.contest.lobby
     }
 
     pub(super) const fn is_closed(&self) -> bool {
@@ -260,6 +296,14 @@ impl Director {
             players.retain(|key| scene.members.contains_key(key));
         }
         self.bots.extend(scene.bots.iter().cloned());
+        self.tonight.contest.observe(scene);
+        if results.closed.is_none() {
+            let known = scene.members.iter().filter_map(|(key, it)| {
+                Some((key.clone(), self.tonight.contest.received(key, it)?))
+            });
+            results.received.extend(known);
+            results.received.retain(|key, chips| *chips > 0 && scene.members.contains_key(key));
+        }
         let Some(table) = &scene.table else {
             let players = scene.members.iter().filter(|(_, member)| member.takes_part);
             let players = players.map(|(key, member)| (key.clone(), member.bought_in));
@@ -301,7 +345,8 @@ impl Director {
     fn begin_night(&mut self, scene: &Scene) {
         let results = NightResults { started_ms: scene.started_ms, ..NightResults::default() };
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
-        let tonight = Tonight { results, first_round, ..Tonight::default() };
+        let contest = Contest::begin(scene, self.next_equal_chips.take());
+        let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
         let ended = std::mem::replace(&mut self.tonight, tonight).results;
         if ended != NightResults::default() {
             self.earlier.push_back(ended);
@@ -309,7 +354,7 @@ impl Director {
         self.earlier.drain(..self.earlier.len().saturating_sub(MAX_EARLIER));
     }
 
-    fn apply(&mut self, scene: &Scene, input: Input) -> Result<(), RequestError> {
+    fn apply(&mut self, scene: &Scene, input: Input) -> Result<Option<Action>, RequestError> {
         let table = scene.table.as_ref();
         match input {
             Input::Tick => {}
@@ -354,8 +399,42 @@ impl Director {
                 check("the number of bots", Some(count.into()), 0, MAX_BOTS.into())?;
                 self.settings.bots = count;
             }
+            Input::LobbyChosen => return Ok(table.and_then(|table| self.open_lobby(table))),
+            Input::StartChosen => return self.leave_lobby(table),
+            Input::EqualChipsChosen(is_wanted) => {
+                let Tonight { contest, results, .. } = &self.tonight;
+                self.next_equal_chips =
+                    is_wanted.then(|| contest.equalize(scene, results)).transpose()?;
+            }
         }
-        Ok(())
+        Ok(None)
+    }
+
+    /// Gives a night a lobby, unless it has had one or a roll.
+    fn open_lobby(&mut self, table: &Table) -> Option<Action> {
+        if self.lobby() != Lobby::Unused || table.round != self.tonight.first_round {
+            return None;
+        }
+        self.tonight.contest.lobby = Lobby::Waiting;
+        self.tonight.hold = None;
+        Some(Action::Pause)
+    }
+
+    fn leave_lobby(&self, table: Option<&Table>) -> Result<Option<Action>, RequestError> {
+        let refuse =
+            |cause: CauseCode, text: &str| Err(RequestError::new(Code::Refused, cause, text));
+        let Some(table) = table else {
+            return refuse(CauseCode::TABLE_CLOSED, "the table has closed: use `again`");
+        };
+        // A restore can undo the start.
+        let is_unplayed = table.round == self.tonight.first_round && self.tonight.hold.is_none();
+        if table.is_paused && self.lobby() != Lobby::Waiting && !is_unplayed {
+            return refuse(
+                CauseCode::PAUSED,
+                "the night has begun: to end its pause, use `resume`",
+            );
+        }
+        Ok(table.is_paused.then_some(Action::Resume))
     }
 
     /// Resuming restarts the shooter's time, so there is one break per roll, however many ask.
@@ -440,8 +519,24 @@ impl Director {
         self.settings.rolls.map(|rolls| NightGoal::new(rolls, self.tonight.first_round))
     }
 
-    fn rebuy_limit(&self, scene: &Scene) -> Option<RebuyLimit> {
-        self.settings.rebuys.map(|limit| RebuyLimit::new(limit, scene.buy_in, scene.link_buy_in))
+    fn plan(&self, scene: &Scene) -> NightPlan {
+        let mut plan = self.tonight.contest.plan();
+        let first_buy_in = plan.equal_chips.unwrap_or(scene.link_buy_in);
+        plan.first_round = Some(self.tonight.first_round);
+        plan.goal = self.goal().filter(|_| scene.table.is_some());
+        plan.rebuys =
+            self.settings.rebuys.map(|it| RebuyLimit::new(it, scene.buy_in, first_buy_in));
+        plan.hold = self.tonight.hold.clone();
+        plan.next_break = scene.table.as_ref().map(|_| self.tonight.next_break.clone());
+        plan.breaks_off = scene.breaks_off;
+        plan
+    }
+}
+
+impl Member {
+    /// Returns the chips apart from tonight's buy-ins and winnings.
+    pub(super) fn surplus(&self) -> i128 {
+        i128::from(self.chips) - i128::from(self.bought_in) - self.net
     }
 }
 

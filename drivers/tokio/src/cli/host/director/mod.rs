@@ -2,23 +2,26 @@
 //! its actions, and stores and announces its state.
 
 mod announcer;
+mod contest;
 pub(crate) mod decide;
 pub(super) mod scene;
 pub(crate) mod stored;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::night::{BACK, BREAK, NightPlan};
+use bitcraps_host::api::night::{BACK, BREAK, NightPlan, Term};
 use bitcraps_host::api::{
-    CauseCode, Code, NightRequest, OperationRequest, PendingNightRequest, RequestError,
+    CauseCode, Code, NightRequest, NightState, OperationRequest, PendingNightRequest, RequestError,
 };
 use bitcraps_host::runtime::Handle;
-use bitcraps_protocol::chat::Room;
+use bitcraps_protocol::chat::{LINES, Room};
 use bitcraps_protocol::event::Notice;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::data_dir::DataDir;
@@ -30,10 +33,13 @@ use tokio::time::sleep;
 
 use self::announcer::Announcer;
 pub(super) use self::announcer::say;
+use self::contest::Lobby;
 use self::decide::{Action, Director, Input, Scene, Settings};
 use self::scene::{Bans, Reading};
 use super::bots::Wanted;
+use super::game::plan::LOBBY;
 use super::night::{RETRIES, Rematch, execute};
+use super::received::{Scope, Tracker};
 use super::standings;
 use crate::cli::dev::Humans;
 use crate::cli::exit::{cause, sentence};
@@ -62,6 +68,11 @@ pub(super) struct Driver<'a> {
     breaks_off: bool,
     plan_announcer: Announcer,
     breaks_announcer: Announcer,
+    /// For the lobby, equal chips, the contenders and received chips.
+    term_announcers: [Announcer; 4],
+    received: Tracker,
+    is_lobby_logged: bool,
+    has_top_up_failed: bool,
 }
 
 impl<'a> Driver<'a> {
@@ -82,6 +93,7 @@ impl<'a> Driver<'a> {
         let reading = scene::read(running.handle(), BTreeSet::new()).await;
         let mut director = stored.clone();
         director.start(options, reading.context("the node has stopped")?.scene.started_ms);
+        let last = stored.results().last().cloned().unwrap_or_default();
         let mut driver = Self {
             running,
             client: client.with_retries(RETRIES),
@@ -96,8 +108,24 @@ impl<'a> Driver<'a> {
             breaks_off,
             plan_announcer: Announcer::new(NightPlan::default().notice()),
             breaks_announcer: Announcer::new(String::new()),
+            term_announcers: [
+                Announcer::new(String::new()),
+                Announcer::new(String::new()),
+                Announcer::new(Term::Contenders(None).notice())
+                    .after_restart(last.contenders.is_some()),
+                Announcer::new(Term::Received(BTreeMap::new()).notice())
+                    .throttled()
+                    .after_restart(!last.received.is_empty()),
+            ],
+            received: Tracker::default(),
+            is_lobby_logged: false,
+            has_top_up_failed: false,
         };
-        driver.step(Input::Tick).await?;
+        let wants_lobby = driver.rematch.host.lobby;
+        driver.step(if wants_lobby { Input::LobbyChosen } else { Input::Tick }).await?;
+        if wants_lobby && driver.director.lobby() == Lobby::Unused {
+            aside("warning: the night continues without a lobby; for a new one, add --new-night");
+        }
         Ok(driver)
     }
 
@@ -111,8 +139,14 @@ impl<'a> Driver<'a> {
         mut self,
         mut requests: impl Stream<Item = PendingNightRequest> + Unpin,
     ) -> std::convert::Infallible {
-        let (mut blocks, mut chat) = subscribe(self.running.handle());
+        let lines = Arc::new(AtomicUsize::new(0));
+        let (mut blocks, mut chat) = subscribe(self.running.handle(), lines.clone());
         loop {
+            // Other nodes read the notices from the chat, which keeps only its latest lines.
+            if lines.load(Ordering::Relaxed) >= LINES / 2 {
+                lines.store(0, Ordering::Relaxed);
+                self.announcers().for_each(Announcer::request);
+            }
             let input = tokio::select! {
                 Some((table, input)) = chat.recv() => {
                     if table == self.table { input } else { Input::Tick }
@@ -145,23 +179,35 @@ impl<'a> Driver<'a> {
                 return refuse(CauseCode::NO_BOTS, super::bots::NO_LISTENER);
             }
             NightRequest::SetBots { count } => Input::BotsChosen(count),
-            NightRequest::PlayAgain {} => {
+            NightRequest::PlayAgain {} => return self.play_again(false, false).await,
+            NightRequest::Rematch { lobby, equal_chips } => {
+                return self.play_again(lobby, equal_chips).await;
+            }
+            NightRequest::Start {} => {
+                self.step(Input::StartChosen).await?;
                 self.step(Input::Tick).await?;
-                if !self.director.is_closed() {
-                    return refuse(
-                        CauseCode::TABLE_OPEN,
-                        "the table is still open: call the last hand first",
-                    );
+                if self.director.lobby() == Lobby::Waiting {
+                    return refuse(CauseCode::PAUSED, "the table has not resumed: try again");
                 }
-                let started = self.rematch.start(&self.client, &self.bans).await;
-                started.map_err(|error| {
-                    RequestError::new(Code::Failed, cause(&error), sentence(&error))
-                })?;
-                Input::Tick
+                return Ok(());
             }
             _ => Input::Tick,
         };
         self.step(input).await
+    }
+
+    async fn play_again(&mut self, lobby: bool, equal_chips: bool) -> Result<(), RequestError> {
+        self.step(Input::Tick).await?;
+        if !self.director.is_closed() {
+            let message = "the table is still open: call the last hand first";
+            return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
+        }
+        // Stored first, so that a start after a crash completes the rematch with them.
+        self.step(Input::EqualChipsChosen(equal_chips)).await?;
+        let started = self.rematch.start(&self.client, &self.bans, lobby).await;
+        // A night that has begun takes the choice before it is withdrawn.
+        self.step(Input::EqualChipsChosen(false)).await?;
+        started.map_err(|error| RequestError::new(Code::Failed, cause(&error), sentence(&error)))
     }
 
     async fn step(&mut self, input: Input) -> Result<(), RequestError> {
@@ -177,12 +223,17 @@ impl<'a> Driver<'a> {
         // Before the actions, so that a pause always has its reason, also after a crash.
         self.store().await;
         let state = self.director.state(&scene);
-        let notice = state.plan.notice();
-        link.publish(state);
+        link.publish(state.clone());
+        match (std::mem::replace(&mut self.is_lobby_logged, state.plan.lobby), state.plan.lobby) {
+            (false, true) => tracing::info!("the night is {LOBBY}: `bitcraps game start`"),
+            (true, false) => tracing::info!("the night has left the lobby"),
+            (false, false) | (true, true) => {}
+        }
+        let has_equal_chips = state.plan.equal_chips.is_some();
         let count = self.director.settings().bots;
-        let wanted = Wanted { count, table: self.table, buy_in: scene.buy_in };
+        let wanted = Wanted { count, table: self.table, buy_in: scene.buy_in, has_equal_chips };
         self.bots.send_if_modified(|bots| std::mem::replace(bots, wanted) != wanted);
-        self.announce(&scene, &notice).await;
+        self.announce(&scene, &state).await;
         for action in actions {
             self.perform(action).await;
         }
@@ -194,15 +245,24 @@ impl<'a> Driver<'a> {
         let Reading { mut scene, table, bans } = scene::read(handle, self.humans.bots()).await?;
         self.table = table;
         scene.breaks_off = self.breaks_off;
+        let host = self.running.address().peer.to_string();
+        let players = scene.members.iter().filter(|(key, _)| **key != host);
+        let surpluses = players.map(|(key, member)| (key.clone(), member.surplus())).collect();
+        let scope = Scope { host, table, started_ms: scene.started_ms };
         if let Some(bans) = bans {
             self.bans = bans;
+            self.received.follow(&self.client, scope, surpluses);
         } else if !self.director.is_closed() {
+            self.received.finish(&self.client, scope, surpluses).await;
             // A win and a loss between two steps leave no trace in the standings.
             let even = scene.members.iter().filter(|(_, it)| it.takes_part && !it.has_bet);
             let even = even.map(|(key, _)| key.clone()).collect();
             for key in standings::bettors(&self.client, table, scene.started_ms, even).await {
                 scene.members.entry(key).and_modify(|member| member.has_bet = true);
             }
+        }
+        for (key, member) in &mut scene.members {
+            member.received = self.received.received(key);
         }
         Some(scene)
     }
@@ -228,10 +288,9 @@ impl<'a> Driver<'a> {
     }
 
     /// Most pages can ask for the plan, so they get a notice again only during a pause.
-    async fn announce(&mut self, scene: &Scene, notice: &str) {
+    async fn announce(&mut self, scene: &Scene, state: &NightState) {
         let Some(table) = &scene.table else {
-            self.plan_announcer.reset();
-            self.breaks_announcer.reset();
+            self.announcers().for_each(Announcer::reset);
             return;
         };
         let seats = table.seats.iter();
@@ -239,16 +298,38 @@ impl<'a> Driver<'a> {
             seats.filter(|(key, seat)| table.is_paused || self.director.is_program(key, seat));
         let audience = audience.map(|(key, seat)| (key.clone(), seat.is_page.is_some())).collect();
         let handle = self.running.handle();
-        if self.plan_announcer.announce(handle, self.table, notice, &audience).await {
+        let NightState { plan, results, .. } = state;
+        if self.plan_announcer.announce(handle, self.table, &plan.notice(), &audience).await {
             // A page that has only this notice would offer a break.
             self.breaks_announcer.request();
         }
         if let Some(notice) = self.director.breaks_notice(scene) {
             self.breaks_announcer.announce(handle, self.table, notice, &audience).await;
         }
+        // A node that has missed the start would take a later pause for the lobby.
+        let may_seem_lobby = self.director.lobby() != Lobby::Unused
+            && (table.is_paused || plan.first_round == Some(table.round));
+        let terms = [
+            may_seem_lobby.then_some(Term::Lobby(plan.lobby)),
+            plan.equal_chips.map(Term::EqualChips),
+            Some(Term::Contenders(results.contenders.clone())),
+            Some(Term::Received(results.received.clone())),
+        ];
+        for (announcer, term) in self.term_announcers.iter_mut().zip(terms) {
+            if let Some(term) = term {
+                announcer.announce(handle, self.table, &term.notice(), &audience).await;
+            }
+        }
     }
 
-    async fn perform(&self, action: Action) {
+    fn announcers(&mut self) -> impl Iterator<Item = &mut Announcer> {
+        self.term_announcers
+            .iter_mut()
+            .chain([&mut self.plan_announcer, &mut self.breaks_announcer])
+    }
+
+    async fn perform(&mut self, action: Action) {
+        let is_top_up = matches!(action, Action::TopUp { .. });
         let table = self.table;
         let is_pause = action == Action::Pause;
         let operation = match action {
@@ -257,10 +338,15 @@ impl<'a> Driver<'a> {
             Action::Pause => OperationRequest::Pause { table },
             Action::Resume => OperationRequest::Resume { table },
             Action::DeclineRebuy(player) => OperationRequest::Decline { player },
+            Action::TopUp { player, amount } => OperationRequest::Grant { player, amount },
         };
         // The state may have changed since the scene. The next step decides again.
         if let Err(error) = execute(&self.client, operation).await {
             tracing::debug!(%error, "an action of the host's program was rejected");
+            if is_top_up && !std::mem::replace(&mut self.has_top_up_failed, true) {
+                let cause = sentence(&error);
+                aside(&format!("warning: a player lacks equal chips until you can pay: {cause}"));
+            }
         }
         if is_pause {
             // This one was not the host's.
@@ -269,8 +355,12 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// Returns a signal for new blocks, and the players' requests with their tables.
-fn subscribe(handle: &Handle) -> (mpsc::Receiver<()>, mpsc::Receiver<(u32, Input)>) {
+/// Returns a signal for new blocks, and the players' requests with their tables. Counts the chat's
+/// `lines`.
+fn subscribe(
+    handle: &Handle,
+    lines: Arc<AtomicUsize>,
+) -> (mpsc::Receiver<()>, mpsc::Receiver<(u32, Input)>) {
     let (block, blocks) = mpsc::channel(1);
     let (request, requests) = mpsc::channel(MAX_REQUESTS);
     handle.subscribe(move |notice| {
@@ -278,6 +368,7 @@ fn subscribe(handle: &Handle) -> (mpsc::Receiver<()>, mpsc::Receiver<(u32, Input
             // One signal stands for any number of blocks.
             let _ = block.try_send(());
         } else if let Notice::Said { room: Room::Table(table), line } = notice {
+            lines.fetch_add(1, Ordering::Relaxed);
             let text = line.words.trim();
             let player = || line.from.to_string();
             if text.eq_ignore_ascii_case(BREAK) {

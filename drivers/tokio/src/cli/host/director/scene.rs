@@ -47,12 +47,22 @@ fn of_state(
 ) -> Option<Reading> {
     let game = state.game(&host)?;
     let table = state.table(game.table).map(|entry| &entry.table);
+    let balance = |key: &PeerId| state.account(key).unwrap_or_default().balance.0;
+    let mut stakes = BTreeMap::<PeerId, u64>::new();
+    for (player, _, stake) in table.into_iter().flat_map(craps::Table::bets) {
+        *stakes.entry(PeerId(player.0)).or_default() += stake.0;
+    }
     let members = game.members.iter().map(|(key, member)| {
+        let is_removed = table.is_some_and(|it| it.removed().contains(&craps::Player(key.0)));
         let member = Member {
             takes_part: member.last_night == game.night || member.wants_rebuy,
             has_bet: member.net.tonight != 0,
             bought_in: member.bought_tonight.0,
             wants_rebuy: member.wants_rebuy,
+            is_player: *key != host && !member.is_guest && !is_removed,
+            chips: balance(key).saturating_add(stakes.get(key).copied().unwrap_or(0)),
+            net: member.net.tonight,
+            received: None,
         };
         (key.to_string(), member)
     });
@@ -60,6 +70,7 @@ fn of_state(
         now_ms: unix_ms(),
         started_ms: game.started.as_millis(),
         buy_in: game.buy_in.0,
+        host_chips: balance(&host),
         link_buy_in: game.invitation.as_ref().map_or(0, |link| link.terms.buy_in.0),
         table: table.map(|table| of_table(table, pages)),
         members: members.collect(),

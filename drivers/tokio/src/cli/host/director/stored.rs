@@ -1,6 +1,7 @@
 //! The file `nights`, which holds the [`Director`]: the line [`HEADER`], and then JSON.
 
 use std::io::ErrorKind;
+use std::path::Path;
 
 use anyhow::Context as _;
 use bitcraps_host::api::GameView;
@@ -12,8 +13,8 @@ use super::decide::Director;
 
 const FILE: &str = "nights";
 const HEADER: &str = "bitcraps nights 1";
-/// The size limit. A hundred nights with the most players take 2.5 MB.
-const MAX_BYTES: usize = 4 << 20;
+/// The size limit. A hundred nights with the most players take 5 MB.
+const MAX_BYTES: usize = 8 << 20;
 
 /// Returns the default if there is no file.
 pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
@@ -25,6 +26,11 @@ pub(crate) fn load(data_dir: &DataDir) -> anyhow::Result<Director> {
         director.recover(&lost);
     }
     Ok(director)
+}
+
+/// Whether `host` has run a night in this data directory.
+pub(crate) fn exists(directory: &Path) -> bool {
+    directory.join(FILE).exists()
 }
 
 fn read(data_dir: &DataDir, name: &str) -> anyhow::Result<Director> {

@@ -1,5 +1,7 @@
 //! The director against a model of a table, without a node.
 
+mod contest;
+
 use bitcraps_host::api::Code;
 use bitcraps_host::api::night::{BREAKS_OFF, BREAKS_ON, HoldKind};
 use proptest::prelude::*;
@@ -33,6 +35,7 @@ impl Night {
             started_ms: 1_000,
             buy_in: 500,
             link_buy_in: 500,
+            host_chips: 10_000,
             table: Some(Table { round: FIRST_ROUND, seats, ..Table::default() }),
             members: PLAYERS.map(|name| (name.to_owned(), member)).into(),
             bots: ["bot".to_owned()].into(),
@@ -96,6 +99,11 @@ impl Night {
             Action::Pause => self.table().is_paused = true,
             Action::Resume => self.table().is_paused = false,
             Action::DeclineRebuy(player) => self.member(player).wants_rebuy = false,
+            Action::TopUp { player, amount } => {
+                let member = self.member(player);
+                member.bought_in += amount;
+                member.chips += amount;
+            }
         }
     }
 

@@ -22,7 +22,7 @@ use self::find::Person;
 use crate::cli::args::Change;
 use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
 use crate::cli::exit::refusal;
-use crate::cli::output::{grouped, words};
+use crate::cli::output::{quantity, words};
 use crate::cli::session::{Session, timeline};
 
 /// The time that `status` waits for the game, which a light node must fetch from its peers.
@@ -51,7 +51,14 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         Game::Bots { count } => {
             return plan::change(session, NightRequest::SetBots { count }).await;
         }
-        Game::Again => return plan::change(session, NightRequest::PlayAgain {}).await,
+        Game::Start => return plan::change(session, NightRequest::Start {}).await,
+        // A running host of release 0.5.0 knows only this request.
+        Game::Again { lobby: false, equal_chips: false } => {
+            return plan::change(session, NightRequest::PlayAgain {}).await;
+        }
+        Game::Again { lobby, equal_chips } => {
+            return plan::change(session, NightRequest::Rematch { lobby, equal_chips }).await;
+        }
         Game::Return { player, code } => return page::return_key(session, player, code).await,
         Game::KeyCopies { switch } => return page::key_copies(session, switch).await,
         Game::HostLink { new, remote } => return page::host_link(session, new, remote).await,
@@ -81,7 +88,7 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
         }
         Game::Revoke(change) => {
             let escrow = find::hosted(client).await?.invitation.map_or(0, |it| it.escrow);
-            let done = format!("revoked the invitation and refunded {} chips", grouped(escrow));
+            let done = format!("revoked the invitation and refunded {}", quantity(escrow, "chip"));
             (OperationRequest::Revoke {}, change, done)
         }
         Game::Remove(at) => {
@@ -238,7 +245,7 @@ async fn grant(
         }
     };
     let amount = chips.unwrap_or(game.buy_in);
-    let done = format!("{label} bought in for {} chips", grouped(amount));
+    let done = format!("{label} bought in for {}", quantity(amount, "chip"));
     Ok((OperationRequest::Grant { player, amount }, done))
 }
 

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::find;
 use crate::cli::args::game::Break;
 use crate::cli::exit::refusal;
+use crate::cli::output::grouped;
 use crate::cli::session::Session;
 
 /// How long a player waits for the host's program to pause or resume.
@@ -19,6 +20,8 @@ const BREAK_RULES: &str = "There is one break per roll, and each player gets one
                            The host must be running `bitcraps host`, 0.5 or later";
 pub(crate) const NO_BREAKS: &str =
     "the host has turned breaks off; ask the host to pause the table";
+pub(crate) const LOBBY: &str = "waiting in the lobby until the host says that everybody is in";
+pub(crate) const HOW_TO_START: &str = "When everybody is in, type: start";
 pub(crate) const NO_REBUYS: &str = "you have had all re-buys that the host allows tonight";
 
 /// Sends a request to the running `host`.
@@ -36,6 +39,13 @@ pub(super) async fn change(session: &Session, request: NightRequest) -> anyhow::
         }
         NightRequest::SetRebuys { limit: None } => format!("{scope} has no limit on re-buys"),
         NightRequest::SetBots { count } => format!("{scope} has {}", counted(count, "bot")),
+        _ if game.is_in_lobby() => format!(
+            "night {} waits in the lobby at table {}\n{}\nWhen everybody is in, run: bitcraps \
+             game start",
+            game.night,
+            game.table,
+            terms(&game)
+        ),
         _ => format!("night {} has begun at table {}", game.night, game.table),
     })
 }
@@ -50,6 +60,7 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
         let message = format!("only seated players can do this: run `bitcraps sit {}`", game.table);
         bail!(refusal(CauseCode::NOT_SEATED, message));
     }
+    ensure!(!game.is_in_lobby(), refusal(CauseCode::PAUSED, format!("the table is {LOBBY}")));
     let wants_pause = !arguments.end;
     match (game.paused, wants_pause) {
         (true, true) => bail!(refusal(CauseCode::PAUSED, "the table is already paused")),
@@ -91,7 +102,37 @@ pub(crate) async fn take_break(session: &Session, arguments: Break) -> anyhow::R
     }
 }
 
-/// Describes the goal, the limit and any break, as parts of one line.
+/// Describes how the night is won, its re-buys and its equal chips, in one line.
+pub(crate) fn terms(game: &GameView) -> String {
+    let plan = game.plan.clone().unwrap_or_default();
+    let goal =
+        plan.goal.map(|it| format!(" after {} and the last hand", counted(it.rolls, "roll")));
+    let winner = format!("The best net result{} wins", goal.unwrap_or_default());
+    let rebuys = plan.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
+    let chips = plan.equal_chips.map(|it| format!("everybody is topped up to {}", grouped(it)));
+    [Some(winner), rebuys, chips].into_iter().flatten().collect::<Vec<_>>().join("; ") + "."
+}
+
+/// Whether the night has terms that players should know before they bet.
+pub(crate) fn is_contest(game: &GameView) -> bool {
+    game.plan.as_ref().is_some_and(|plan| {
+        plan.lobby || plan.goal.is_some() || plan.rebuys.is_some() || plan.equal_chips.is_some()
+    })
+}
+
+/// Says who has come to the lobby.
+pub(super) fn attendance(game: &GameView) -> String {
+    let names = arrivals(game);
+    format!("{} so far", if names.is_empty() { "nobody".into() } else { names.join(", ") })
+}
+
+fn arrivals(game: &GameView) -> Vec<&str> {
+    let has_come = |key: &String| game.plan.as_ref().is_some_and(|it| it.arrivals.contains(key));
+    let rows = game.overall.players.iter().filter(|row| has_come(&row.player.peer));
+    rows.map(|row| row.player.called.as_str()).collect()
+}
+
+/// Describes the lobby or any break, the goal and the limit, as parts of one line.
 pub(crate) fn summary(game: &GameView) -> String {
     let Some(plan) = &game.plan else { return String::new() };
     let goal = plan.goal.zip(game.round).map(|(goal, round)| match goal.left(round) {
@@ -100,7 +141,9 @@ pub(crate) fn summary(game: &GameView) -> String {
     });
     let rebuys = plan.rebuys.map(|it| format!("{} each", counted(it.limit, "re-buy")));
     let breaks = plan.breaks_off.then(|| "no breaks".into());
-    let parts = [hold(game).map(|hold| describe(game, hold)), goal, rebuys, breaks];
+    let lobby = game.is_in_lobby().then(|| LOBBY.into());
+    let chips = plan.equal_chips.map(|chips| format!("equal chips of {}", grouped(chips)));
+    let parts = [lobby, hold(game).map(|hold| describe(game, hold)), goal, rebuys, chips, breaks];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
@@ -117,8 +160,8 @@ pub(crate) fn are_breaks_off(game: &GameView) -> bool {
 /// Whether the host's program would decline a re-buy for `player`.
 pub(crate) fn is_out_of_rebuys(game: &GameView, player: &str) -> bool {
     let row = game.tonight.players.iter().find(|row| row.player.peer == player);
-    let limit = game.plan.as_ref().and_then(|plan| plan.rebuys);
-    limit.is_some_and(|limit| !limit.allows(row.map_or(0, |row| row.bought_in), game.buy_in))
+    let bought_in = row.map_or(0, |row| row.bought_in);
+    game.plan.as_ref().is_some_and(|plan| !plan.allows_rebuy(player, bought_in, game.buy_in))
 }
 
 /// Describes, for the host's console, what the host's program has done between two views.
@@ -127,6 +170,12 @@ pub(crate) fn news(before: &GameView, now: &GameView) -> Vec<String> {
         plan.goal.zip(now.round).is_some_and(|(goal, round)| goal.left(round) <= 1)
     };
     let mut lines = Vec::new();
+    if now.is_in_lobby() && (!before.is_in_lobby() || arrivals(now).len() > arrivals(before).len())
+    {
+        lines.push(format!("in the lobby: {}. {HOW_TO_START}", attendance(now)));
+    } else if before.is_in_lobby() && !now.paused && now.round.is_some() {
+        lines.push("everybody is in: bets are open".into());
+    }
     match (hold(before), hold(now)) {
         (None, Some(hold)) => {
             lines.push(format!("{}; to play on, type: resume", describe(now, hold)))

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::{plan, room};
-use crate::cli::output::{grouped, plain};
+use crate::cli::output::{grouped, plain, quantity};
 
 /// Describes a game. Its host also sees the commands that answer requests.
 pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> String {
@@ -26,7 +26,7 @@ pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> Strin
         line("night", &format!("{}, since {started}", game.night)),
         line("table", &table),
         line("tonight", &plan::summary(game)),
-        line("buy-in", &format!("{} chips", grouped(game.buy_in))),
+        line("buy-in", &quantity(game.buy_in, "chip")),
         line("link", &game.invitation.as_ref().map_or("none".to_owned(), invitation)),
         line("members", &list(game.overall.players.iter().map(|row| &row.player.called))),
         line("removed", &list(game.removed.iter().map(|it| &it.called))),
@@ -36,7 +36,7 @@ pub(crate) fn game(game: &GameView, is_host: bool, timeline: &Timeline) -> Strin
     .concat()
 }
 
-/// Lists the open requests, one line for each kind, and any lack of room for new members.
+/// Lists the lobby, the open requests by kind, and any lack of room for new members.
 pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
     let kinds = [
         ("waiting", &game.waiting, "to let them in: bitcraps game admit --all"),
@@ -48,11 +48,18 @@ pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
         line(label, &if has_hint { format!("{names}; {hint}") } else { names })
     });
     let room = if is_host { room::advice(game) } else { room::state(game) };
-    lines.concat() + line("room", &room.unwrap_or_default()).as_str()
+    let lobby = (is_host && game.is_in_lobby())
+        .then(|| format!("{}; when everybody is in: bitcraps game start", plan::attendance(game)));
+    [
+        line("lobby", &lobby.unwrap_or_default()),
+        lines.concat(),
+        line("room", &room.unwrap_or_default()),
+    ]
+    .concat()
 }
 
-/// Returns the sentences that tell the account `own` what has changed: new requests and a full
-/// game for the host, and the answer to its re-buy request for a player.
+/// Returns the sentences that tell the account `own` what has changed: requests, received chips and
+/// a full game for the host, and the answer to its re-buy request for a player.
 pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<String> {
     if now.host.peer == own {
         let kinds = [
@@ -64,7 +71,15 @@ pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<
             let new = players.iter().filter(move |it| known.iter().all(|old| old.peer != it.peer));
             new.map(move |player| format!("Request from {} {wish}.", player.called))
         });
-        return new.chain(room::news(before, now)).collect();
+        let known = before.map_or(&[][..], |game| &game.tonight.players);
+        let received = now.tonight.players.iter().filter_map(|row| {
+            let old = known.iter().find(|old| old.player.peer == row.player.peer);
+            let is_news = row.received > old.map_or(0, |old| old.received);
+            let name = &row.player.called;
+            is_news
+                .then(|| format!("{name} has received chips: {} tonight.", grouped(row.received)))
+        });
+        return new.chain(received).chain(room::news(before, now)).collect();
     }
     let Some(before) = before else { return Vec::new() };
     match bought_in(now, own).saturating_sub(bought_in(before, own)) {
@@ -72,7 +87,7 @@ pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<
             vec!["Your re-buy request was declined or withdrawn.".to_owned()]
         }
         0 => Vec::new(),
-        chips => vec![format!("You bought in for {} chips.", grouped(chips))],
+        chips => vec![format!("You bought in for {}.", quantity(chips, "chip"))],
     }
 }
 

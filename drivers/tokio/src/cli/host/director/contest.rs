@@ -1,0 +1,180 @@
+//! The decisions that make a night a fair contest: its lobby, its equal chips, and who has bet in
+//! time for a place. Like the director's others, they follow from the [`Scene`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_host::api::night::{NightPlan, NightResults};
+use bitcraps_host::api::{CauseCode, Code, RequestError};
+use serde::{Deserialize, Serialize};
+
+use super::decide::{Action, Member, Scene, Table};
+use crate::cli::output::{grouped, quantity};
+
+/// The state of one night's contest. Players are given by key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Contest {
+    pub(super) lobby: Lobby,
+    /// The members who have come, while the night is in the lobby.
+    arrivals: BTreeSet<String>,
+    /// The number of chips to which members are topped up.
+    equal_chips: Option<u64>,
+    /// The part of those that each member had at first. Giving chips away later earns no more.
+    brought: BTreeMap<String, u64>,
+    /// The players who were seen with stakes up while rolls counted.
+    staked: BTreeSet<String>,
+    /// Whether the host has called the last hand, which ends the count early.
+    pub(super) is_cut_short: bool,
+    /// Each member's surplus when the table closed. Later transfers do not affect equal chips.
+    closing: BTreeMap<String, i128>,
+    /// The chips that members got between the last night's close and this night with equal chips.
+    head_starts: BTreeMap<String, u64>,
+}
+
+/// The basis of a rematch with equal chips.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct EqualChips {
+    level: u64,
+    /// Each member's chips, without the transfers since the table closed.
+    stacks: BTreeMap<String, u64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Lobby {
+    #[default]
+    Unused,
+    Waiting,
+    Over,
+}
+
+impl Contest {
+    /// Begins a night. The chain shows a lobby, so that no crash can lose it.
+    pub(super) fn begin(scene: &Scene, equal_chips: Option<EqualChips>) -> Self {
+        let is_paused = scene.table.as_ref().is_some_and(|table| table.is_paused);
+        let has_results = scene.members.values().any(|member| member.has_bet);
+        let lobby = if is_paused && !has_results { Lobby::Waiting } else { Lobby::Unused };
+        let mut contest = Self { lobby, ..Self::default() };
+        if let Some(EqualChips { level, stacks }) = equal_chips {
+            contest.equal_chips = Some(level);
+            for (key, stack) in stacks {
+                let now = scene.members.get(&key).map_or(0, brought);
+                contest.head_starts.insert(key.clone(), now.saturating_sub(stack));
+                contest.brought.insert(key, stack.min(level));
+            }
+        }
+        contest
+    }
+
+    /// Returns a member's received chips, once they are known.
+    pub(super) fn received(&self, key: &str, member: &Member) -> Option<u64> {
+        Some(member.received?.saturating_add(self.head_starts.get(key).copied().unwrap_or(0)))
+    }
+
+    pub(super) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub(super) fn observe(&mut self, scene: &Scene) {
+        if self.lobby == Lobby::Waiting {
+            if scene.table.as_ref().is_some_and(|table| table.is_paused) {
+                self.arrivals.extend(present(scene).map(|(key, _)| key.clone()));
+                self.arrivals.retain(|key| scene.members.get(key).is_some_and(|it| it.is_player));
+            } else {
+                self.lobby = Lobby::Over;
+                self.arrivals.clear();
+            }
+        }
+        self.closing.retain(|key, _| scene.table.is_none() && scene.members.contains_key(key));
+        if scene.table.is_none() {
+            for (key, member) in &scene.members {
+                self.closing.entry(key.clone()).or_insert_with(|| member.surplus());
+            }
+        }
+        if let Some(level) = self.equal_chips {
+            self.brought.retain(|key, _| scene.members.contains_key(key));
+            for (key, member) in &scene.members {
+                self.brought.entry(key.clone()).or_insert_with(|| brought(member).min(level));
+            }
+        }
+    }
+
+    /// Fixes the contenders in the first scene after the last counted roll. A bet in that scene may
+    /// have been in time, so it counts. A later goal or a restore opens the places again.
+    pub(super) fn follow_count(
+        &mut self,
+        scene: &Scene,
+        table: &Table,
+        is_over: bool,
+        results: &mut NightResults,
+    ) {
+        if is_over && results.contenders.is_some() {
+            return;
+        }
+        let staked = table.seats.iter().filter(|(_, seat)| seat.has_bets);
+        self.staked.extend(staked.map(|(key, _)| key.clone()));
+        self.staked.retain(|key| scene.members.contains_key(key) || table.seats.contains_key(key));
+        results.contenders = is_over.then(|| &self.staked | &results.bettors);
+    }
+
+    /// Returns the payments for equal chips that are due. The chain records them as buy-ins, so
+    /// each is made once, also across a restart or a restore.
+    pub(super) fn top_ups(&self, scene: &Scene) -> Vec<Action> {
+        let top_ups = present(scene).filter_map(|(key, member)| {
+            let owed = self.equal_chips?.saturating_sub(*self.brought.get(key)?);
+            let amount = owed.saturating_sub(member.bought_in);
+            (amount > 0).then(|| Action::TopUp { player: key.clone(), amount })
+        });
+        top_ups.collect()
+    }
+
+    /// Returns a plan with only the contest's terms.
+    pub(super) fn plan(&self) -> NightPlan {
+        let mut plan = NightPlan::default();
+        plan.lobby = self.lobby == Lobby::Waiting;
+        plan.arrivals.clone_from(&self.arrivals);
+        plan.equal_chips = self.equal_chips;
+        plan.brought.clone_from(&self.brought);
+        plan
+    }
+
+    /// Plans equal chips after this night has closed with `results`. The level is its players'
+    /// largest stack, and at least a buy-in. Fails if too little would be left for a bank.
+    pub(super) fn equalize(
+        &self,
+        scene: &Scene,
+        results: &NightResults,
+    ) -> Result<EqualChips, RequestError> {
+        let players = scene.members.iter().filter(|(_, member)| member.is_player);
+        let stacks = players.map(|(key, member)| {
+            let moved = self.closing.get(key).map_or(0, |before| member.surplus() - before);
+            (key.clone(), u64::try_from(i128::from(member.chips) - moved).unwrap_or(0))
+        });
+        let stacks: BTreeMap<_, _> = stacks.collect();
+        let played = || results.closed.iter().flatten().filter_map(|(key, _)| stacks.get(key));
+        let level = played().copied().fold(scene.buy_in.max(scene.link_buy_in), u64::max);
+        let cost = played().map(|stack| level - stack).fold(0, u64::saturating_add);
+        if cost <= scene.host_chips / 2 {
+            return Ok(EqualChips { level, stacks });
+        }
+        let message = format!(
+            "topping everybody up to {} takes {}, which is over half of yours: play again \
+             without equal chips",
+            grouped(level),
+            quantity(cost, "chip")
+        );
+        Err(RequestError::new(Code::Refused, CauseCode::INSUFFICIENT_FUNDS, message))
+    }
+}
+
+/// Returns the players who are seated, or have joined or asked for chips tonight.
+fn present(scene: &Scene) -> impl Iterator<Item = (&String, &Member)> {
+    scene.members.iter().filter(move |(key, member)| {
+        let is_seated = scene.table.as_ref().is_some_and(|table| table.seats.contains_key(*key));
+        member.is_player && (member.takes_part || is_seated)
+    })
+}
+
+fn brought(member: &Member) -> u64 {
+    u64::try_from(member.surplus()).unwrap_or(0)
+}
