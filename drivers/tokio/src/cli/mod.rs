@@ -19,13 +19,11 @@ mod session;
 mod shell;
 mod sys;
 
-use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use bitcraps_host::api::{CauseCode, Code, RequestError, table_named};
 use bitcraps_host::log;
 use bitcraps_host::net::tcp::wait_for_addresses;
-use bitcraps_tokio::api_client::{Client, ClientError};
+use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::{LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::RunError;
@@ -38,7 +36,7 @@ use self::operate::{
     audit, backup, bugreport, configuration, doctor, health, key, node, status, store,
 };
 use self::output::{Output, aside};
-use self::play::{account, cancel, chat, hand, history, odds, receipt};
+use self::play::{account, cancel, chat, hand, history, odds, receipt, which_table};
 use self::session::Session;
 
 /// The default log level of `dev` and `host`, which report on their nodes themselves.
@@ -126,7 +124,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
             cli.command
         } else {
             let client = Client::new(DataDir::new(&config.data_dir.value).directory());
-            Cli::read(&TableNames::new(table_numbers(&client, tables).await?)).command
+            Cli::read(&TableNames::new(which_table::numbers(&client, tables).await?)).command
         };
         dispatch(command, config.clone(), output).await
     });
@@ -159,22 +157,6 @@ fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()
 }
 
-async fn table_numbers(client: &Client, names: &[String]) -> anyhow::Result<BTreeMap<String, u32>> {
-    let tables = client.tables().await?;
-    let mut table_numbers = BTreeMap::new();
-    for name in names {
-        let number = table_named(&tables, name).map_err(|message| {
-            ClientError::from(RequestError::new(
-                Code::BadRequest,
-                CauseCode::NO_SUCH_TABLE,
-                message,
-            ))
-        })?;
-        table_numbers.insert(name.clone(), number);
-    }
-    Ok(table_numbers)
-}
-
 /// Waits for the addresses on which `command` listens. No signal handler is installed yet, so a
 /// signal ends the wait.
 async fn wait_to_listen(command: &Command, config: &Settings) -> Result<(), RunError> {
@@ -203,9 +185,10 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
             network::gateway::run(data_dir.directory(), arguments, output).await
         }
         #[cfg(not(feature = "internet"))]
-        Command::Gateway(_) => Err(exit::Usage(
-            "this build has no gateway; install it with `--features internet`".into(),
-        )
+        Command::Gateway(_) => Err(exit::Usage(format!(
+            "this build has no gateway; reinstall with: {}",
+            bitcraps_tokio_node::features::install_command("internet")
+        ))
         .into()),
         Command::ExportPage { directory } => export_page::run(&directory, output),
         Command::Nearby { seconds } => nearby::run(seconds, output).await,

@@ -15,7 +15,8 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
 
 use super::args::{Change, Round};
-use super::exit::Interrupted;
+use super::exit::{Interrupted, cause};
+use super::host::game::plan::LOBBY;
 use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
 
@@ -80,7 +81,11 @@ impl Session {
         change: Change,
         done: &str,
     ) -> anyhow::Result<()> {
-        let view = self.submit(operation, change).await?;
+        let submitted = self.submit(operation, change).await;
+        if submitted.as_ref().is_err_and(|error| cause(error) == CauseCode::PAUSED.into()) {
+            self.explain_pause(table).await;
+        }
+        let view = submitted?;
         let is_final = matches!(view.transaction.state, TransactionState::Final { .. });
         let seat = match is_final && view.roll.is_none() {
             // The action succeeded even if this query fails.
@@ -103,7 +108,21 @@ impl Session {
             }
             (None, None) => words::transaction(&view.transaction),
         })?;
+        if seat.and_then(|seat| seat.hosting).is_some_and(|hosting| hosting.paused) {
+            self.explain_pause(table).await;
+        }
         failure(view.transaction.state)
+    }
+
+    /// Prints a note if a table is paused because its night has not started.
+    pub(crate) async fn explain_pause(&self, table: u32) {
+        if let Ok(view) = self.client.table(table).await
+            && let Ok(game) = self.client.game(&view.owner).await
+            && game.table == table
+            && game.is_in_lobby()
+        {
+            aside(&format!("note: {LOBBY}"));
+        }
     }
 
     /// Submits a transaction and, unless `change` says otherwise, waits for its outcome.

@@ -10,8 +10,9 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
-use crate::cli::BITCRAPS;
-use crate::cluster::TIMEOUT;
+use crate::cli::{BITCRAPS, command, fails, text};
+use crate::cluster::{TIMEOUT, free_place};
+use crate::night;
 use crate::process::send_sigterm;
 use crate::support::has;
 
@@ -168,4 +169,65 @@ async fn a_pipe_gets_lines_and_gives_commands() {
     let output = timeout(TIMEOUT, play.wait_with_output()).await.unwrap().unwrap();
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && complaints.contains("nonsense"), "{complaints}");
+}
+
+#[tokio::test]
+async fn terminals_go_from_the_lobby_to_a_rematch() {
+    if !has("tmux", "a night in terminals") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let hosting =
+        format!("host --as hanna --lobby --rolls 9 --no-qr --web off --listen {}", free_place());
+    let host =
+        night::Terminal::start(directory.path(), "hanna", &Vec::from_iter(hosting.split(' ')));
+    let invitation = host.prints("ticket3").await;
+    let ticket = &invitation[invitation.find("ticket3").unwrap()..];
+    let maya = night::Terminal::join(directory.path(), "maya", ticket, &[]);
+    maya.prints("your name is").await;
+    let play = async |node: &night::Terminal| {
+        let terminal = Terminal::open(&node.home).await;
+        terminal
+            .press(&[&format!("{BITCRAPS} --data-dir {} play", node.home.display()), "Enter"])
+            .await;
+        terminal.wait_for("Lobby of night 1").await;
+        terminal
+    };
+    let guest = play(&maya).await;
+    let owner = play(&host).await;
+    guest.wait_for("Here (1): you").await;
+    assert!(fails(&maya.home, &["bet", "pass", "10"]).await.contains("waiting in the lobby"));
+    let mut plain = command(&maya.home, &["play", "--plain"]);
+    plain.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut plain = plain.spawn().unwrap();
+    let mut lines = BufReader::new(plain.stdout.take().unwrap()).lines();
+    let mut hear = async |text: &str| loop {
+        let line = timeout(TIMEOUT, lines.next_line()).await.expect(text).unwrap().expect(text);
+        assert!(!line.contains("[lobby]"), "{line}");
+        if line.contains(text) {
+            break;
+        }
+    };
+    hear("Waiting in the lobby").await;
+
+    owner.press(&["Enter"]).await;
+    guest.wait_for("9 of 9 rolls left").await;
+    maya.runs(&["bet", "field", "10"]).await;
+    guest.wait_for("1st; net").await;
+    hear("1st; net").await;
+    host.runs(&["chat", "1", "welcome"]).await;
+    hear("hanna (host): welcome").await;
+    let picture = guest.wait_for("hanna (host): welcome").await;
+    assert!(!picture.contains('['), "notices are not chat: {picture}");
+
+    host.runs(&["table", "close", "1"]).await;
+    let ended = timeout(TIMEOUT, plain.wait_with_output()).await.unwrap().unwrap();
+    assert_eq!(ended.status.code(), Some(1));
+    assert!(text(&ended.stderr).contains("join the next night with"), "{ended:?}");
+    owner.wait_for("e play again with equal chips").await;
+    owner.press(&["e"]).await;
+    guest.wait_for("Night 2 is open at table 2").await;
+    guest.press(&["Enter"]).await;
+    guest.wait_for("Lobby of night 2").await;
+    guest.wait_for("Here (1): you").await;
 }

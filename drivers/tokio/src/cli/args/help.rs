@@ -11,10 +11,10 @@ Examples:
   bitcraps dev                          watch a test network with bots
   bitcraps join ticket…                 accept a friend's invitation
   bitcraps play                         play in the full-screen terminal UI
-  bitcraps table list                   list the open tables
-  bitcraps sit 1                        take a seat at table 1
-  bitcraps bet 1 pass 10                bet 10 chips on the pass line
-  bitcraps roll 1                       roll the dice
+  bitcraps sit                          take a seat; with several tables, name one
+  bitcraps bet pass 10                  bet 10 chips on the pass line
+  bitcraps roll                         roll the dice
+  bitcraps-sim --help                   simulate faults and cheaters; a separate program
 
 Exit codes: 0 success, 1 rejected, failed or negative result, 2 usage or configuration error,
 3 node unreachable, 4 refused for safety, 5 disk full, 6 disk error.";
@@ -230,7 +230,7 @@ pub(super) fn bets() -> String {
         }
         text.push('\n');
     }
-    text + "Examples: bitcraps bet 1 place 6 12\n          bitcraps bet 1 odds 20      if just one of your bets can take odds\n          bitcraps bet 1 44 inside    also across, outside, or 12 each on 6 and 8"
+    text + "Examples: bitcraps bet place 6 12\n          bitcraps bet odds 20      if just one of your bets can take odds\n          bitcraps bet 44 inside    also across, outside, or 12 each on 6 and 8"
 }
 
 /// Bets that differ only in their number.

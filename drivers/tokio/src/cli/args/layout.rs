@@ -4,19 +4,29 @@
 use std::fmt::Write as _;
 
 use clap::builder::StyledStr;
-use clap::{Arg, Args as _, Command};
+use clap::error::{ContextKind, ContextValue};
+use clap::{Arg, Args as _, Command, Error};
 
 use super::node_flags::NodeFlags;
 
 /// Each group's heading and commands.
 const GROUPS: [(&str, &str); 7] = [
     ("Start", "host join play dev"),
-    ("Play", "sit bet down on off ready roll pass-dice stand chat odds hand"),
-    ("Account", "balance transfer name rebuy break cancel history receipt verify"),
+    ("Play", "sit bet down on off ready roll pass-dice stand break chat odds hand"),
+    ("Account", "balance transfer name rebuy cancel history receipt verify"),
     ("Host", "game table invite standings"),
     ("Network", "network nearby relay gateway export-page"),
     ("Operate", "node status health doctor bugreport config key backup store audit"),
     ("Shell", "completions man"),
+];
+
+/// The tasks of `network`: each one's heading, commands and example.
+const NETWORK_TASKS: [(&str, &str, &str); 5] = [
+    ("Start a network", "new successor", "new --validator card1AAA… --validator card1BBB…"),
+    ("Let a player validate", "apply confirm decline", "confirm ben"),
+    ("Change validators or rules", "change approve withdraw upgrade", "change --remove anna"),
+    ("Replace a private network's key", "rotate endorse", "rotate --without ben"),
+    ("Inspect", "changes header", "changes"),
 ];
 
 /// clap cannot group commands, so their list takes the place of the text before the help.
@@ -42,10 +52,45 @@ pub(super) fn arrange(root: Command) -> Command {
         let _ = write!(short, "\n  {header}{heading}{header:#}{:1$}{names}", "", 9 - heading.len());
         let _ = write!(long, "\n {header}{heading}{header:#}\n{}", describe(&root, names).ansi());
     }
-    shorten(root)
-        .before_help(short)
-        .before_long_help(long.trim_end().to_owned())
+    let root = shorten(root).mut_subcommand("network", arrange_network);
+    with_list(root, short).before_long_help(long.trim_end().to_owned())
+}
+
+fn arrange_network(network: Command) -> Command {
+    let header = *network.get_styles().get_header();
+    let tasks = NETWORK_TASKS.map(|(heading, names, example)| {
+        let commands = describe(&network, names);
+        format!(
+            "{header}{heading}:{header:#}\n{}  Example: bitcraps network {example}",
+            commands.ansi()
+        )
+    });
+    with_list(network, tasks.join("\n\n"))
+}
+
+/// Replaces clap's list of subcommands.
+fn with_list(command: Command, list: String) -> Command {
+    let header = *command.get_styles().get_header();
+    command
+        .before_help(list)
         .help_template(format!("{TEMPLATE}{header}Options:{header:#}\n{{options}}{{after-help}}"))
+}
+
+/// Points `bitcraps sim` to the simulators, where clap would suggest `sit`.
+pub(super) fn with_simulator_tip(mut error: Error) -> Error {
+    let typed = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string);
+    if typed.is_some_and(|typed| typed == "sim" || typed.starts_with("simul")) {
+        let tips = [
+            "networks are simulated by a separate program: bitcraps-sim --help",
+            "to simulate a betting strategy: bitcraps hand simulate --help",
+        ];
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(tips.map(StyledStr::from).into()),
+        );
+    }
+    error
 }
 
 /// Renders the named commands with their descriptions.
@@ -119,6 +164,28 @@ mod tests {
         assert_eq!(grouped, defined);
         for name in defined {
             assert!(help.contains(&format!("\n  {name}  ")), "{name} is not in {help}");
+        }
+    }
+
+    #[test]
+    fn network_help_lists_each_command_once_and_its_examples_parse() {
+        let mut network = commands().into_iter().find(|it| it.get_name() == "network").unwrap();
+        let help = network.render_help().to_string();
+        for name in network.get_subcommands().map(Command::get_name) {
+            assert_eq!(help.matches(&format!("\n  {name}  ")).count(), 1, "{name} in {help}");
+        }
+        for (.., example) in NETWORK_TASKS {
+            network.try_get_matches_from_mut(format!("network {example}").split(' ')).unwrap();
+        }
+    }
+
+    #[test]
+    fn sim_leads_to_the_simulator_and_other_typos_to_a_command() {
+        for (typed, is_simulator) in [("sim", true), ("sitt", false)] {
+            let error = Cli::command().try_get_matches_from(["bitcraps", typed]).unwrap_err();
+            let text = with_simulator_tip(error).to_string();
+            assert_eq!(text.contains("bitcraps-sim"), is_simulator, "{text}");
+            assert_eq!(text.contains("'sit'"), !is_simulator, "{text}");
         }
     }
 

@@ -1,6 +1,8 @@
 //! Command-line definitions: commands, arguments, flags and help text.
 
 mod dev;
+#[cfg(test)]
+mod docs;
 pub(crate) mod game;
 pub(crate) mod gateway;
 mod help;
@@ -57,7 +59,8 @@ impl Cli {
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
         let matches = command.try_get_matches_from_mut(std::env::args_os());
-        let mut matches = matches.unwrap_or_else(|error| reworded(error).exit());
+        let mut matches =
+            matches.unwrap_or_else(|error| reworded(layout::with_simulator_tip(error)).exit());
         Self::from_arg_matches_mut(&mut matches)
             .unwrap_or_else(|error| error.format(&mut command).exit())
     }
@@ -124,7 +127,7 @@ pub(crate) enum Command {
     Host(Host),
     /// Run a local test network with bot players
     Dev(Dev),
-    /// Join a network with a ticket: run a node and redeem the ticket's chips
+    /// Join with a link, ticket or Bluetooth code: run a node and claim your chips
     Join(JoinAs),
     /// Run a node
     Node(NodeArgs),
@@ -262,9 +265,10 @@ pub(crate) enum Command {
 /// Arguments of `chat`.
 #[derive(Debug, Args)]
 pub(crate) struct Chat {
-    /// A table's number or name, or a player's name, address or key
+    /// A table's number or name, or a player's name, address or key; a message needs one [default:
+    /// where you sit, or the only table]
     #[arg(value_name = "TABLE|PEER")]
-    pub(crate) room: String,
+    pub(crate) room: Option<String>,
     /// The message to send [default: none; show recent messages]
     pub(crate) text: Vec<String>,
     /// Show recent messages, then new ones as they arrive, until Ctrl-C
@@ -361,27 +365,10 @@ mod tests {
     }
 
     #[test]
-    fn bet_parses_from_one_or_several_arguments() {
-        let bet = |words: &[&str]| {
-            let line = ["bitcraps", "bet", "1"].iter().chain(words);
-            match Cli::try_parse_from(line).map(|cli| cli.command) {
-                Ok(Command::Play(Play::Bet { stake: Stake::Known(stakes, _), .. })) => {
-                    let stakes = stakes.iter().map(|(bet, amount)| format!("{bet} {}", amount.0));
-                    stakes.collect::<Vec<_>>().join(", ")
-                }
-                Ok(other) => panic!("{other:?} is not a bet"),
-                Err(error) => error.to_string(),
-            }
-        };
-        for words in [&["pass", "line", "10"][..], &["pass line", "10"], &["Pass Line $10"]] {
-            assert_eq!(bet(words), "pass 10", "{words:?}");
-        }
-        assert_eq!(bet(&["place", "6", "1,200", "--round", "3"]), "place:6 1200");
-        assert_eq!(bet(&["pass", "--round", "3", "10"]), "pass 10");
-        assert_eq!(bet(&["12", "each", "on", "6", "and", "8"]), "place:6 12, place:8 12");
-        let unclear = bet(&["place", "6"]);
-        assert!(unclear.contains("place:6 without an amount"), "{unclear}");
-        assert!(bet(&["hard", "8"]).contains("hard:8 without an amount"));
+    fn flags_may_stand_between_the_words_of_a_bet() {
+        let cli = Cli::try_parse_from("bitcraps bet 1 --json pass --round 3 10".split(' '));
+        let Command::Play(Play::Bet(call)) = cli.unwrap().command else { panic!("not a bet") };
+        assert_eq!((call.words.join(" ").as_str(), call.round.round), ("1 pass 10", Some(3)));
     }
 
     #[test]
@@ -390,7 +377,7 @@ mod tests {
             let line = ["bitcraps", "table", "show", "kitchen"];
             let mut matches = names.attach_to(Cli::command()).get_matches_from(line);
             match Cli::from_arg_matches_mut(&mut matches).unwrap().command {
-                Command::Table(Table::Show { table }) => table,
+                Command::Table(Table::Show { table: Some(table) }) => table,
                 other => panic!("{other:?} is not `table show`"),
             }
         };
@@ -401,10 +388,9 @@ mod tests {
     }
 
     #[test]
-    fn zero_or_negative_stake_is_a_usage_error() {
+    fn negative_stakes_and_missing_arguments_are_usage_errors() {
         let parse = |line: &str| Cli::try_parse_from(line.split(' '));
         assert!(parse("bitcraps bet 1 pass 10 --round 3").is_ok());
-        assert!(parse("bitcraps bet 1 pass 0").is_err());
         assert!(parse("bitcraps bet 1 pass -5").is_err());
         assert!(parse("bitcraps table open home 1000 --json").is_ok());
         assert!(parse("bitcraps join").is_err());

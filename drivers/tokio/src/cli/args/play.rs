@@ -1,9 +1,9 @@
 //! Arguments of the commands for playing at a table.
 
-use clap::{Args, Subcommand};
+use clap::{Arg, Args, Subcommand};
 
 use super::help::bets;
-use super::{BetName, Change, PartialStake, Round, Stake};
+use super::{Change, Round};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Play {
@@ -13,32 +13,20 @@ pub(crate) enum Play {
     Stand(Seating),
     /// Place a bet, or add to one
     #[command(after_help = "`bitcraps bet --help` lists all bets.", after_long_help = bets())]
-    #[command(override_usage = "bitcraps bet [OPTIONS] <TABLE> <BET> <AMOUNT>")]
-    Bet {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        stake: Stake,
-        #[command(flatten)]
-        round: Round,
-        #[command(flatten)]
-        change: Change,
-    },
+    #[command(override_usage = "bitcraps bet [OPTIONS] [TABLE] <BET> <AMOUNT>")]
+    #[command(mut_arg("words", words("The bet and the number of chips: pass 10, or place 6 12")))]
+    Bet(Call),
     /// Take down all or part of a bet
-    #[command(override_usage = "bitcraps down [OPTIONS] <TABLE> <BET> [AMOUNT]")]
-    Down {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        part: PartialStake,
-        #[command(flatten)]
-        round: Round,
-        #[command(flatten)]
-        change: Change,
-    },
+    #[command(override_usage = "bitcraps down [OPTIONS] [TABLE] <BET> [AMOUNT]")]
+    #[command(mut_arg("words", words("The bet, and the chips to take down unless you want all")))]
+    Down(Call),
     /// Turn a bet on: it works on every roll, including the come-out
+    #[command(override_usage = "bitcraps on [OPTIONS] [TABLE] <BET>")]
+    #[command(mut_arg("words", words("The bet, such as place 6")))]
     On(Call),
     /// Turn a bet off: it neither wins nor loses until you turn it on again
+    #[command(override_usage = "bitcraps off [OPTIONS] [TABLE] <BET>")]
+    #[command(mut_arg("words", words("The bet, such as place 6")))]
     Off(Call),
     /// Finish betting; once all players are ready, the dice can be rolled early
     Ready(RoundAction),
@@ -50,16 +38,16 @@ pub(crate) enum Play {
 
 #[derive(Debug, Args)]
 pub(crate) struct Seating {
-    /// The table's number or name
-    pub(crate) table: u32,
+    /// The table's number or name [default: where you sit, or the only table]
+    pub(crate) table: Option<u32>,
     #[command(flatten)]
     pub(crate) change: Change,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct RoundAction {
-    /// The table's number or name
-    pub(crate) table: u32,
+    /// The table's number or name [default: where you sit, or the only table]
+    pub(crate) table: Option<u32>,
     #[command(flatten)]
     pub(crate) round: Round,
     #[command(flatten)]
@@ -79,15 +67,21 @@ pub(crate) struct Screen {
     pub(crate) ascii: bool,
 }
 
-/// Arguments of `on` and `off`.
+/// Arguments of the commands that name a bet.
 #[derive(Debug, Args)]
 pub(crate) struct Call {
-    /// The table's number or name
-    pub(crate) table: u32,
-    #[command(flatten)]
-    pub(crate) bet: BetName,
+    // Only the node can tell whether the first word is a table.
+    #[arg(value_name = "BET", required = true)]
+    pub(crate) words: Vec<String>,
     #[command(flatten)]
     pub(crate) round: Round,
     #[command(flatten)]
     pub(crate) change: Change,
+}
+
+/// Gives the words of a [`Call`] their help.
+fn words(help: &'static str) -> impl FnOnce(Arg) -> Arg {
+    let table =
+        "A table's number or name can come first [default: where you sit, or the only table]";
+    move |words| words.help(format!("{help}.\n{table}"))
 }

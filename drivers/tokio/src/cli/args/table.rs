@@ -32,8 +32,9 @@ impl std::str::FromStr for Roll {
 
 #[derive(Debug, Args)]
 pub(crate) struct Receipt {
-    /// The table's number or name, a colon and the roll's number, such as 1:17
-    #[arg(value_name = "TABLE:ROLL")]
+    /// The table's number or name, a colon and the roll's number, such as 1:17 [default table: where
+    /// you sit, or the only one]
+    #[arg(value_name = "[TABLE:]ROLL")]
     pub(crate) roll: Roll,
     /// The player whose bets to prove: a name, address or key [default: this node's account]
     #[arg(long, value_name = "ADDRESS", conflicts_with = "anybody")]
@@ -90,8 +91,8 @@ pub(crate) enum Hand {
     Simulate(HandSimulate),
     /// Export every hand played at a table, as input for `hand play`
     Export {
-        /// The table's number; closed tables work too
-        table: u32,
+        /// The table's number; closed tables work too [default: where you sit, or the only table]
+        table: Option<u32>,
     },
 }
 
@@ -206,24 +207,24 @@ pub(crate) enum Table {
     },
     /// Show a table: its seats and bets, the last roll, and what you can bet now
     Show {
-        /// The table's number or name
-        table: u32,
+        /// The table's number or name [default: where you sit, or the only table]
+        table: Option<u32>,
     },
     /// Show the house edge of every bet that a table offers
     Odds {
-        /// The table's number
-        table: u32,
+        /// The table's number or name [default: where you sit, or the only table]
+        table: Option<u32>,
     },
     /// Follow a table roll by roll, until Ctrl-C
     Watch {
-        /// The table's number or name
-        table: u32,
+        /// The table's number or name [default: where you sit, or the only table]
+        table: Option<u32>,
     },
     /// Test a table's dice for fairness, using all rolls in this node's blocks
     #[command(after_help = STATS_HELP)]
     Stats {
-        /// The table's number or name
-        table: u32,
+        /// The table's number or name [default: where you sit, or the only table]
+        table: Option<u32>,
     },
     /// Close your table: bets are returned or play out, and then the bank returns to you
     Close {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::ops::Deref;
+use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bitcraps_host::parse_error::describe;
@@ -47,58 +48,60 @@ impl Deref for TicketText {
     }
 }
 
-/// Implements clap's traits for a type that is parsed from all remaining arguments.
-macro_rules! parse_from_words {
-    ($($type:ident: $name:literal, $help:literal, $read:expr;)+) => {$(
-        impl Args for $type {
-            fn augment_args(command: Command) -> Command {
-                let words = Arg::new("words").value_name($name).help($help);
-                // Flags may appear between the words.
-                command.arg(words.num_args(1..).action(ArgAction::Append).required(true))
-            }
+impl Args for TicketText {
+    fn augment_args(command: Command) -> Command {
+        let words = Arg::new("words")
+            .value_name("TICKET")
+            .help("A link or a `ticket…` string; for `join`, also a Bluetooth code");
+        // Flags may appear between the words.
+        command.arg(words.num_args(1..).action(ArgAction::Append).required(true))
+    }
 
-            fn augment_args_for_update(command: Command) -> Command {
-                Self::augment_args(command)
-            }
-        }
-
-        impl FromArgMatches for $type {
-            fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
-                let words = matches.get_many::<String>("words").unwrap_or_default();
-                let text = words.map(String::as_str).collect::<Vec<_>>().join(" ");
-                let read: fn(&str) -> Result<Self, Box<dyn std::error::Error>> = $read;
-                read(&text).map_err(|error| {
-                    Error::raw(ErrorKind::ValueValidation, format!("{text:?}: {error}"))
-                })
-            }
-
-            fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
-                *self = Self::from_arg_matches(matches)?;
-                Ok(())
-            }
-        }
-    )+};
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
 }
 
-parse_from_words! {
-    Stake: "BET AMOUNT", "The bet and the number of chips: pass 10, or place 6 12", |text| {
+impl FromArgMatches for TicketText {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
+        let words = matches.get_many::<String>("words").unwrap_or_default();
+        Ok(Self(words.map(String::as_str).collect::<Vec<_>>().join(" ")))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl FromStr for Stake {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
         let fits = |point: &Number| calls::parse_with_point(text, Some(*point)).is_ok();
         match calls::parse(text) {
-            Err(_) if Number::POINTS.iter().any(fits) => Ok(Stake::ByPoint(text.to_owned())),
-            stakes => Ok(Stake::Known(stakes?, calls::warning(text))),
+            Err(_) if Number::POINTS.iter().any(fits) => Ok(Self::ByPoint(text.to_owned())),
+            stakes => Ok(Self::Known(stakes?, calls::warning(text))),
         }
-    };
-    PartialStake: "BET [AMOUNT]", "The bet and the chips to take down [default: all]", |text| {
+    }
+}
+
+impl FromStr for PartialStake {
+    type Err = ParseError;
+
+    fn from_str(text: &str) -> Result<Self, ParseError> {
         let (bet, amount) = spoken::part(text)?;
         let amount = amount.map(spoken::some).transpose()?;
-        Ok(PartialStake { bet: bet.to_string(), amount: amount.map(|Chips(amount)| amount) })
-    };
-    TicketText: "TICKET", "The ticket: a string that starts with `ticket`", |text| {
-        Ok(TicketText(text.to_owned()))
-    };
-    BetName: "BET", "The bet, such as place 6", |text| {
-        Ok(BetName(spoken::bet(text)?.to_string()))
-    };
+        Ok(Self { bet: bet.to_string(), amount: amount.map(|Chips(amount)| amount) })
+    }
+}
+
+impl FromStr for BetName {
+    type Err = ParseError;
+
+    fn from_str(text: &str) -> Result<Self, ParseError> {
+        Ok(Self(spoken::bet(text)?.to_string()))
+    }
 }
 
 /// Replaces the standard library's description of an invalid number.
@@ -136,6 +139,9 @@ pub(crate) struct TableNames {
 }
 
 impl TableNames {
+    /// The name that stands for the default table. A user cannot give it.
+    pub(crate) const DEFAULT: &str = "";
+
     /// Creates a resolver from a map of names to numbers.
     pub(crate) fn new(numbers: BTreeMap<String, u32>) -> Self {
         Self { numbers, unknown: Arc::default() }
@@ -144,6 +150,14 @@ impl TableNames {
     /// Returns the names that could not be resolved.
     pub(crate) fn unknown(&self) -> Vec<String> {
         self.unknown.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns the number for `name`, or notes it as unknown and returns 0.
+    fn number(&self, name: &str) -> u32 {
+        self.numbers.get(name).copied().unwrap_or_else(|| {
+            self.unknown.lock().unwrap_or_else(PoisonError::into_inner).push(name.to_owned());
+            0
+        })
     }
 
     /// Makes every table argument of `command` accept a name.
@@ -171,6 +185,12 @@ impl TypedValueParser for RollParser {
         value: &OsStr,
     ) -> Result<Roll, Error> {
         let text = value.to_string_lossy();
+        // `verify --roll` checks a claim, and so does not complete it.
+        if let Ok(round) = text.parse()
+            && argument.is_some_and(Arg::is_positional)
+        {
+            return Ok(Roll { table: self.0.number(TableNames::DEFAULT), round });
+        }
         if let Some((table, round)) = text.rsplit_once(':')
             && let Ok(round) = round.parse()
             && !table.is_empty()
@@ -198,9 +218,6 @@ impl TypedValueParser for TableNames {
             let number = clap::value_parser!(u32);
             return number.parse_ref(command, argument, value);
         }
-        Ok(self.numbers.get(&*text).copied().unwrap_or_else(|| {
-            self.unknown.lock().unwrap_or_else(PoisonError::into_inner).push(text.into_owned());
-            0
-        }))
+        Ok(self.number(&text))
     }
 }

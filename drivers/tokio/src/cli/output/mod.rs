@@ -2,11 +2,13 @@
 //! here is sanitized, because it may contain users' text.
 
 pub(crate) mod absence;
+pub(crate) mod chat;
 pub(crate) mod diagnosis;
 pub(crate) mod dice_wait;
 pub(crate) mod hosting;
 pub(super) mod labels;
 pub(crate) mod qr;
+pub(crate) mod radio;
 pub(crate) mod seat;
 pub(crate) mod words;
 
@@ -133,6 +135,11 @@ pub(crate) fn padded(text: &str, width: usize) -> String {
     text + &" ".repeat(gap)
 }
 
+/// Formats a grouped number with a noun, which gets an `s` unless the number is 1: `1,200 chips`.
+pub(crate) fn quantity(number: u64, noun: &str) -> String {
+    format!("{} {noun}{}", grouped(number), if number == 1 { "" } else { "s" })
+}
+
 /// Formats a net result with its sign: `+1,200` or `-5`.
 pub(crate) fn signed(net: impl Into<i128>) -> String {
     let net = net.into();
@@ -148,6 +155,12 @@ pub(crate) fn signed(net: impl Into<i128>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_one_is_singular() {
+        let texts = [0, 1, 1_001].map(|number| quantity(number, "chip"));
+        assert_eq!(texts, ["0 chips", "1 chip", "1,001 chips"]);
+    }
 
     #[test]
     fn thousands_are_grouped() {

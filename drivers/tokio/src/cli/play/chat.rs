@@ -4,10 +4,11 @@ use bitcraps_host::api::{CauseCode, ChatRequest, EventView, LineView, parse_peer
 use bitcraps_tokio::api_client::{Client, Events};
 use tokio::signal::ctrl_c;
 
+use super::which_table::or_default;
 use crate::cli::args::Chat;
 use crate::cli::exit::{Stopped, refusal};
 use crate::cli::output::labels::Labels;
-use crate::cli::output::{Output, aside, plain};
+use crate::cli::output::{Output, aside, chat, plain};
 
 /// A conversation: at a table or with one peer.
 enum Room {
@@ -18,21 +19,16 @@ enum Room {
 /// Sends a message, shows recent ones, or follows new ones.
 pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::Result<()> {
     let Chat { room, text, follow, no_wait } = chat;
-    let room = match room.parse() {
-        Ok(table) => Room::Table(table),
-        Err(_) if parse_peer(&room).is_ok() => Room::Peer(room),
-        Err(_) => match table_named(&client.tables().await.unwrap_or_default(), &room) {
-            Ok(table) => Room::Table(table),
-            // Resolved once, so that the conversation stays with one account.
-            Err(_) => Room::Peer(client.account(&room).await?.peer),
-        },
+    let room = match room {
+        Some(name) => Room::find(client, name).await?,
+        None => Room::Table(or_default(client, None).await?),
     };
     let own = client.status().await?.peer;
     // Subscribe before sending, so that no event is missed.
     let mut events = client.events().await?;
     if text.is_empty() || follow {
-        show(client, &client.lines_of(room.table(), room.peer()).await?.lines, &own, output)
-            .await?;
+        let lines = client.lines_of(room.table(), room.peer()).await?.lines;
+        show(client, &room, &lines, &own, output).await?;
     }
     if !text.is_empty() {
         let (table, peer) = (room.table(), room.peer().map(Into::into));
@@ -51,6 +47,18 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
 }
 
 impl Room {
+    async fn find(client: &Client, name: String) -> anyhow::Result<Self> {
+        Ok(match name.parse() {
+            Ok(table) => Self::Table(table),
+            Err(_) if parse_peer(&name).is_ok() => Self::Peer(name),
+            Err(_) => match table_named(&client.tables().await.unwrap_or_default(), &name) {
+                Ok(table) => Self::Table(table),
+                // Resolved once, so that the conversation stays with one account.
+                Err(_) => Self::Peer(client.account(&name).await?.peer),
+            },
+        })
+    }
+
     const fn table(&self) -> Option<u32> {
         match self {
             Self::Table(table) => Some(*table),
@@ -68,14 +76,24 @@ impl Room {
 
 async fn show(
     client: &Client,
+    room: &Room,
     lines: &[LineView],
     own: &str,
     output: Output,
 ) -> anyhow::Result<()> {
     let labels = Labels::fetch(client, lines.iter().map(|line| &line.from)).await;
+    // A program gets every message as it was sent.
+    let host = match room.table().filter(|_| output.is_screen()) {
+        Some(table) => client.table(table).await.ok().map(|table| table.owner),
+        None => None,
+    };
     lines.iter().try_for_each(|line| {
         let from = if line.from == own { "you" } else { labels.of(&line.from) };
-        output.answer(line, || format!("{from}: {}", plain(&line.text)))
+        let shown = match &host {
+            Some(host) => chat::shown(line, from, host),
+            None => Some((from.to_owned(), plain(&line.text))),
+        };
+        shown.map_or(Ok(()), |(from, text)| output.answer(line, || format!("{from}: {text}")))
     })
 }
 
@@ -115,7 +133,7 @@ async fn follow(
     while let Some(event) = events.next().await? {
         if let EventView::Said { table, peer, from, at_ms, text } = event {
             if table == room.table() && peer == account {
-                show(client, &[LineView { from, at_ms, text }], own, output).await?;
+                show(client, room, &[LineView { from, at_ms, text }], own, output).await?;
             }
         } else if let EventView::Undelivered { to, .. } = event {
             if Some(to) == account {

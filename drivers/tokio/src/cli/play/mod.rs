@@ -7,44 +7,56 @@ pub(super) mod hand;
 pub(super) mod history;
 pub(super) mod odds;
 pub(super) mod receipt;
+pub(super) mod which_table;
 
 use bitcraps_host::api::{IdempotencyKey, OperationRequest};
 use bitcraps_protocol::craps::{Chips, Number};
 use bitcraps_tokio::strategy::calls;
 
+use self::which_table::{or_default, with_call};
 use super::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
 use super::exit::Usage;
 use super::output::{aside, dice_wait, grouped, hosting, seat};
 use super::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
+    let client = &session.client;
     let mut done = String::new();
     let (table, operation, change) = match command {
-        Play::Sit(Seating { table, change }) => (table, OperationRequest::Sit { table }, change),
+        Play::Sit(Seating { table, change }) => {
+            let table = or_default(client, table).await?;
+            (table, OperationRequest::Sit { table }, change)
+        }
         Play::Stand(Seating { table, change }) => {
+            let table = or_default(client, table).await?;
             (table, OperationRequest::Stand { table }, change)
         }
-        Play::Bet { table, stake, round, change } => {
+        Play::Bet(Call { words, round, change }) => {
+            let (table, stake) = with_call(client, &words).await?;
             let round = session.round(table, round).await?;
             return bet(session, table, round, stake, change).await;
         }
-        Play::Down { table, part: PartialStake { bet, amount }, round, change } => {
+        Play::Down(Call { words, round, change }) => {
+            let (table, PartialStake { bet, amount }) = with_call(client, &words).await?;
             let round = session.round(table, round).await?;
             (table, OperationRequest::TakeDown { table, round, bet, amount }, change)
         }
         Play::On(call) => return turn(session, call, true).await,
         Play::Off(call) => return turn(session, call, false).await,
         Play::Ready(RoundAction { table, round, change }) => {
+            let table = or_default(client, table).await?;
             let round = session.round(table, round).await?;
             done = format!("ready for roll {round}, ");
             (table, OperationRequest::Ready { table, round }, change)
         }
         Play::Roll(RoundAction { table, round, change }) => {
+            let table = or_default(client, table).await?;
             let round = session.round(table, round).await?;
             announce_wait(session, table).await;
             (table, OperationRequest::Roll { table, round }, change)
         }
         Play::PassDice(RoundAction { table, round, change }) => {
+            let table = or_default(client, table).await?;
             let round = session.round(table, round).await?;
             (table, OperationRequest::PassDice { table, round }, change)
         }
@@ -115,7 +127,8 @@ pub(crate) async fn announce_wait(session: &Session, table: u32) {
 }
 
 async fn turn(session: &Session, call: Call, on: bool) -> anyhow::Result<()> {
-    let Call { table, bet: BetName(bet), round, change } = call;
+    let Call { words, round, change } = call;
+    let (table, BetName(bet)) = with_call(&session.client, &words).await?;
     let round = session.round(table, round).await?;
     session.play(table, OperationRequest::SetWorking { table, round, bet, on }, change, "").await
 }

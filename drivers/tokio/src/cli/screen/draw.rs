@@ -12,7 +12,7 @@ use ratatui::text::{Line, Span};
 use super::model::{Game, Mode, Screen};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, to_ascii, wrap, write, write_both};
 use super::{felt, help, night, side};
-use crate::cli::output::{grouped, plain, seat, words};
+use crate::cli::output::{grouped, plain, quantity, seat, words};
 
 /// The minimum terminal size: 80×24, less one line for tmux's status bar.
 pub(super) const MIN_SIZE: (u16, u16) = (80, 23);
@@ -49,22 +49,26 @@ fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
     head(game, buffer, area);
     let news = if area.height >= LARGE_DICE_HEIGHT { 5 } else { 2 };
     let below = |row: u16, height: u16| Rect { y: area.y + row, height, ..area };
-    self::news(game, theme, buffer, below(1, news));
     let keys = 2;
     let notes = if area.height > MIN_SIZE.1 { 2 } else { 1 };
     let middle = below(1 + news, area.height - 1 - news - notes - keys);
     // Six equal cells for the numbers, plus one column for the right border.
     let wide = (area.width * 7 / 10 - 1) / 6 * 6 + 1;
     let board = Rect { width: wide, ..middle };
-    felt::draw(screen, game, theme, buffer, board);
-    let more = Rect {
-        y: board.y + felt::HEIGHT.min(board.height),
-        height: board.height.saturating_sub(felt::HEIGHT),
-        ..board
-    };
-    side::open_bets(game, theme, buffer, more);
+    if let Some(lobby) = screen.night.lobby(game) {
+        night::draw::lobby(lobby, game, theme, buffer, board);
+    } else {
+        self::news(game, theme, buffer, below(1, news));
+        felt::draw(screen, game, theme, buffer, board);
+        let more = Rect {
+            y: board.y + felt::HEIGHT.min(board.height),
+            height: board.height.saturating_sub(felt::HEIGHT),
+            ..board
+        };
+        side::open_bets(game, theme, buffer, more);
+    }
     let beside = Rect { x: middle.x + wide + 1, width: middle.width - wide - 1, ..middle };
-    side::draw(game, theme, buffer, beside);
+    side::draw(screen, game, theme, buffer, beside);
     if let Mode::Pick { task, text, chosen } = &screen.mode {
         side::pick(screen, *task, text, *chosen, theme, buffer, board);
     }
@@ -83,7 +87,7 @@ fn head(game: &Game, buffer: &mut Buffer, area: Rect) {
         0 => String::new(),
         chips => format!(", {} on the table", grouped(chips)),
     };
-    let right = format!("{} chips{on_table} ", grouped(seat.balance));
+    let right = format!("{}{on_table} ", quantity(seat.balance, "chip"));
     write_both(buffer, area, 0, Line::from(left), &Line::from(right));
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
 }

@@ -3,7 +3,9 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest};
+use bitcraps_host::api::{
+    ChatRequest, Code, EventView, HostedSummary, NightRequest, OperationRequest,
+};
 use bitcraps_protocol::node::HaltCause;
 use bitcraps_tokio::api_client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
@@ -186,6 +188,7 @@ pub(super) enum Payload {
     /// Operations, each of which depends on the previous one.
     Play(Vec<OperationRequest>),
     Say(ChatRequest),
+    Night(NightRequest),
     /// The owner passes the dice on from this shooter.
     Skip {
         table: u32,
@@ -202,6 +205,7 @@ impl Submitter {
                 let submitted = match payload {
                     Payload::Play(operations) => submit_all(&client, operations).await,
                     Payload::Say(line) => client.chat(&line).await.map(|_| None),
+                    Payload::Night(request) => client.change_night(request).await.map(|_| None),
                     Payload::Skip { table, shooter } => {
                         let skipped = skip_shooter(&client, table, Some(&shooter)).await;
                         let outcome = skipped.map(drop).map_err(|error| format!("{error:#}"));

@@ -129,11 +129,14 @@ impl App {
                 },
                 Some(update) = self.feed.next() => {
                     self.apply(update)?;
-                    None
+                    self.screen.come_to_night()
                 }
                 Some(update) = self.night.next() => {
-                    self.screen.show_night(update.game, &update.own);
-                    None
+                    match update.rematch {
+                        Some(game) => self.screen.show_rematch(game),
+                        None => self.screen.show_night(update.game, &update.own),
+                    }
+                    self.screen.come_to_night()
                 }
                 Some(done) = self.submitter.next() => {
                     self.screen.done(done.id, &done.label, done.outcome);
@@ -199,6 +202,9 @@ impl App {
                 let Some(table) = self.table else { return Ok(false) };
                 self.submitter.act(Action { id, label, payload: Payload::Skip { table, shooter } });
             }
+            Request::Night { id, label, request } => {
+                self.submitter.act(Action { id, label, payload: Payload::Night(request) });
+            }
             Request::Say { id, text } => {
                 let Some(table) = self.table else { return Ok(false) };
                 let payload = Payload::Say(ChatRequest::at(table, text));
@@ -207,6 +213,7 @@ impl App {
             Request::Visit(table) => {
                 self.night = night::feed::Feed::start(self.session.client.clone(), table);
                 self.screen.night = night::Night::default();
+                self.screen.show_info("");
                 self.visit(table);
             }
             Request::Redraw => self.tty.redraw()?,

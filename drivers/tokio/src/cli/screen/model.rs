@@ -1,7 +1,7 @@
 //! The screen's state and key handling. Does no I/O.
 
 use bitcraps_host::api::{
-    ConditionView, HostedSummary, LineView, OperationRequest, PlayerView, TableView,
+    ConditionView, HostedSummary, LineView, NightRequest, OperationRequest, PlayerView, TableView,
 };
 use bitcraps_protocol::craps::{Bet, BetChoice};
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
@@ -105,6 +105,12 @@ pub(super) enum Request {
         id: u64,
         label: String,
         shooter: String,
+    },
+    /// Send a request to the running `host`.
+    Night {
+        id: u64,
+        label: String,
+        request: NightRequest,
     },
     /// Send a chat message to the table.
     Say {
@@ -273,6 +279,7 @@ impl Screen {
         let KeyCode::Char(letter) = code else {
             return match code {
                 KeyCode::Backspace => self.undo(),
+                KeyCode::Enter => self.press_enter(),
                 KeyCode::Esc => {
                     self.notice = Notice::default();
                     None
@@ -490,7 +497,7 @@ impl Screen {
         if seat.away {
             return step("I'm back", "coming back", OperationRequest::Sit { table });
         }
-        if seat.rolling {
+        if seat.rolling || self.night.lobby(self.game.as_ref()?).is_some() {
             return None;
         }
         if seat.shooter.as_ref() == Some(&seat.player) {
@@ -529,6 +536,12 @@ impl Screen {
         self.last_id += 1;
         self.show_info(&format!("{label}: sent"));
         Request::Skip { id: self.last_id, label, shooter }
+    }
+
+    pub(super) fn change_night(&mut self, label: &str, request: NightRequest) -> Request {
+        self.last_id += 1;
+        self.show_info(&format!("{label}: sent"));
+        Request::Night { id: self.last_id, label: label.to_owned(), request }
     }
 
     fn send(&mut self, label: String, operations: Vec<OperationRequest>) -> Option<Request> {

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::io::{self, IsTerminal as _};
 use std::thread;
 
-use bitcraps_host::api::{ChatRequest, HostedSummary, OperationRequest, table_named};
+use bitcraps_host::api::{CauseCode, ChatRequest, HostedSummary, OperationRequest, table_named};
 use bitcraps_host::saved_text;
 use bitcraps_protocol::craps::spoken;
 use clap::{Parser as _, Subcommand as _};
@@ -14,7 +14,7 @@ use tokio::sync::mpsc::{Receiver, channel};
 use super::night;
 use super::pick::Task;
 use crate::cli::args::{Cli, Command, reworded};
-use crate::cli::exit::{Usage, sentence};
+use crate::cli::exit::{Usage, cause, sentence};
 use crate::cli::host::table::watch;
 use crate::cli::output::{aside, seat, words};
 use crate::cli::play;
@@ -43,6 +43,7 @@ remove anna, mute …   remove or mute a player; readmit and unmute undo that
 skip                  pass the dice on from the shooter, whose seat is freed
 goal 50, rebuys 1     set the night's number of rolls, or limit re-buys; also: off
 bots 3, again         set the number of bots; begin the next night
+start                 end the lobby: everybody is in
 pause, resume         stop and continue play
 last-hand [--cancel]  close the table after the seven-out";
 
@@ -63,12 +64,17 @@ pub(super) async fn run(
     if io::stdin().is_terminal() {
         aside("Type help for a list of commands.");
     }
-    tokio::select! {
+    let owner = session.client.table(table).await?.owner;
+    let ended = tokio::select! {
         watched = watch::run(session, table) => watched,
         typed = read_commands(session, table, &mut lines) => typed,
         announced = night::plain::announce(session, table) => announced,
         interrupted = ctrl_c() => Ok(interrupted?),
+    };
+    if ended.as_ref().is_err_and(|error| cause(error) == CauseCode::NO_SUCH_TABLE.with(table)) {
+        night::plain::offer_rematch(session, &owner).await;
     }
+    ended
 }
 
 /// Reads lines from standard input on a detached thread.

@@ -9,11 +9,12 @@ use ratatui::text::{Line, Span};
 use super::draw::faces;
 use super::felt::{OTHERS, brief, more_bets, short};
 use super::model::{Game, Screen, bet_name};
+use super::night::text::race;
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
 use crate::cli::output::labels::fit;
 use crate::cli::output::seat::who;
-use crate::cli::output::{hosting, plain};
+use crate::cli::output::{chat, hosting};
 
 /// The maximum number of players listed; the rest are counted.
 const MAX_PLAYERS: usize = 6;
@@ -25,8 +26,10 @@ const ROLL_WIDTH: usize = 4;
 const MAX_ROLL_LINES: usize = 2;
 const BET_WIDTH: u16 = 24;
 
-pub(super) fn draw(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
-    let mut row = players(game, theme, buffer, area);
+pub(super) fn draw(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let race = screen.night.game.as_ref().and_then(|night| race(night, &game.seat.player));
+    let mut row = race.map_or(0, |race| wrap(buffer, area, 0, &race, BOLD, 3));
+    row += players(game, theme, buffer, below(area, row));
     row += rolls(game, buffer, below(area, row));
     chat(game, theme, buffer, below(area, row));
 }
@@ -116,8 +119,9 @@ fn chat(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let width = usize::from(area.width);
     let mut lines = Vec::new();
     for line in &game.chat {
-        let from = who(&game.seat, &line.from);
-        let text = wrap_lines(&format!("{from}: {}", plain(&line.text)), width);
+        let label = who(&game.seat, &line.from);
+        let Some((from, text)) = chat::shown(line, &label, &game.table.owner) else { continue };
+        let text = wrap_lines(&format!("{from}: {text}"), width);
         for (index, text) in text.into_iter().enumerate() {
             let rest = if index == 0 { text.strip_prefix(&from).map(str::to_owned) } else { None };
             lines.push(match rest {

@@ -15,22 +15,26 @@ pub(crate) use self::open::{has_rules_file, house_rules};
 use crate::cli::args::{Change, Table};
 use crate::cli::exit::Usage;
 use crate::cli::output::{aside, grouped, seat, words};
-use crate::cli::play::odds;
+use crate::cli::play::{odds, which_table};
 use crate::cli::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()> {
+    let chosen = |table| which_table::or_default(&session.client, table);
     match command {
         Table::Open(arguments) => open::run(session, arguments).await,
         Table::List => list(session).await,
-        Table::Show { table } => show(session, table).await,
+        Table::Show { table } => show(session, chosen(table).await?).await,
         Table::Odds { table } => {
-            let odds = session.client.odds(table).await?;
+            let odds = session.client.odds(chosen(table).await?).await?;
             session.output.answer(&odds, || odds::edges(&odds))
         }
-        Table::Watch { table } => tokio::select! {
-            watched = watch::run(session, table) => watched,
-            interrupted = ctrl_c() => Ok(interrupted?),
-        },
+        Table::Watch { table } => {
+            let table = chosen(table).await?;
+            tokio::select! {
+                watched = watch::run(session, table) => watched,
+                interrupted = ctrl_c() => Ok(interrupted?),
+            }
+        }
         Table::Fund { table, amount, gift, change } => {
             if !gift {
                 expect_own(session, table).await?;
@@ -38,7 +42,9 @@ pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()>
             session.change(OperationRequest::Fund { table, amount }, change).await
         }
         Table::Draw { table, amount, change } => draw(session, table, amount, change).await,
-        Table::Stats { table } => stats::run(&session.client, table, session.output).await,
+        Table::Stats { table } => {
+            stats::run(&session.client, chosen(table).await?, session.output).await
+        }
         Table::Close { table, change } => close::run(session, table, change).await,
     }
 }
@@ -116,5 +122,9 @@ async fn show(session: &Session, table: u32) -> anyhow::Result<()> {
         return output.answer(&ShowView { table: view, seat, odds }, String::new);
     }
     let waiting_for = client.status().await?.waiting_for;
-    Ok(output.words(&seat::screen(&view.table, &seat, &waiting_for, 0))?)
+    output.words(&seat::screen(&view.table, &seat, &waiting_for, 0))?;
+    if view.hosting.is_some_and(|hosting| hosting.paused) {
+        session.explain_pause(table).await;
+    }
+    Ok(())
 }

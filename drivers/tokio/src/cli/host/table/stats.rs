@@ -9,7 +9,7 @@ use bitcraps_tokio::api_client::Client;
 use serde::Serialize;
 
 use crate::cli::exit::No;
-use crate::cli::output::{Output, grouped};
+use crate::cli::output::{Output, grouped, quantity};
 
 /// The significance level of each test.
 const ALPHA: f64 = 0.001;
@@ -229,9 +229,9 @@ fn words(stats: &Stats) -> String {
         writeln!(text, "{line}").expect("writing to a string cannot fail");
     };
     line(format!(
-        "table {}: {} rolls in blocks {} to {}",
+        "table {}: {} in blocks {} to {}",
         stats.table,
-        grouped(stats.rolls),
+        quantity(stats.rolls, "roll"),
         grouped(stats.from_height),
         grouped(stats.to_height)
     ));

@@ -13,7 +13,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::{find, unless_closed};
 use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
-use crate::cli::output::{grouped, hosting, plain, seat, words};
+use crate::cli::output::{chat, grouped, hosting, plain, seat, words};
 use crate::cli::session::Session;
 
 const CHAT_LINES: usize = 4;
@@ -116,12 +116,16 @@ impl<'s> Watch<'s> {
                 if let Ok(seat) = self.session.client.seat(self.id, None).await {
                     self.seat.labels = seat.labels;
                 }
-                self.push_chat(&line);
-                match output.is_screen() {
-                    true => self.draw()?,
-                    false => {
-                        output.answer(&event, || self.chat.back().cloned().unwrap_or_default())?
-                    }
+                if output.is_screen() {
+                    self.push_chat(&line);
+                    self.draw()?;
+                } else if output.json || !output.plain {
+                    // A program gets every message as it was sent.
+                    output.answer(&event, || {
+                        format!("{}: {}", seat::who(&self.seat, from), plain(text))
+                    })?;
+                } else if let Some(text) = self.chat_text(&line) {
+                    output.words(&text)?;
                 }
             }
             EventView::Halted { .. }
@@ -198,12 +202,18 @@ impl<'s> Watch<'s> {
         .into())
     }
 
+    fn chat_text(&self, line: &LineView) -> Option<String> {
+        let (from, text) =
+            chat::shown(line, &seat::who(&self.seat, &line.from), &self.view.table.owner)?;
+        Some(format!("{from}: {text}"))
+    }
+
     fn push_chat(&mut self, line: &LineView) {
-        let from = seat::who(&self.seat, &line.from);
+        let Some(text) = self.chat_text(line) else { return };
         if self.chat.len() == CHAT_LINES {
             self.chat.pop_front();
         }
-        self.chat.push_back(format!("{from}: {}", plain(&line.text)));
+        self.chat.push_back(text);
     }
 
     /// Redraws the screen if its content has changed.

@@ -1,4 +1,6 @@
-//! Renders the standings, the owner's tools, and their hints at the table.
+//! Renders the lobby, the standings, the owner's tools, and their hints at the table.
+
+use std::iter::once;
 
 use bitcraps_host::api::GameView;
 use ratatui::buffer::Buffer;
@@ -8,17 +10,20 @@ use ratatui::text::{Line, Span};
 
 use super::super::draw::hints;
 use super::super::model::{Game, Screen};
-use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, write};
-use super::{NO_GAME, Page, Row, Wish};
+use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write};
+use super::{NO_GAME, Page, Row, Wish, text};
 use crate::cli::host::game::plan;
 use crate::cli::host::game::text::wants_rebuy;
 use crate::cli::host::standings::{self, Period};
+use crate::cli::output::seat::who;
 use crate::cli::output::{grouped, plain};
 
 /// The width of the column of players in the owner's list.
 const NAME_WIDTH: u16 = 44;
 /// The rows below a page's body: two for the notice, and two for the keys.
 const FOOT_HEIGHT: u16 = 4;
+
+const NIGHT_OVER: &str = "This night is over. For its result, run: bitcraps standings --nights";
 
 type Hint = (&'static str, &'static str);
 
@@ -38,9 +43,13 @@ pub(in crate::cli::screen) fn page(
     write(buffer, area, 0, &Line::from(format!(" {title}")));
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
     let foot = Rect { y: body.y + height, height: FOOT_HEIGHT, ..body };
-    let (notice, style) = match (&screen.connection_error, &screen.notice) {
-        (Some(error), _) => (error, theme.bad()),
-        (None, notice) => (&notice.text, if notice.is_error { theme.bad() } else { Style::new() }),
+    let offer = rematch_offer(screen).filter(|_| matches!(page, Page::Standings { .. }));
+    let (notice, style) = match (&screen.connection_error, &offer, &screen.notice) {
+        (Some(error), ..) => (error, theme.bad()),
+        (None, Some(offer), _) => (offer, theme.key()),
+        (None, None, notice) => {
+            (&notice.text, if notice.is_error { theme.bad() } else { Style::new() })
+        }
     };
     wrap(buffer, foot, 0, &plain(notice), style, 2);
     for (row, keys) in (2..).zip(keys) {
@@ -48,10 +57,52 @@ pub(in crate::cli::screen) fn page(
     }
 }
 
+/// Draws the lobby in place of the felt: the terms, and who has come.
+pub(in crate::cli::screen) fn lobby(
+    game: &GameView,
+    table: &Game,
+    theme: Theme,
+    buffer: &mut Buffer,
+    area: Rect,
+) {
+    let own = &table.seat.player;
+    let seated: Vec<_> = table.table.seats.iter().map(|seat| &seat.player).collect();
+    let others = game.tonight.players.iter().map(|row| &row.player);
+    let others = others.filter(|it| it.peer != game.host.peer && !seated.contains(&&it.peer));
+    let players =
+        seated.iter().filter(|key| ***key != game.host.peer).map(|key| who(&table.seat, key));
+    let players: Vec<_> = players.chain(others.map(|it| plain(&it.called))).collect();
+    let arrivals = match players.len() {
+        0 => "Nobody has come yet.".to_owned(),
+        count => format!("Here ({count}): {}", players.join(", ")),
+    };
+    let next =
+        if game.host.peer == *own { "press Enter once everybody is in" } else { plan::LOBBY };
+    let paragraphs = [
+        (format!("Lobby of night {}", game.night), BOLD),
+        (text::terms(game).unwrap_or_default(), Style::new()),
+        (arrivals, Style::new()),
+        (text::sentence(next), theme.key()),
+    ];
+    let area = Rect { x: area.x + 1, width: area.width - 3, ..area };
+    let mut row = 0;
+    for (paragraph, style) in paragraphs {
+        row += 1 + wrap(buffer, area, row, &paragraph, style, 5);
+    }
+}
+
+fn rematch_offer(screen: &Screen) -> Option<String> {
+    let GameView { night, table, .. } = screen.night.open_rematch()?;
+    Some(format!("Night {night} is open at table {table}: press Enter to join it."))
+}
+
 /// Returns the reminder that is shown at the table: of open requests, or else of the night's plan.
 pub(in crate::cli::screen) fn reminder(screen: &Screen, table: &Game) -> Option<String> {
-    let game = screen.night.game.as_ref()?;
+    let Some(game) = &screen.night.game else { return rematch_offer(screen) };
     requests(game, table).or_else(|| {
+        if game.is_in_lobby() {
+            return None;
+        }
         let hold = plan::hold(game).map(|hold| plan::describe(game, hold) + "; B plays on");
         let text = hold.unwrap_or_else(|| plan::summary(game));
         (!text.is_empty()).then(|| format!("{text}."))
@@ -89,14 +140,24 @@ fn standings(
     area: Rect,
 ) -> (String, [Vec<Hint>; 2]) {
     let other = if period == Period::Tonight { "overall" } else { "tonight" };
-    let keys = [Vec::new(), vec![("Space", other), ("↑↓", "scroll"), ("Esc", "back")]];
+    let again = match screen.night.can_play_again() {
+        true => vec![("a", "play again"), ("e", "play again with equal chips")],
+        false => Vec::new(),
+    };
+    let keys = [again, vec![("Space", other), ("↑↓", "scroll"), ("Esc", "back")]];
     let Some(game) = &screen.night.game else {
-        write(buffer, area, 0, &Line::from(Span::styled(NO_GAME, FAINT)));
+        let why = if screen.night.rematch.is_some() { NIGHT_OVER } else { NO_GAME };
+        write(buffer, area, 0, &Line::from(Span::styled(why, FAINT)));
         return ("Standings".to_owned(), keys);
     };
     let mut lines = standings::lines(game, period).into_iter();
     write(buffer, area, 0, &Line::from(Span::styled(lines.next().unwrap_or_default(), BOLD)));
-    for (row, line) in (1..area.height).zip(lines.skip(first)) {
+    let advice = screen.night.is_host.then(|| text::BANK_ADVICE.to_owned());
+    let notes = [text::terms(game), advice].into_iter().flatten();
+    let notes =
+        notes.flat_map(|note| once(String::new()).chain(wrap_lines(&note, area.width.into())));
+    let notes = notes.map(|note| Span::styled(note, FAINT));
+    for (row, line) in (1..area.height).zip(lines.skip(first).map(Span::raw).chain(notes)) {
         write(buffer, area, row, &Line::from(line));
     }
     (format!("Standings · {}", period.title(game)), keys)

@@ -17,6 +17,8 @@ pub(in crate::cli::screen) struct Update {
     /// The key of this node's account.
     pub(in crate::cli::screen) own: String,
     pub(in crate::cli::screen) game: Option<GameView>,
+    /// The same host's game, once it has moved on from this table.
+    pub(in crate::cli::screen) rematch: Option<GameView>,
 }
 
 /// Follows a table's game until it is dropped, also after the table has closed.
@@ -50,9 +52,10 @@ impl Feed {
 /// Sends updates until the receiver is dropped. Fails only before the first one.
 async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result<(), ClientError> {
     let (status, owner) = (client.status().await?, client.table(table).await?.owner);
+    let mut was_here = false;
     loop {
-        let game = match client.game(&owner).await {
-            Ok(game) => Some(game).filter(|game| game.table == table),
+        let mut game = match client.game(&owner).await {
+            Ok(game) => Some(game),
             Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => None,
             Err(_) => {
                 sleep(POLL_INTERVAL).await;
@@ -61,7 +64,9 @@ async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result
         };
         let proved = game.as_ref().filter(|_| status.light);
         let members = proved.map_or(0, |game| game.overall.players.len() as u32);
-        if updates.send(Update { own: status.peer.clone(), game }).await.is_err() {
+        let rematch = game.take_if(|game| game.table != table).filter(|_| was_here);
+        was_here |= game.is_some();
+        if updates.send(Update { own: status.peer.clone(), game, rematch }).await.is_err() {
             return Ok(());
         }
         sleep(POLL_INTERVAL + LIGHT_INTERVAL_PER_MEMBER * members).await;

@@ -1,4 +1,5 @@
-//! The game that is hosted at the table: re-buys, standings and the owner's tools.
+//! The game that is hosted at the table: its lobby, re-buys, standings and rematch, and
+//! the owner's tools.
 //!
 //! This file holds their state and keys. [`draw`] renders them, [`feed`] fetches the game, and
 //! [`plain`] offers the same in line mode.
@@ -6,16 +7,17 @@
 pub(super) mod draw;
 pub(super) mod feed;
 pub(super) mod plain;
+pub(super) mod text;
 
 use bitcraps_host::api::night::{BACK, BREAK};
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
 use crossterm::event::KeyCode;
 
 use super::model::{Game, Mode, Request, Screen};
 use crate::cli::host::game::plan;
 use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
 use crate::cli::host::standings::{self, Period};
-use crate::cli::output::grouped;
+use crate::cli::output::quantity;
 use crate::cli::output::seat::who;
 
 const NO_GAME: &str = "no game is hosted at this table, so it has no standings or re-buys";
@@ -23,6 +25,12 @@ const NO_GAME: &str = "no game is hosted at this table, so it has no standings o
 #[derive(Clone, Debug, Default)]
 pub(super) struct Night {
     pub(super) game: Option<GameView>,
+    /// The host's later night, at another table.
+    rematch: Option<GameView>,
+    /// Whether this node's account hosts the game.
+    is_host: bool,
+    /// Whether the player has had a seat on this visit, so that standing up is not undone.
+    has_come: bool,
     /// Approved re-buys that `game` does not show yet. The chain would pay one twice.
     granted: Vec<Granted>,
 }
@@ -66,6 +74,23 @@ impl Page {
 }
 
 impl Night {
+    /// Returns the game if it is in its lobby. The table's view is the more recent one.
+    pub(super) fn lobby(&self, table: &Game) -> Option<&GameView> {
+        let is_paused = table.seat.hosting.as_ref().is_some_and(|hosting| hosting.paused);
+        self.game.as_ref().filter(|game| is_paused && game.is_in_lobby())
+    }
+
+    /// Returns the later night while its table is open.
+    fn open_rematch(&self) -> Option<&GameView> {
+        self.rematch.as_ref().filter(|game| game.table_name.is_some())
+    }
+
+    /// Returns whether this account can begin the next night.
+    fn can_play_again(&self) -> bool {
+        let latest = self.rematch.as_ref().or(self.game.as_ref());
+        self.is_host && latest.is_some_and(|game| game.table_name.is_none())
+    }
+
     pub(super) fn are_breaks_off(&self) -> bool {
         self.game.as_ref().is_some_and(plan::are_breaks_off)
     }
@@ -96,6 +121,7 @@ impl Screen {
     /// Updates the hosted game, and announces what is new for the account `own`.
     pub(super) fn show_night(&mut self, game: Option<GameView>, own: &str) {
         if let Some(now) = &game {
+            self.night.is_host = now.host.peer == own;
             let news = news(self.night.game.as_ref(), now, own).join(" ");
             let is_away_from_tools = !matches!(self.mode, Mode::Night(Page::Tools { .. }));
             let has_requests = !now.waiting.is_empty() || !now.rebuys.is_empty();
@@ -109,11 +135,41 @@ impl Screen {
             });
         }
         self.night.game = game;
+        self.night.rematch = None;
+    }
+
+    /// Notes that the game has moved on to a later night. Standings stay only if they are final.
+    pub(super) fn show_rematch(&mut self, game: GameView) {
+        self.night.game.take_if(|game| game.table_name.is_some());
+        self.night.rematch = Some(game);
+    }
+
+    /// Takes a seat, once per visit, if the night needs that to count the player in.
+    pub(super) fn come_to_night(&mut self) -> Option<Request> {
+        let seat = &self.game.as_ref()?.seat;
+        self.night.has_come |= seat.seated;
+        if self.night.has_come || !text::needs_seat(self.night.game.as_ref()?, &seat.player) {
+            return None;
+        }
+        self.night.has_come = true;
+        let table = seat.table;
+        self.act("your seat", OperationRequest::Sit { table })
+    }
+
+    /// Handles Enter, which follows a rematch, and with which the host ends the lobby.
+    pub(super) fn press_enter(&mut self) -> Option<Request> {
+        if let Some(game) = self.night.open_rematch() {
+            return Some(Request::Visit(Some(game.table)));
+        }
+        let can_start = self.mode == Mode::Table
+            && self.night.is_host
+            && self.night.lobby(self.game.as_ref()?).is_some();
+        can_start.then(|| self.change_night("starting the night", NightRequest::Start {}))
     }
 
     /// Shows the standings after the table has closed, if it had a game.
     pub(super) fn show_final_standings(&mut self) {
-        if self.night.game.is_some() {
+        if self.night.game.is_some() || self.night.rematch.is_some() {
             self.mode = Mode::Night(Page::STANDINGS);
         }
     }
@@ -138,6 +194,7 @@ impl Screen {
                 self.mode = Mode::Night(Page::STANDINGS);
                 return None;
             }
+            ('B', Some(game)) if game.is_in_lobby() => plan::LOBBY,
             ('B', Some(game)) if !game.paused && plan::are_breaks_off(game) => plan::NO_BREAKS,
             ('B', Some(_)) if !table.seat.seated => "only seated players can ask for a break",
             ('B', Some(game)) => return Some(self.say(if game.paused { BACK } else { BREAK })),
@@ -162,6 +219,16 @@ impl Screen {
             return None;
         }
         match page {
+            Page::Standings { .. } if code == KeyCode::Enter => self.press_enter(),
+            Page::Standings { .. }
+                if matches!(code, KeyCode::Char('a' | 'e')) && self.night.can_play_again() =>
+            {
+                let equal_chips = code == KeyCode::Char('e');
+                Some(self.change_night(
+                    "playing again",
+                    NightRequest::Rematch { lobby: true, equal_chips },
+                ))
+            }
             Page::Standings { period, first } => {
                 let game = self.night.game.as_ref();
                 let rows = game.map_or(0, |game| standings::lines(game, period).len() - 1);
@@ -267,7 +334,7 @@ impl Screen {
     fn grant(&mut self, row: &Row) -> Option<Request> {
         let game = self.night.game.as_ref()?;
         let (player, amount, bought_in) = (row.key.clone(), game.buy_in, bought_in(game, &row.key));
-        let label = format!("paying {} {} chips", row.label, grouped(amount));
+        let label = format!("paying {} {}", row.label, quantity(amount, "chip"));
         let request = self.act(&label, OperationRequest::Grant { player: player.clone(), amount });
         if let Some(Request::Act { id, .. }) = &request {
             self.night.granted.push(Granted { request: *id, player, bought_in });

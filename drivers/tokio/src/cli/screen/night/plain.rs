@@ -1,21 +1,28 @@
 //! Re-buys, standings and the owner's tools in line mode.
 
+use bitcraps_host::api::GameView;
 use clap::{Parser as _, Subcommand as _};
 
 use super::feed::{Feed, Update};
+use super::text;
 use crate::cli::args::game::Game;
 use crate::cli::args::game::GameCommand;
 use crate::cli::args::{Cli, Command, reworded};
 use crate::cli::exit::Usage;
 use crate::cli::host::game::text::news;
 use crate::cli::host::{game, standings};
+use crate::cli::output::aside;
 use crate::cli::session::Session;
 
-/// Prints new requests to the host, and the answers to a player's own.
+/// Prints new requests to the host, the answers to a player's own, and changes of the contest.
 pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> anyhow::Result<()> {
     let (mut feed, mut before) = (Feed::start(session.client.clone(), Some(table)), None);
-    while let Some(Update { own, game }) = feed.next().await {
+    while let Some(Update { own, game, .. }) = feed.next().await {
         if let Some(now) = &game {
+            let known = before.as_ref().map(|before| contest(before, &own)).unwrap_or_default();
+            for line in contest(now, &own).iter().filter(|line| !known.contains(line)) {
+                session.output.words(line)?;
+            }
             let news = news(before.as_ref(), now, &own);
             news.iter().try_for_each(|line| session.output.words(line))?;
             if !news.is_empty() && now.host.peer == own {
@@ -27,6 +34,32 @@ pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> a
         before = game;
     }
     Ok(())
+}
+
+/// Describes the night's terms, its lobby, and the place of the account `own`, one line each.
+fn contest(game: &GameView, own: &str) -> Vec<String> {
+    let is_host = game.host.peer == own;
+    let lobby = game.is_in_lobby().then(|| match is_host {
+        true => "The night waits in the lobby. Once everybody is in, type: start".to_owned(),
+        false => text::sentence(game::plan::LOBBY),
+    });
+    let race = text::race(game, own).map(|race| text::sentence(&race));
+    // The input may be a script, which decides for itself whether to sit.
+    let seat = (race.is_none() && text::needs_seat(game, own))
+        .then(|| "To be counted in tonight, you need a seat: sit".to_owned());
+    let advice = (is_host && race.is_some()).then(|| text::BANK_ADVICE.to_owned());
+    [text::terms(game), lobby, seat, race, advice].into_iter().flatten().collect()
+}
+
+/// Says how to get to the next night of `host`, after a table of theirs has closed.
+pub(in crate::cli::screen) async fn offer_rematch(session: &Session, host: &str) {
+    let Ok(GameView { night, table, table_name, .. }) = session.client.game(host).await else {
+        return;
+    };
+    aside(&match table_name {
+        Some(_) => format!("Night {night} is open. To join it: bitcraps play {table} --plain"),
+        None => "If the host plays again, join the next night with: bitcraps play --plain".into(),
+    });
 }
 
 /// Returns whether the table is known to belong to a game without breaks.

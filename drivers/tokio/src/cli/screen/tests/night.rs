@@ -1,11 +1,13 @@
 //! Re-buys, standings and the owner's tools.
 
 use bitcraps_api::HostingView;
-use bitcraps_host::api::night::NightPlan;
-use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_host::api::night::{NightGoal, NightPlan};
+use bitcraps_host::api::{GameView, NightRequest, OperationRequest};
 use bitcraps_protocol::identity::PeerId;
+use crossterm::event::KeyCode;
 use serde_json::{Value, json};
 
+use super::super::night::text::race;
 use super::{ANNA, BERT, Fixture, Request, Screen, Theme, drawn, expect, press, snapshot};
 
 const CLEO: PeerId = PeerId([0xc3; 32]);
@@ -149,5 +151,82 @@ fn break_is_not_offered_or_requested_while_breaks_are_off() {
         let theme = Theme { has_colour: false, has_unicode: true };
         let help = snapshot(&drawn(&screen, theme, (120, 40)), false);
         assert_eq!(help.contains("ask for a break"), !breaks_off, "{help}");
+    }
+}
+
+fn picture(screen: &Screen) -> String {
+    snapshot(&drawn(screen, Theme { has_colour: false, has_unicode: true }, (80, 24)), false)
+}
+
+/// Returns Anna's screen in the lobby of `host`, before she sits.
+fn lobby(host: PeerId) -> Screen {
+    let mut screen = screen(host);
+    let seat = &mut screen.game.as_mut().unwrap().seat;
+    seat.seated = false;
+    seat.hosting.as_mut().unwrap().paused = true;
+    let mut plan = NightPlan::default();
+    plan.lobby = true;
+    plan.goal = Some(NightGoal::new(15, 1));
+    let mut game = game(host, &[], &[], 500).unwrap();
+    game.plan = Some(plan);
+    game.paused = true;
+    game.round = Some(1);
+    show(&mut screen, Some(game));
+    screen
+}
+
+#[test]
+fn lobby_seats_a_member_once_and_only_the_host_starts_the_night() {
+    let mut guest = lobby(CLEO);
+    let shown = picture(&guest);
+    assert!(shown.contains("15 rolls") && shown.contains("Here (2): you, bert"), "{shown}");
+    let Some(Request::Act { operations, .. }) = guest.come_to_night() else { panic!("no seat") };
+    assert_eq!(operations, [OperationRequest::Sit { table: 1 }]);
+    assert_eq!(guest.come_to_night(), None);
+    assert_eq!(guest.press(KeyCode::Enter.into()), None);
+    let mut host = lobby(ANNA);
+    assert_eq!(host.come_to_night(), None);
+    let start = host.press(KeyCode::Enter.into());
+    assert!(matches!(start, Some(Request::Night { request: NightRequest::Start {}, .. })));
+
+    let mut watcher = lobby(CLEO);
+    show(&mut watcher, game(CLEO, &[], &[], 500));
+    assert_eq!(watcher.come_to_night(), None, "another night seats nobody");
+}
+
+#[test]
+fn race_gives_the_gap_to_the_best_other_player_with_a_place() {
+    let races = |host, is_anna_late| {
+        let mut game = game(host, &[], &[], 500).unwrap();
+        game.tonight.players[0].is_late = is_anna_late;
+        game.rank_players();
+        [ANNA, BERT].map(|player| race(&game, &player.to_string()).unwrap())
+    };
+    assert_eq!(races(CLEO, false), ["1st, 600 ahead; net +120", "2nd, 600 behind; net -480"]);
+    assert_eq!(races(CLEO, true), ["No place (came late), 600 ahead; net +120", "1st; net -480"]);
+    assert_eq!(races(ANNA, false)[0], "No place (bank's account), 600 ahead; net +120");
+}
+
+#[test]
+fn rematch_is_offered_beside_standings_that_are_final() {
+    for is_final in [true, false] {
+        let mut screen = screen(CLEO);
+        let mut next = game(CLEO, &[], &[], 500).unwrap();
+        let mut last = next.clone();
+        last.table_name.take_if(|_| is_final);
+        show(&mut screen, Some(last));
+        next.night = 3;
+        next.table = 2;
+        screen.show_rematch(next.clone());
+        screen.leave();
+        screen.show_final_standings();
+        let shown = picture(&screen);
+        assert!(shown.contains("Night 3 is open at table 2"), "{shown}");
+        assert_eq!(shown.contains("+120"), is_final, "{shown}");
+        assert_eq!(screen.press(KeyCode::Enter.into()), Some(Request::Visit(Some(2))));
+        next.table_name = None;
+        screen.show_rematch(next);
+        assert_eq!(screen.press(KeyCode::Enter.into()), None, "that table has closed too");
+        assert_eq!(press(&mut screen, "a"), None, "only the host plays again");
     }
 }

@@ -1,0 +1,83 @@
+//! The contest as text, for the screen and for line mode.
+
+use std::cmp::Ordering;
+
+use bitcraps_host::api::GameView;
+
+use crate::cli::host::game::plan;
+use crate::cli::output::seat::capital;
+use crate::cli::output::{grouped, signed};
+
+/// The way to a place for a host in a terminal.
+pub(super) const BANK_ADVICE: &str = "The bank's account gets no place. To compete, open your host \
+    link, or run `join LINK` and then `play` with another --data-dir.";
+
+/// Describes the place of the account `own`, its gap to the best other player, and its net result:
+/// `3rd, 67 behind; net -12`. Returns `None` before a player's first bet.
+pub(in crate::cli::screen) fn race(game: &GameView, own: &str) -> Option<String> {
+    let rows = &game.tonight.players;
+    let row = rows.iter().find(|row| row.player.peer == own)?;
+    let is_bank = game.host.peer == own;
+    let has_played = row.has_bet || row.on_table > 0;
+    let place = match row.place {
+        Some(place) => ordinal(place),
+        None if is_bank && has_played => "No place (bank's account)".into(),
+        None if row.is_late && has_played => "No place (came late)".into(),
+        None => return None,
+    };
+    let rivals = rows.iter().filter(|it| it.place.is_some() && it.player.peer != own);
+    let gap = rivals.map(|it| it.net).max().map(|best| {
+        let chips = grouped(u64::try_from(row.net.abs_diff(best)).unwrap_or(u64::MAX));
+        match row.net.cmp(&best) {
+            Ordering::Less => format!(", {chips} behind"),
+            Ordering::Equal => ", tied".to_owned(),
+            Ordering::Greater => format!(", {chips} ahead"),
+        }
+    });
+    Some(format!("{place}{}; net {}", gap.unwrap_or_default(), signed(row.net)))
+}
+
+fn ordinal(number: u64) -> String {
+    let suffix = match (number % 100, number % 10) {
+        (11..=13, _) => "th",
+        (_, 1) => "st",
+        (_, 2) => "nd",
+        (_, 3) => "rd",
+        _ => "th",
+    };
+    format!("{number}{suffix}")
+}
+
+/// Returns the terms of an open night as a sentence, once this node has heard them.
+pub(super) fn terms(game: &GameView) -> Option<String> {
+    (plan::is_contest(game) && game.round.is_some()).then(|| plan::terms(game))
+}
+
+pub(super) fn sentence(text: &str) -> String {
+    format!("{}.", capital(text))
+}
+
+/// Returns whether the member `own` needs a seat to be listed in the lobby or to get equal chips.
+pub(super) fn needs_seat(game: &GameView, own: &str) -> bool {
+    let has_equal_chips = game.plan.as_ref().is_some_and(|plan| plan.equal_chips.is_some());
+    let is_member = game.overall.players.iter().any(|row| row.player.peer == own);
+    let may_sit = game.host.peer != own && game.removed.iter().all(|it| it.peer != own);
+    // The host repeats its notices only for those who sit.
+    let is_unplayed = game.tonight.players.iter().all(|row| !row.has_bet && row.on_table == 0);
+    let may_be_lobby = game.plan.is_none() && game.paused && is_unplayed;
+    (game.is_in_lobby() || may_be_lobby || has_equal_chips)
+        && game.round.is_some()
+        && is_member
+        && may_sit
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ordinal;
+
+    #[test]
+    fn ordinals_follow_the_last_two_digits() {
+        let texts = [1, 2, 3, 4, 11, 13, 21, 112].map(ordinal);
+        assert_eq!(texts, ["1st", "2nd", "3rd", "4th", "11th", "13th", "21st", "112th"]);
+    }
+}
