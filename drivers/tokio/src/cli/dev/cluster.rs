@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use bitcraps_host::Identity;
+use bitcraps_host::api::night::counted;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -112,9 +113,9 @@ impl Cluster {
         if genesis.validators.len() != validators || missing.is_some() {
             let directory = self.directory.display();
             bail!(Usage(format!(
-                "{directory} holds a network with {} validators, or with fewer bots; use the same \
+                "{directory} holds a network with {}, or with fewer bots; use the same \
                  --nodes and --bots again, or another --state",
-                genesis.validators.len()
+                counted(genesis.validators.len() as u64, "validator")
             )));
         }
         Ok(())

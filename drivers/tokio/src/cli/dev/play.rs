@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
+use bitcraps_host::api::night::counted;
 use bitcraps_host::api::{
     Code, EventView, InvitationRequest, OperationRequest, SupplyView, TransactionState,
 };
@@ -477,7 +478,10 @@ async fn wait_for_dice(node: &Client) -> anyhow::Result<()> {
         if reported.elapsed() >= PROGRESS_INTERVAL {
             reported = Instant::now();
             let (peers, state) = (status.peers.len(), status.dice.state);
-            aside(&format!("still waiting: {peers} peers, view {view}; dice key {state}"));
+            aside(&format!(
+                "still waiting: {}, view {view}; dice key {state}",
+                counted(peers as u64, "peer")
+            ));
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::measure::Figure;
 use super::report::{equal_states, figure, table, yes};
 use crate::cli::args::Dev;
-use crate::cli::output::grouped;
+use crate::cli::output::{grouped, quantity};
 
 /// The summary of a run with faults.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -74,12 +74,14 @@ impl Verdict {
 
     pub(super) fn words(&self) -> String {
         let Counts { kill, pause, partition, power } = self.faults;
+        let faults =
+            [(kill, "kill"), (pause, "pause"), (partition, "partition"), (power, "power cut")];
+        let faults = faults.map(|(count, noun)| quantity(count, noun)).join(", ");
         let lines = [
             (
                 "rounds",
                 format!(
-                    "{} of {} in {:.1} s: {kill} kills, {pause} pauses, {partition} partitions, \
-                     {power} power cuts ({} bytes lost)",
+                    "{} of {} in {:.1} s: {faults} ({} bytes lost)",
                     grouped(self.rounds),
                     grouped(self.wanted),
                     self.seconds,
@@ -93,8 +95,8 @@ impl Verdict {
             (
                 "confirmed",
                 format!(
-                    "{} transactions, {} missing from some journal",
-                    grouped(self.acknowledged),
+                    "{}, {} missing from some journal",
+                    quantity(self.acknowledged, "transaction"),
                     grouped(self.missing)
                 ),
             ),

@@ -21,7 +21,7 @@ use serde_json::json;
 use super::advice;
 use crate::cli::exit::{Unsafe, Usage};
 use crate::cli::operate::backup::identity;
-use crate::cli::output::{Output, aside, grouped, plain};
+use crate::cli::output::{Output, aside, grouped, plain, quantity};
 
 const OWN_EXPORT: &str = "warning: this file has the game as it left this computer. If it has been \
     played elsewhere since, do not start it here, which would undo those nights: export it there, \
@@ -138,9 +138,9 @@ fn refusal(error: ImportError, file: &Path, home: &Path) -> anyhow::Error {
         ))
         .into(),
         ImportError::Outdated(blocks) => Unsafe(format!(
-            "{file} lacks {} blocks of the game in {home}. Export the game where it was last \
+            "{file} lacks {} of the game in {home}. Export the game where it was last \
              played, and import that new file",
-            grouped(blocks)
+            quantity(blocks, "block")
         ))
         .into(),
         ImportError::DataDir(error) => error.into(),

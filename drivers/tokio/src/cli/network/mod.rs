@@ -12,6 +12,7 @@ pub(super) mod validators;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bitcraps_host::api::night::counted;
 use bitcraps_host::api::{
     ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
 };
@@ -114,9 +115,9 @@ pub(crate) fn applicants(view: &ChangesView, own: &str) -> Vec<String> {
 fn describe(view: &ChangesView, status: &StatusView) -> String {
     let called: Vec<&str> = view.validators.iter().map(|it| it.called.as_str()).collect();
     let mut lines = vec![format!(
-        "{} validators, {} approvals needed: {}",
-        called.len(),
-        view.approvals_needed,
+        "{}, {} needed: {}",
+        counted(called.len() as u64, "validator"),
+        counted(view.approvals_needed, "approval"),
         called.join(", ")
     )];
     lines.extend(status.trust().as_ref().map(validators::sentences));
@@ -217,11 +218,12 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             None => (view.genesis.clone(), "give this file to the other validators", ""),
         };
         format!(
-            "created the network \"{}\" ({}) with {count} validators: {files}\n{give}; each \
+            "created the network \"{}\" ({}) with {}: {files}\n{give}; each \
              runs:\n  bitcraps node --genesis FILE{flag}\nbehind routers, start the first with \
              `node --via GATEWAY`; the others pass the ticket from its `invite` to `join`",
             view.name,
             words::short(&view.network),
+            counted(count as u64, "validator"),
         )
     })
 }

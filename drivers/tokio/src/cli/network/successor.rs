@@ -22,7 +22,7 @@ use super::validators;
 use crate::cli::args::{FoundSuccessor, JoinSuccessor, Successor, SuccessorFile};
 use crate::cli::exit::{No, Usage};
 use crate::cli::output::words::short;
-use crate::cli::output::{Output, grouped, plain};
+use crate::cli::output::{Output, grouped, plain, quantity};
 use crate::cli::{network, shell};
 
 /// A verified successor, as seen from one data directory.
@@ -202,8 +202,8 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
         let mut lines = vec![describe(&joined.view)];
         lines.extend(joined.tickets.iter().map(|TicketView { ticket, chips }| {
             format!(
-                "replacement for your unclaimed ticket with {} chips: {ticket}",
-                grouped(*chips)
+                "replacement for your unclaimed ticket with {}: {ticket}",
+                quantity(*chips, "chip")
             )
         }));
         if into.is_some() {
@@ -390,11 +390,11 @@ fn describe(view: &View) -> String {
         format!("successor   \"{}\" ({})", plain(&view.name), view.network),
         format!("continues   {} from final block {}", view.predecessor, grouped(view.height)),
         format!(
-            "verified    {} accounts, {} names and {} chips, {} of them returned from tables \
+            "verified    {}, {} and {}, {} of them returned from tables \
              and invitations",
-            grouped(view.accounts as u64),
-            grouped(view.names as u64),
-            grouped(view.supply),
+            quantity(view.accounts as u64, "account"),
+            quantity(view.names as u64, "name"),
+            quantity(view.supply, "chip"),
             grouped(view.returned)
         ),
         format!("validators  {}", validators.join(", ")),
@@ -411,7 +411,7 @@ fn describe(view: &View) -> String {
         let differs = own_balance.filter(|own| own != balance);
         let differs = differs.map(|own| format!(", but {} at this node's block", grouped(own)));
         let (who, differs) = (keyed(person), differs.unwrap_or_default());
-        lines.push(format!("account     {who} has {} chips{differs}", grouped(*balance)));
+        lines.push(format!("account     {who} has {}{differs}", quantity(*balance, "chip")));
     }
     let own = view.own_height.map_or("a later epoch".into(), |it| format!("block {}", grouped(it)));
     let position = match view.own_block {
@@ -438,10 +438,10 @@ fn left_out(view: &View) -> Option<String> {
     });
     (view.left_out_accounts > 0).then(|| {
         format!(
-            "the {} smallest accounts with {} chips in all, which do not fit in a genesis of {} \
+            "the {} with {} in all, which do not fit in a genesis of {} \
              KiB{}",
-            grouped(view.left_out_accounts as u64),
-            grouped(view.left_out_chips),
+            quantity(view.left_out_accounts as u64, "smallest account"),
+            quantity(view.left_out_chips, "chip"),
             limits::GENESIS_BYTES / 1024,
             own.unwrap_or_default()
         )

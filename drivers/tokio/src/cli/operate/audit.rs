@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::cli::args::Audit;
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, grouped};
+use crate::cli::output::{Output, grouped, quantity};
 
 #[derive(Debug, Default, Serialize)]
 struct View {
@@ -56,11 +56,11 @@ pub(crate) fn run(data_dir: &DataDir, command: Audit, output: Output) -> anyhow:
 
 impl View {
     fn verdict(&self) -> String {
-        let entries = grouped(self.entries);
+        let entries = quantity(self.entries, "event");
         match self.first {
-            0 => format!("intact: {entries} events, all signed by this node, none missing"),
+            0 => format!("intact: {entries}, all signed by this node, none missing"),
             first => format!(
-                "intact: {entries} events, all signed by this node, none missing; the first {} are \
+                "intact: {entries}, all signed by this node, none missing; the first {} are \
                  not in this directory",
                 grouped(first)
             ),

@@ -4,6 +4,7 @@ mod attachment;
 
 use std::path::Path;
 
+use bitcraps_host::api::night::counted;
 use bitcraps_host::backup::location::{Concern, Location};
 use bitcraps_host::backup::{
     self, Backup, BackupError, Catalog, Directory, Intact, Listing, Restore, Retention, Subject,
@@ -132,13 +133,14 @@ pub(crate) fn run(config: &Settings, command: Command, output: Output) -> anyhow
             let view = PrunedView { removed, unfinished, orphans };
             let verb = if dry_run { "would delete" } else { "deleted" };
             let words = || {
-                let (removed, unfinished) = (view.removed.len(), view.unfinished.len());
-                let all = backups.len();
+                let removed = view.removed.len();
+                let unfinished = counted(view.unfinished.len() as u64, "incomplete one");
+                let all = counted(backups.len() as u64, "backup");
                 let rest = match view.orphans.len() {
                     0 => String::new(),
                     count => format!(", and {count} .files without a backup"),
                 };
-                format!("{verb} {removed} of {all} backups and {unfinished} incomplete ones{rest}")
+                format!("{verb} {removed} of {all} and {unfinished}{rest}")
             };
             output.answer(&view, words)
         }

@@ -12,7 +12,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
 use crate::cli::exit::Unsafe;
-use crate::cli::output::{Output, grouped};
+use crate::cli::output::{Output, quantity};
 
 /// The files besides the journal that depend on the old branch. `idempotency-keys` stays, so that a
 /// retry cannot repeat a payment that survived the restore.
@@ -40,7 +40,7 @@ pub(super) fn run(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::
         let what = match reset.blocks {
             0 => "this node's position in the chain".to_owned(),
             1 => "1 block".to_owned(),
-            blocks => format!("{} blocks", grouped(blocks)),
+            blocks => quantity(blocks, "block"),
         };
         if dry_run {
             return format!("would set aside {what} in {aside}");

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use crate::cli::args::Store;
 use crate::cli::exit::Unsafe;
 use crate::cli::host::advice;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::output::{Output, aside, grouped, quantity};
 use crate::cli::session::Session;
 
 /// The interval for polling whether the snapshot exists.
@@ -142,11 +142,10 @@ fn repair(
             true => ["would keep", "would lose", "would move"],
             false => ["kept", "lost", "moved"],
         };
-        let blocks = grouped(view.blocks);
+        let blocks = quantity(view.blocks, "block");
         let from = plan.from().map(|path| format!(" from {}", path.display())).unwrap_or_default();
         let height = grouped(plan.height().0);
-        let mut lines =
-            vec![format!("{keep} {blocks} blocks{from}, and the state at height {height}")];
+        let mut lines = vec![format!("{keep} {blocks}{from}, and the state at height {height}")];
         if plan.lost_blocks > 0 {
             let lost = grouped(plan.lost_blocks);
             lines.push(format!(
@@ -226,10 +225,10 @@ impl View {
         let newest = self.newest_block.map_or("none".to_owned(), grouped);
         let mut lines = vec![
             format!(
-                "journal          {} files, {} bytes, {} records",
-                grouped(self.files),
+                "journal          {}, {} bytes, {}",
+                quantity(self.files, "file"),
                 grouped(self.bytes),
-                grouped(self.records)
+                quantity(self.records, "record")
             ),
             format!("blocks           {}, newest at height {newest}", grouped(self.blocks)),
             format!("own votes        {}", grouped(self.votes)),

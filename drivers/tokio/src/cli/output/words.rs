@@ -2,14 +2,15 @@
 
 use std::fmt::Write as _;
 
-use bitcraps_host::api::{GatewayView, RouteView};
+use bitcraps_host::api::night::counted;
+use bitcraps_host::api::{DiceView, GatewayView, RouteView};
 use bitcraps_host::api::{
     HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
     TransactionState, TransactionView,
 };
 
 use super::labels::Labels;
-use super::{grouped, hosting, plain};
+use super::{grouped, hosting, plain, quantity};
 
 pub(super) const ROLLS: usize = 12;
 
@@ -26,7 +27,7 @@ pub(crate) fn plugin(view: &PluginView) -> String {
         text.push_str(&format!(", restarts: {}", view.restarts));
     }
     if let Some(left) = view.left {
-        text.push_str(&format!(", {} chips of budget left", grouped(left)));
+        text.push_str(&format!(", {} of budget left", quantity(left, "chip")));
     }
     if view.unread_since_ms.is_some() {
         text.push_str(", not reading events");
@@ -40,6 +41,7 @@ pub(crate) fn plugin(view: &PluginView) -> String {
 pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -> String {
     let mut text = String::new();
     let role = match view.validator {
+        Some(_) if view.validators == 1 => "the only validator".to_owned(),
         Some(index) => format!("validator {index} of {} (zero-based)", view.validators),
         None if view.light => "light node: follows headers only, and never votes".to_owned(),
         None => "player, not a validator".to_owned(),
@@ -49,8 +51,11 @@ pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -
         line(&mut text, "address", &view.address);
         line(&mut text, "network", short(&view.network));
         line(&mut text, "role", role);
-        let relayed =
-            format!("{} messages, {} dropped over the rate limit", relay.carried, relay.refused);
+        let relayed = format!(
+            "{}, {} dropped over the rate limit",
+            counted(relay.carried, "message"),
+            relay.refused
+        );
         line(&mut text, "relayed", &relayed);
         line(&mut text, "peers", &view.peers.len().to_string());
         view.peers.iter().for_each(|it| line(&mut text, "", &peer(it, routes, labels)));
@@ -69,11 +74,11 @@ pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -
     line(
         &mut text,
         "quorum",
-        &format!("{} of {} validators; {faults}", view.quorum, view.validators),
+        &format!("{} of {}; {faults}", view.quorum, counted(view.validators, "validator")),
     );
     let tip = format!("{}, view {}, state {}", view.height, view.view, short(&view.state_root));
     line(&mut text, "height", &tip);
-    let dice = if view.insecure_dealer { INSECURE.to_owned() } else { view.dice.state.clone() };
+    let dice = if view.insecure_dealer { INSECURE.to_owned() } else { dice_key(&view.dice) };
     line(&mut text, "dice", &dice);
     if let Some(trust) = view.trust() {
         line(&mut text, "trust", &trust.dice);
@@ -104,7 +109,7 @@ pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -
         line(&mut text, name, &format!("{}, {} s left", ban.culprit, ban.seconds));
     }
     if view.waiting_transactions > 0 {
-        line(&mut text, "pending", &format!("{} transactions", view.waiting_transactions));
+        line(&mut text, "pending", &counted(view.waiting_transactions, "transaction"));
     }
     if !view.waiting_for.is_empty() {
         line(&mut text, "waiting", &view.waiting_for);
@@ -113,6 +118,14 @@ pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -
         line(&mut text, "HALTED", reason);
     }
     text
+}
+
+/// Describes the dice key. The node's own summary is worded for several validators.
+pub(crate) fn dice_key(view: &DiceView) -> String {
+    match (view.members, view.usable_shares) {
+        (1, 1) => "in use: the only validator makes every roll".to_owned(),
+        _ => view.state.clone(),
+    }
 }
 
 /// Formats the state of each gateway, with the node's own address there.

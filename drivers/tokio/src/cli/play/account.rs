@@ -6,7 +6,7 @@ use bitcraps_protocol::identity::{Address, ProofOfWork};
 
 use crate::cli::args::Change;
 use crate::cli::output::labels::label;
-use crate::cli::output::{aside, grouped};
+use crate::cli::output::{aside, quantity};
 use crate::cli::session::Session;
 
 pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyhow::Result<()> {
@@ -17,7 +17,7 @@ pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyho
     let account = session.client.account(&id).await?;
     session.output.answer(&account, || {
         let proved = account.proved_at.map(|height| format!(", proved at block {height}"));
-        format!("{} chips{}", grouped(account.balance), proved.unwrap_or_default())
+        format!("{}{}", quantity(account.balance, "chip"), proved.unwrap_or_default())
     })
 }
 
@@ -36,7 +36,7 @@ pub(crate) async fn transfer(
     let recipient = if label.starts_with(&short) { label } else { format!("{label} ({short})") };
     // The account exists, and only a new account needs a proof of work.
     let to = Address { peer, proof: ProofOfWork(0) }.to_string();
-    let done = format!("{} chips to {recipient}: ", grouped(amount));
+    let done = format!("{} to {recipient}: ", quantity(amount, "chip"));
     session.change_as(OperationRequest::Transfer { to, amount }, change, &done).await
 }
 

@@ -19,7 +19,7 @@ use crate::cli::args;
 use crate::cli::exit::Usage;
 use crate::cli::output::labels::Labels;
 use crate::cli::output::words::dice_text;
-use crate::cli::output::{Output, aside, grouped, json, signed};
+use crate::cli::output::{Output, aside, grouped, json, quantity, signed};
 use crate::cli::session::{Session, timeline};
 
 const COLUMNS: [&str; 14] = [
@@ -260,7 +260,7 @@ async fn print_text(
         while let Some(page) = pages.next().await? {
             let mut lines = Vec::new();
             if std::mem::take(&mut is_first) {
-                lines.push(format!("{name}: {} chips", grouped(page.balance)));
+                lines.push(format!("{name}: {}", quantity(page.balance, "chip")));
             }
             if page.more {
                 lines.push("  earlier entries omitted; use --last N to show more".into());

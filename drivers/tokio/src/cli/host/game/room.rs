@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::find;
 use crate::cli::args::Change;
 use crate::cli::exit::refusal;
-use crate::cli::output::{aside, grouped};
+use crate::cli::output::{aside, quantity};
 use crate::cli::session::Session;
 
 const NEXT_STEP: &str = "to make room, run: bitcraps game forget --absent";
@@ -106,8 +106,8 @@ fn longest_absent(game: &GameView, count: usize) -> Vec<&RankView> {
 fn proposal(members: &[&RankView]) -> String {
     let row = |member: &&RankView| {
         let night = member.last_night.unwrap_or_default();
-        let chips = grouped(member.chips);
-        format!("  {}: last played on night {night}, has {chips} chips\n", member.player.called)
+        let chips = quantity(member.chips, "chip");
+        format!("  {}: last played on night {night}, has {chips}\n", member.player.called)
     };
     format!(
         "Away longest:\n{}{EFFECTS}\nTo forget them, run: bitcraps game forget --absent {} --yes",

@@ -6,7 +6,7 @@ use bitcraps_protocol::craps::{Chips, Limit, Limits, Rules};
 use crate::cli::args::{Host, HouseOptions};
 use crate::cli::exit::Usage;
 use crate::cli::host::table::has_rules_file;
-use crate::cli::output::grouped;
+use crate::cli::output::{grouped, quantity};
 
 /// The default bank, in buy-ins.
 const BANK_BUY_INS: u64 = 1_000;
@@ -50,9 +50,9 @@ impl Plan {
         let bank = host.bank.unwrap_or_else(|| usual.min(max_bank.unwrap_or(0) / 2));
         let Some(max_bank) = max_bank.filter(|most| (1..=*most).contains(&bank)) else {
             return Err(Usage(format!(
-                "you have {} chips, but the buy-ins need {} and the bank {}: lower --buy-in, \
+                "you have {}, but the buy-ins need {} and the bank {}: lower --buy-in, \
                  --players or --bank",
-                grouped(funds.free.saturating_add(funds.escrow)),
+                quantity(funds.free.saturating_add(funds.escrow), "chip"),
                 grouped(budget),
                 grouped(host.bank.unwrap_or(usual)),
             )));
@@ -64,8 +64,8 @@ impl Plan {
         }
         if bank < minimum {
             return Err(Usage(format!(
-                "a bank of {} chips cannot pay the minimum bet of {}: raise --bank, or lower --min",
-                grouped(bank),
+                "a bank of {} cannot pay the minimum bet of {}: raise --bank, or lower --min",
+                quantity(bank, "chip"),
                 grouped(minimum)
             )));
         }
@@ -134,9 +134,9 @@ pub(in crate::cli::host) fn obstacles(
     }
     if bank < minimum.saturating_mul(players.min(seats)) {
         obstacles.push(format!(
-            "a bank of {} chips cannot pay the minimum bet of {} to every player; add chips with \
+            "a bank of {} cannot pay the minimum bet of {} to every player; add chips with \
              `bitcraps table fund`",
-            grouped(bank),
+            quantity(bank, "chip"),
             grouped(minimum)
         ));
     }

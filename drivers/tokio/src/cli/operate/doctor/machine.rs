@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
+use bitcraps_host::api::night::counted;
 use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_host::backup::location::Concern;
 use bitcraps_host::backup::{self, Catalog, Directory};
@@ -54,7 +55,11 @@ fn game_backups(data_dir: &DataDir, origin: Origin) -> Finding {
     let target = Directory::new(&data_dir.game_backups());
     let catalog = Catalog::open(&target, origin, unix_seconds());
     let catalog = catalog.map_err(|error| (sentence(&error.into()), next))?;
-    let state = format!("{} files, up to block {}", catalog.backups.len(), catalog.height());
+    let state = format!(
+        "{}, up to block {}",
+        counted(catalog.backups.len() as u64, "file"),
+        catalog.height()
+    );
     catalog.problem().map_or(Ok(state), |problem| Err((problem, next)))
 }
 
@@ -123,7 +128,7 @@ fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView
     };
     let age = unix_seconds().saturating_sub(newest.created);
     if age > MAX_BACKUP_AGE_SECS {
-        let state = format!("the newest, {}, is {} hours old", newest.name, age / 3600);
+        let state = format!("the newest, {}, is {} old", newest.name, counted(age / 3600, "hour"));
         return Err((state, "start the node, or run `bitcraps backup create`"));
     }
     let oldest = backups.first().unwrap_or(newest);
@@ -141,7 +146,9 @@ fn backups(config: &Settings, data_dir: &DataDir, running: Option<&ConditionView
 fn verification(days: Option<u64>, oldest_days: u64) -> Finding {
     let next = "run `bitcraps backup verify`, which replays the newest one";
     match days {
-        Some(days @ ..=VERIFIED_DAYS) => Ok(format!("up to date, verified {days} days ago")),
+        Some(days @ ..=VERIFIED_DAYS) => {
+            Ok(format!("up to date, verified {} ago", counted(days, "day")))
+        }
         Some(days) => Err((format!("up to date, but last verified {days} days ago"), next)),
         None if oldest_days == 0 => Ok(format!("up to date, not verified yet; {next}")),
         None => Err(("up to date, but never verified".into(), next)),

@@ -9,7 +9,7 @@ use super::{Finding, address, check};
 use crate::cli::host::game::{self, room};
 use crate::cli::network::validators;
 use crate::cli::operate::metrics;
-use crate::cli::output::absence;
+use crate::cli::output::{absence, words};
 
 /// The maximum offset from the validators' agreed time, in seconds.
 const MAX_CLOCK_OFFSET_SECS: f64 = 10.0;
@@ -90,7 +90,7 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
 fn dice(condition: &ConditionView) -> Finding {
     let next = "if the roll stays stuck, ask the validators' operators to do so; the table's bets \
                 stay locked until then";
-    let state = &condition.status.dice.state;
+    let state = &words::dice_key(&condition.status.dice);
     match (&condition.stranded_rolls, &condition.dice_wait) {
         (Some(rolls), _) => Err((rolls.clone(), next)),
         (None, Some(wait)) => Ok(format!("{state}; {}", wait.description)),

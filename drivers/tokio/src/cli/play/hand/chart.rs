@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use bitcraps_host::user_text;
 use bitcraps_tokio::strategy::simulation::Report;
 
-use crate::cli::output::{grouped, signed};
+use crate::cli::output::{quantity, signed};
 
 const MAX_BARS: i64 = 20;
 /// The width of the longest bar in a terminal.
@@ -88,8 +88,8 @@ impl Chart {
         const HIGH: f64 = 300.0;
         let title = user_text::xml(title);
         let about = format!(
-            "{} hands: {:.2} per hand on average, standard deviation {:.1}",
-            grouped(report.hands),
+            "{}: {:.2} per hand on average, standard deviation {:.1}",
+            quantity(report.hands, "hand"),
             report.mean.value,
             report.deviation
         );
