@@ -19,6 +19,14 @@ use bitcraps_protocol::wire::{ArmorError, DecodeError, is_cut_short, limits};
 
 use crate::{access, files, mount};
 
+/// The arguments of a game with bots, which leaves the default directory free for a real one.
+/// Windows shells do not expand `~`.
+pub(crate) const PRACTICE: &str = if cfg!(windows) {
+    "--data-dir bitcraps-practice host --bots 3 --open"
+} else {
+    "--data-dir ~/bitcraps-practice host --bots 3 --open"
+};
+
 /// The audit log's directory in the data directory.
 pub const AUDIT_DIRECTORY: &str = "audit";
 const GENESIS: &str = "genesis";
@@ -113,7 +121,7 @@ pub enum DataDirError {
     /// The data directory has no genesis yet.
     #[error(
         "the data directory {directory} has no network yet\n  \
-         to play with bots: bitcraps host --bots 3 --open\n  \
+         to play with bots: bitcraps {PRACTICE}\n  \
          to join friends: bitcraps join TICKET\n  \
          to set up several validators: bitcraps network new --help",
         directory = directory.display()

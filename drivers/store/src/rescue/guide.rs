@@ -18,7 +18,7 @@ use super::{Key, Move, Problem, Site, Start, Step, highest_block, is_game, marke
 use crate::Identity;
 use crate::backup::location::remembered;
 use crate::backup::{self, Target, Unusable};
-use crate::data_dir::{DataDir, layout};
+use crate::data_dir::{DataDir, PRACTICE, layout};
 use crate::journal::{self, Origin};
 
 /// The advice for a sole validator's first start after a restore.
@@ -174,7 +174,10 @@ impl Guide<'_> {
             (Step::Start(_), Some(Problem::NoNetwork)) => format!(
                 "  to play with bots: {}\n  to join friends: {}\n  to set up several validators: \
                  {}\n  to restore a game from its backups: {}",
-                command("host --bots 3 --open"),
+                match self.shell.data_dir {
+                    Some(_) => command("host --bots 3 --open"),
+                    None => command(PRACTICE),
+                },
                 command("join TICKET"),
                 command("network new --help"),
                 self.import_command(),

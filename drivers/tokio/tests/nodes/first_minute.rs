@@ -31,6 +31,19 @@ fn commands_in_a_new_data_directory_name_the_way_to_a_table_with_bots() {
     }
 }
 
+#[test]
+fn practice_is_kept_out_of_the_default_directory_as_in_the_readme() {
+    let home = tempfile::tempdir().unwrap();
+    let hint = "bitcraps --data-dir ~/bitcraps-practice host --bots 3 --open\n";
+    assert!(include_str!("../../../../README.md").contains(hint));
+    for command in ["play", "doctor", "node"] {
+        let mut program = Command::new(BITCRAPS);
+        let output = program.env_clear().env("HOME", home.path()).arg(command).output().unwrap();
+        let printed = text(&output.stdout) + &text(&output.stderr);
+        assert!(printed.contains(hint), "{command}: {printed}");
+    }
+}
+
 #[tokio::test]
 async fn dev_shows_its_table_with_names_and_its_link_in_a_small_terminal() {
     if !has("tmux", "the screen of `dev`") {
