@@ -143,7 +143,8 @@ fn print(
         Qr::of_ticket(page.as_deref(), ticket)?.show();
     }
     let limit = reach::limit(page.as_deref(), ticket);
-    limit.iter().for_each(|limit| aside(&format!("note: {limit}")));
+    let exception = if bluetooth.is_some() { "except over Bluetooth, " } else { "" };
+    limit.iter().for_each(|limit| aside(&format!("note: {exception}{limit}")));
     // Browsers do not send the fragment, so no server or proxy sees the ticket.
     let link = page.map(|page| format!("{page}#{ticket}"));
     let link = link.as_deref();
