@@ -47,7 +47,7 @@ const TOKIO_NODE: &str = "
     api fetch
     internet
     backup radio tcp
-    sys task";
+    features sys task";
 
 #[test]
 fn driver_modules_use_only_lower_layers() {

@@ -5,6 +5,8 @@
 pub mod api;
 pub mod backup;
 mod compat;
+#[doc(hidden)]
+pub mod features;
 pub mod fetch;
 pub mod internet;
 pub mod plugin;

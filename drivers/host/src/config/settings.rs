@@ -245,7 +245,7 @@ settings! {
     /// Whether to connect to peers over Bluetooth.
     bluetooth: bool = text(OFF, parse::switch),
     Flag::new("on|off").help(
-        "Also connect over Bluetooth LE; requires a build with `--features bluetooth` [env: \
+        "Also connect over Bluetooth LE; requires a build with Bluetooth support [env: \
          BITCRAPS_BLUETOOTH=] [default: off, or on if mobile]"
     );
 

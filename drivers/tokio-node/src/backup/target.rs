@@ -12,8 +12,8 @@ pub(super) const S3_SCHEME: &str = "s3://";
 pub enum TargetError {
     /// The location is in S3, but the crate was built without the `s3` feature.
     #[error(
-        "{place} is in an S3 bucket, but this build has no S3 support; reinstall with: \
-         cargo install --locked --path drivers/tokio --features s3"
+        "{place} is in an S3 bucket, but this build has no S3 support; reinstall with: {}",
+        crate::features::install_command("s3")
     )]
     NotBuilt {
         /// The location.

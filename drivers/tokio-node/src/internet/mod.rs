@@ -34,8 +34,8 @@ pub const IS_BUILT: bool = cfg!(feature = "internet");
 pub enum InternetError {
     /// The crate was built without the `internet` feature.
     #[error(
-        "this build cannot use gateways; install it with: cargo install --locked --path \
-         drivers/tokio --features internet, or use --via off"
+        "this build cannot use gateways; use --via off, or reinstall with: {}",
+        crate::features::install_command("internet")
     )]
     NotBuilt,
     /// The stored gateways cannot be read or written.

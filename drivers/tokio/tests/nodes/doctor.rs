@@ -294,3 +294,17 @@ fn bug_report_has_the_listed_files_and_no_secrets() {
         assert!(!all.contains(secret), "{secret}");
     }
 }
+
+#[test]
+#[cfg(not(any(feature = "bluetooth", feature = "s3")))]
+fn advice_to_install_a_feature_keeps_those_of_the_build() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    for (variable, value, features) in [
+        ("BITCRAPS_BLUETOOTH", "on", "--features internet,bluetooth-vendored"),
+        ("BITCRAPS_BACKUP", "s3://bucket/a", "--features internet,s3"),
+    ] {
+        let (view, _) = examine(&home, &[(variable, value.into())]);
+        assert!(view.to_string().contains(features), "{view}");
+    }
+}
