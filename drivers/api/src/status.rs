@@ -10,6 +10,7 @@ use bitcraps_protocol::node::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::bluetooth::BluetoothView;
 use crate::change::MarkView;
 use crate::diagnosis::{DiceWaitView, StallView, TimeAheadView};
 use crate::gateway::IrohEndpoint;
@@ -104,6 +105,9 @@ pub struct ConditionView {
     /// Why block time is more than ten seconds ahead of the node's clock, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block_time_ahead: Option<TimeAheadView>,
+    /// The state of the radio, if the node uses Bluetooth.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bluetooth: Option<BluetoothView>,
 }
 
 /// The route of a link over iroh.
@@ -418,6 +422,7 @@ impl ConditionView {
             dice_wait: None,
             stall: None,
             block_time_ahead: None,
+            bluetooth: None,
         }
     }
 

@@ -1,38 +1,65 @@
-//! Finds nodes in range, without running one.
+//! Finds nodes in range and tries the adapters, without running a node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bitcraps_host::api::BluetoothView;
+use bytes::Bytes;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::greeting::Beacon;
+use crate::monitor::Monitor;
 use crate::radio::{Command, Condition, Event, Radio};
-use crate::run::Near;
+use crate::run::{Near, Report};
 
 /// Maximum number of devices in the result.
 const MOST: usize = 256;
+/// The data of a trial advertisement. It is no beacon, so nodes ignore it.
+const TRIAL: &[u8] = &[0];
 
 /// Returns the nodes of all networks that `radio` discovers within `span`.
 ///
 /// # Errors
 ///
-/// Fails if no adapter is on. The message suggests a fix.
-pub async fn look_around(mut radio: impl Radio, span: Duration) -> Result<Vec<Near>, String> {
+/// Fails if no adapter can scan. The message suggests a fix.
+pub async fn look_around(radio: impl Radio, span: Duration) -> Result<Vec<Near>, String> {
+    let monitor = Monitor::default();
+    let report = survey(radio, span, None, monitor.clone()).await;
+    monitor.view(&report).why_not_scanning().map_or(Ok(report.near), Err)
+}
+
+/// Lets each adapter of `radio` scan and advertise for `span`, and returns the results.
+pub async fn inspect(radio: impl Radio, span: Duration) -> BluetoothView {
+    let monitor = Monitor::default();
+    let report = survey(radio, span, Some(Bytes::from_static(TRIAL)), monitor.clone()).await;
+    monitor.view(&report)
+}
+
+async fn survey(
+    mut radio: impl Radio,
+    span: Duration,
+    advertisement: Option<Bytes>,
+    monitor: Monitor,
+) -> Report {
     let (commander, commands) = mpsc::channel(16);
     let (reporter, mut events) = mpsc::channel(256);
     let mut near = BTreeMap::new();
-    let mut why_not = None;
+    let mut adapters = BTreeMap::new();
     let looking = async {
         while let Some(event) = events.recv().await {
             match event {
-                Event::Adapter { adapter, condition: Condition::On { .. } } => {
-                    why_not = Some(Ok(()));
-                    // The channel has room for a command per adapter.
-                    drop(commander.send(Command::Scan { adapter, on: true }).await);
+                Event::Adapter { adapter, condition: Condition::On { advertises } } => {
+                    adapters.insert(adapter.to_string(), None);
+                    let scan = Command::Scan { adapter: adapter.clone(), on: true };
+                    drop(commander.send(scan).await);
+                    if advertises && advertisement.is_some() {
+                        let data = advertisement.clone();
+                        drop(commander.send(Command::Advertise { adapter, data }).await);
+                    }
                 }
-                Event::Adapter { condition: Condition::Off { reason }, .. } => {
-                    why_not.get_or_insert(Err(reason));
+                Event::Adapter { adapter, condition: Condition::Off { reason } } => {
+                    adapters.insert(adapter.to_string(), Some(reason));
                 }
                 Event::Seen { port, rssi, data } => {
                     let Some(Beacon { card, tables }) = Beacon::decode(&data) else { continue };
@@ -52,9 +79,17 @@ pub async fn look_around(mut radio: impl Radio, span: Duration) -> Result<Vec<Ne
         }
     };
     tokio::select! {
-        lost = radio.run(commands, reporter) => return Err(lost),
+        lost = radio.run_monitored(commands, reporter, monitor) => {
+            return Report { lost: Some(lost), ..Report::default() };
+        }
         _ = timeout(span, looking) => {}
     }
-    why_not.unwrap_or_else(|| Err("no Bluetooth adapter responded; scan for longer".to_owned()))?;
-    Ok(near.into_values().collect())
+    let silence =
+        "no Bluetooth adapter responded; allow Bluetooth if the system asks, and try again";
+    Report {
+        lost: adapters.is_empty().then(|| silence.to_owned()),
+        adapters: adapters.into_iter().collect(),
+        near: near.into_values().collect(),
+        ..Report::default()
+    }
 }

@@ -2,8 +2,9 @@
 //! radio implements it, and so does the scripted one of the tests.
 //!
 //! An adapter has two roles at the same time. As a *central* it connects to devices, writes to them
-//! and receives their notifications. As a *peripheral* it advertises, receives writes, and notifies
-//! all subscribers. One connection between two devices carries both roles.
+//! and receives their notifications. As a *peripheral* it advertises, receives writes, and sends
+//! notifications, which may also reach other subscribers. One connection between two devices
+//! carries both roles.
 
 use std::fmt;
 use std::future::Future;
@@ -11,6 +12,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio::sync::mpsc;
+
+use crate::monitor::Monitor;
 
 /// An adapter of this machine, by its system name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -85,7 +88,7 @@ pub enum Command {
         /// The adapter and the device.
         port: Port,
     },
-    /// Send a frame: write it to the device, or notify all subscribers of the adapter. Ends with
+    /// Send a frame: write it to the device, or notify a device that has written. Ends with
     /// [`Event::Left`], whether or not the frame was sent.
     Send {
         /// The adapter and the device.
@@ -150,7 +153,7 @@ pub enum Event {
     Received {
         /// The adapter and the device.
         port: Port,
-        /// The role of this machine. A central receives notifications, also those for others.
+        /// The role of this machine. A central receives notifications, perhaps those of others.
         role: Role,
         /// The frame.
         frame: Bytes,
@@ -175,6 +178,31 @@ pub trait Radio: Send {
         commands: mpsc::Receiver<Command>,
         events: mpsc::Sender<Event>,
     ) -> impl Future<Output = String> + Send;
+
+    /// Does the same as [`run`](Self::run), and reports the results of commands to `monitor`. By
+    /// default, every scan and advertisement counts as successful.
+    fn run_monitored(
+        &mut self,
+        mut commands: mpsc::Receiver<Command>,
+        events: mpsc::Sender<Event>,
+        monitor: Monitor,
+    ) -> impl Future<Output = String> + Send {
+        let (sender, forwarded) = mpsc::channel(1);
+        let running = self.run(forwarded, events);
+        let forwarding = async move {
+            while let Some(command) = commands.recv().await {
+                monitor.assume_success(&command);
+                drop(sender.send(command).await);
+            }
+        };
+        async {
+            let mut running = std::pin::pin!(running);
+            tokio::select! {
+                reason = &mut running => reason,
+                () = forwarding => running.await,
+            }
+        }
+    }
 }
 
 impl fmt::Display for Adapter {

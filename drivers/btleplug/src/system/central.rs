@@ -4,17 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use btleplug::api::{
-    Central as _, CentralEvent, Characteristic, Peripheral as _, ScanFilter, ValueNotification,
-    WriteType,
+    Central as _, CentralEvent, CharPropFlags, Characteristic, Peripheral as _, ScanFilter,
+    ValueNotification, WriteType,
 };
 use btleplug::platform::{Adapter as Central, Peripheral, PeripheralId};
 use bytes::Bytes;
 use futures_util::stream::{Stream, StreamExt as _};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::{sleep, timeout};
+use uuid::Uuid;
 
 use super::peripheral::LowEnergy;
-use super::{AdapterEvent, FRAMES, SERVICE, call, device_of};
+use super::{AdapterEvent, FRAMES, SERVICE, call, device_of, slot_uuid};
+use crate::monitor::Monitor;
+use crate::platform::Platform;
 use crate::radio::{Adapter, Event, Port, Role, Token};
 
 /// Time limit for connecting, finding the service and subscribing. The transport gives up earlier,
@@ -43,7 +46,7 @@ pub(super) async fn watch(
 ) {
     let mut events = match call(central.events()).await {
         Ok(events) => events,
-        Err(reason) => return tracing::warn!(%adapter, "cannot scan: {reason}"),
+        Err(reason) => return drop(news.send((adapter, AdapterEvent::Failed { reason })).await),
     };
     while let Some(event) = events.next().await {
         let Some(one) = read(&central, event).await else { continue };
@@ -84,19 +87,31 @@ async fn read(central: &Central, event: CentralEvent) -> Option<AdapterEvent> {
 
 /// Starts and stops scans as requested, until the adapter is removed. Calls are sequential, since
 /// a slow service might handle parallel calls in any order.
-pub(super) async fn scan(adapter: Adapter, central: Central, mut wanted: watch::Receiver<bool>) {
+pub(super) async fn scan(
+    adapter: Adapter,
+    central: Central,
+    mut wanted: watch::Receiver<bool>,
+    monitor: Monitor,
+) {
+    let mut is_scanning = false;
     while wanted.changed().await.is_ok() {
         let on = *wanted.borrow_and_update();
-        let scanned = if on {
+        // A pause can pass during a slow call, and BlueZ refuses to start a scan twice.
+        if (is_scanning || !on)
+            && let Err(reason) = call(central.stop_scan()).await
+        {
+            tracing::debug!(%adapter, reason, "cannot stop a scan");
+        }
+        is_scanning = on;
+        if on {
             // No filter: BlueZ would apply it to the advertised list of services, for which the
             // advertisement has no room.
-            call(central.start_scan(ScanFilter::default())).await
-        } else {
-            call(central.stop_scan()).await
-        };
-        if let Err(reason) = scanned {
-            tracing::debug!(%adapter, on, reason, "scan");
+            monitor.scanned(&adapter, call(central.start_scan(ScanFilter::default())).await);
         }
+    }
+    // BlueZ ends a scan with its client's session.
+    if is_scanning && Platform::CURRENT != Platform::Linux {
+        drop(call(central.stop_scan()).await);
     }
 }
 
@@ -129,25 +144,30 @@ pub(super) async fn serve(
     match connected {
         Some(Ok((characteristic, mut notifications))) => {
             drop(events.send(Event::Connected { port: port.clone() }).await);
-            loop {
-                tokio::select! {
-                    message = messages.recv() => match message {
-                        Some(Message::Send(outgoing)) => {
-                            write(&device, &characteristic, outgoing, &port, &events).await;
-                        }
-                        Some(Message::Ended) | None => break,
-                    },
-                    notification = notifications.next() => match notification {
-                        Some(notification) => {
-                            let frame = Bytes::from(notification.value);
-                            let (port, role) = (port.clone(), Role::Central);
-                            let received = Event::Received { port, role, frame, most_bytes: None };
-                            // Dropped if there is no room, as on the air.
-                            drop(events.try_send(received));
-                        }
-                        None => break,
-                    },
+            let reading = async {
+                while let Some(notification) = notifications.next().await {
+                    let frame = Bytes::from(notification.value);
+                    let port = port.clone();
+                    let received =
+                        Event::Received { port, role: Role::Central, frame, most_bytes: None };
+                    // Dropped if there is no room, as on the air.
+                    drop(events.try_send(received));
                 }
+            };
+            let writing = async {
+                while let Some(Message::Send(outgoing)) = messages.recv().await {
+                    write(&device, &characteristic, outgoing, &port, &events).await;
+                }
+            };
+            // A write may wait for long, and btleplug buffers only 16 notifications on macOS and
+            // Windows.
+            tokio::select! {
+                () = reading => drop(events.send(Event::Disconnected { port: port.clone() }).await),
+                () = writing => {}
+            }
+            // BlueZ would renew the subscription on the next connection, which has another slot.
+            if Platform::CURRENT == Platform::Linux {
+                drop(call(device.unsubscribe(&characteristic)).await);
             }
         }
         Some(Err(reason)) => {
@@ -193,21 +213,35 @@ async fn connect(
         dial(device, low_energy).await?;
     }
     tracing::debug!(%port, is_theirs, "device connected");
-    let characteristic = loop {
+    let shared = loop {
         call(device.discover_services()).await?;
-        let ours = |it: &Characteristic| it.uuid == FRAMES && it.service_uuid == SERVICE;
-        if let Some(found) = device.characteristics().into_iter().find(ours) {
+        if let Some(found) = find(device, FRAMES) {
             break found;
         }
         sleep(AGAIN).await;
     };
-    tracing::debug!(%port, "service found");
+    let characteristic = request_slot(device, &shared).await.unwrap_or(shared);
+    let uuid = characteristic.uuid;
+    tracing::debug!(%port, %uuid, "service found");
     // Before subscribing, since notifications may follow at once.
     let notifications = call(device.notifications()).await?;
     // Without the time limit of local calls, since the other device has to answer.
     device.subscribe(&characteristic).await.map_err(|error| error.to_string())?;
-    let ours = |it: &ValueNotification| it.uuid == FRAMES;
+    let ours = move |it: &ValueNotification| it.uuid == uuid;
     Ok((characteristic, notifications.filter(move |it| std::future::ready(ours(it)))))
+}
+
+fn find(device: &Peripheral, uuid: Uuid) -> Option<Characteristic> {
+    device.characteristics().into_iter().find(|it| it.uuid == uuid && it.service_uuid == SERVICE)
+}
+
+/// Asks for a characteristic that no other central uses. Releases up to 0.5.0 have none.
+async fn request_slot(device: &Peripheral, shared: &Characteristic) -> Option<Characteristic> {
+    if !shared.properties.contains(CharPropFlags::READ) {
+        return None;
+    }
+    let slot = *device.read(shared).await.ok()?.first()?;
+    find(device, slot_uuid(slot))
 }
 
 async fn dial(device: &Peripheral, low_energy: &LowEnergy) -> Result<(), String> {

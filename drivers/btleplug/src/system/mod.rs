@@ -28,24 +28,30 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use uuid::Uuid;
 
+use crate::monitor::Monitor;
+use crate::platform::adapters::{AdapterCache, CHECK_INTERVAL};
+use crate::platform::{Failure, Platform};
 use crate::radio::{Adapter, Command, Condition, Device, Event, Port, Radio, Role};
 use central::{Message, OutgoingFrame};
 use peripheral::Peripherals;
 
 /// UUID of the service that nodes offer and advertise.
 pub const SERVICE: Uuid = Uuid::from_u128(0xb17c_0001_c4a5_4e1d_9a5e_d1ce_7ab1_e000);
-/// UUID of its only characteristic. Centrals write to it without response, and subscribe to it.
+/// UUID of its first characteristic. Centrals write to it without response, and subscribe to it.
+///
+/// If it is readable, its one byte added to this UUID names an equivalent characteristic, on which
+/// the reader does not receive the frames of other centrals.
 pub const FRAMES: Uuid = Uuid::from_u128(0xb17c_0002_c4a5_4e1d_9a5e_d1ce_7ab1_e000);
 
 /// Timeout of a call to the Bluetooth service. On a slow machine it can stall for many seconds and
 /// then recover, and a shorter timeout would close working links.
 const CALL: Duration = Duration::from_secs(20);
-/// Time between two checks of the adapters.
-const LOOK_EVERY: Duration = Duration::from_secs(3);
 /// Maximum number of known devices for each adapter. Any of them is forgotten if there are more.
 const DEVICES: usize = 512;
 /// Capacity of the channel for events of the adapters.
 const NEWS: usize = 256;
+
+static ADAPTERS: AdapterCache<Central> = AdapterCache::new(Platform::CURRENT);
 
 /// The radio of the machine.
 #[derive(Clone, Debug, Default)]
@@ -58,6 +64,7 @@ enum AdapterEvent {
     Seen { device: Device, id: PeripheralId, rssi: Option<i16>, data: Option<Bytes> },
     Disconnected { device: Device },
     Powered,
+    Failed { reason: String },
 }
 
 /// The radio until it stops or fails.
@@ -66,6 +73,7 @@ struct Running {
     manager: Manager,
     peripherals: Peripherals,
     events: mpsc::Sender<Event>,
+    monitor: Monitor,
     news: mpsc::Sender<(Adapter, AdapterEvent)>,
     adapters: BTreeMap<Adapter, AdapterState>,
     /// All tasks, so that a panic in one is noticed.
@@ -74,7 +82,7 @@ struct Running {
 
 struct AdapterState {
     central: Central,
-    is_on: bool,
+    power: CentralState,
     /// Whether it should scan.
     scans: watch::Sender<bool>,
     peripheral: Option<peripheral::Peripheral>,
@@ -99,7 +107,16 @@ impl Radio for System {
         commands: mpsc::Receiver<Command>,
         events: mpsc::Sender<Event>,
     ) -> String {
-        match run(self.adapters.clone(), commands, events).await {
+        self.run_monitored(commands, events, Monitor::default()).await
+    }
+
+    async fn run_monitored(
+        &mut self,
+        commands: mpsc::Receiver<Command>,
+        events: mpsc::Sender<Event>,
+        monitor: Monitor,
+    ) -> String {
+        match run(self.adapters.clone(), commands, events, monitor).await {
             Ok(()) => "shutdown requested".to_owned(),
             Err(reason) => reason,
         }
@@ -110,15 +127,17 @@ async fn run(
     only: Vec<String>,
     mut commands: mpsc::Receiver<Command>,
     events: mpsc::Sender<Event>,
+    monitor: Monitor,
 ) -> Result<(), String> {
     let manager = call(Manager::new()).await?;
-    let peripherals = Peripherals::open().await?;
+    let peripherals = Peripherals::open(monitor.clone()).await?;
     let mut presented = peripherals.presented().await?;
     let (news, mut incoming_news) = mpsc::channel(NEWS);
     let adapters = BTreeMap::new();
     let tasks = JoinSet::new();
-    let mut running = Running { only, manager, peripherals, events, news, adapters, tasks };
-    let mut look = interval(LOOK_EVERY);
+    let mut running =
+        Running { only, manager, peripherals, events, monitor, news, adapters, tasks };
+    let mut look = interval(CHECK_INTERVAL);
     look.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -151,25 +170,24 @@ async fn call<T, E: std::fmt::Display>(
 ) -> Result<T, String> {
     match timeout(CALL, call).await {
         Ok(Ok(answer)) => Ok(answer),
-        Ok(Err(error)) => Err(advice(&error.to_string())),
-        Err(_) => Err("the Bluetooth service is not responding; restart it".to_owned()),
+        Ok(Err(error)) => Err(Platform::CURRENT.explain_error(&error.to_string())),
+        Err(_) => Err(Platform::CURRENT.explain(Failure::NotResponding)),
     }
 }
 
-/// Adds advice to an error of the Bluetooth service or of D-Bus.
-fn advice(error: &str) -> String {
-    let has = |words: &[&str]| words.iter().any(|word| error.contains(word));
-    let what = if has(&["AccessDenied", "NotAuthorized", "not allowed", "ermission"]) {
-        "this user may not use Bluetooth; on Linux the user must be in the group `bluetooth`, on \
-         macOS the terminal needs the permission"
-    } else if has(&["ServiceUnknown", "NameHasNoOwner", "not provided by any"]) {
-        "the Bluetooth service is not running; start it with `systemctl start bluetooth`"
-    } else if has(&["socket", "FileNotFound", "NoServer", "Disconnected"]) {
-        "the system bus is not running; start D-Bus"
-    } else {
-        return error.to_owned();
-    };
-    format!("{what} ({error})")
+/// Returns the UUID of the characteristic with the number `slot`.
+fn slot_uuid(slot: u8) -> Uuid {
+    Uuid::from_u128(FRAMES.as_u128() + u128::from(slot))
+}
+
+/// Returns the reason why an adapter cannot be used. btleplug reports a disabled or unsupported one
+/// as `Unknown`.
+const fn power_failure(power: &CentralState) -> Option<Failure> {
+    match power {
+        CentralState::PoweredOn => None,
+        CentralState::PoweredOff => Some(Failure::SwitchedOff),
+        CentralState::Unknown => Some(Failure::Unavailable),
+    }
 }
 
 /// Returns the address of a device. BlueZ identifies devices by a path, other systems by their own
@@ -186,21 +204,20 @@ fn device_of(id: &PeripheralId) -> Device {
 impl Running {
     /// Looks for new, changed and removed adapters.
     async fn look(&mut self) -> Result<(), String> {
-        let mut present = Vec::new();
-        for central in call(self.manager.adapters()).await? {
+        let mut present = BTreeMap::new();
+        let manager = self.manager.clone();
+        let query = async move { manager.adapters().await.map_err(|error| error.to_string()) };
+        for central in call(ADAPTERS.list(query)).await? {
             // It may have been removed between the two calls.
             let Ok(info) = call(central.adapter_info()).await else { continue };
             let name = info.split_whitespace().next().unwrap_or(&info).to_owned();
             if self.only.is_empty() || self.only.contains(&name) {
-                present.push((Adapter(name.into()), central));
+                // On Windows all adapters have the same name, and share one scanner.
+                present.entry(Adapter(name.into())).or_insert(central);
             }
         }
-        let gone: Vec<Adapter> = self
-            .adapters
-            .keys()
-            .filter(|it| present.iter().all(|(name, _)| name != *it))
-            .cloned()
-            .collect();
+        let gone: Vec<Adapter> =
+            self.adapters.keys().filter(|it| !present.contains_key(*it)).cloned().collect();
         for adapter in gone {
             self.remove(&adapter);
             self.report(Event::Gone { adapter }).await;
@@ -230,31 +247,30 @@ impl Running {
     }
 
     async fn look_at(&mut self, adapter: Adapter, central: Central) -> Result<(), String> {
-        let is_on = call(central.adapter_state()).await? != CentralState::PoweredOff;
+        let power = call(central.adapter_state()).await?;
         match self.adapters.get(&adapter) {
-            Some(known) if known.is_on == is_on => return Ok(()),
-            Some(_) => self.remove(&adapter),
-            None => {}
+            Some(known) if known.power == power => return Ok(()),
+            Some(_) | None => self.remove(&adapter),
         }
         let mut peripheral = None;
-        if is_on {
+        let failure = power_failure(&power);
+        if failure.is_none() {
             match self.peripherals.serve(&adapter, &self.events, &mut self.tasks).await {
                 Ok(serving) => peripheral = serving,
-                Err(reason) => tracing::warn!(%adapter, "cannot advertise: {reason}"),
+                Err(reason) => self.monitor.advertised(&adapter, Err(reason)),
             }
         }
         let (scans, scanning) = watch::channel(false);
-        self.tasks.spawn(central::scan(adapter.clone(), central.clone(), scanning));
+        let monitor = self.monitor.clone();
+        self.tasks.spawn(central::scan(adapter.clone(), central.clone(), scanning, monitor));
         let watching = central::watch(adapter.clone(), central.clone(), self.news.clone());
-        let condition = if is_on {
-            Condition::On { advertises: peripheral.is_some() }
-        } else {
-            let reason = "it is switched off; switch it on with `bluetoothctl power on`";
-            Condition::Off { reason: reason.to_owned() }
+        let condition = match failure {
+            None => Condition::On { advertises: peripheral.is_some() },
+            Some(failure) => Condition::Off { reason: Platform::CURRENT.explain(failure) },
         };
         let air = AdapterState {
             central,
-            is_on,
+            power,
             scans,
             peripheral,
             known: BTreeMap::new(),
@@ -267,6 +283,7 @@ impl Running {
     }
 
     fn remove(&mut self, adapter: &Adapter) {
+        self.monitor.reset(adapter);
         if let Some(air) = self.adapters.remove(adapter) {
             air.watcher.abort();
         }
@@ -307,10 +324,9 @@ impl Running {
                         .ports
                         .get(&port.device)
                         .is_some_and(|it| it.send(Message::Send(outgoing)).is_ok()),
-                    Role::Peripheral => air
-                        .peripheral
-                        .as_ref()
-                        .is_some_and(|it| it.notifications().send(outgoing).is_ok()),
+                    Role::Peripheral => {
+                        air.peripheral.as_ref().is_some_and(|it| it.notify(&port.device, outgoing))
+                    }
                 });
                 if !is_taken {
                     self.report(Event::Left { token }).await;
@@ -354,6 +370,9 @@ impl Running {
                 }
             }
             AdapterEvent::Disconnected { device } => {
+                if let Some(peripheral) = &air.peripheral {
+                    peripheral.disconnected(&device);
+                }
                 if let Some(messages) = air.ports.get(&device) {
                     // This fails if its task has already ended.
                     drop(messages.send(Message::Ended));
@@ -361,6 +380,7 @@ impl Running {
                 self.report(Event::Disconnected { port: Port { adapter, device } }).await;
             }
             AdapterEvent::Powered => self.look().await?,
+            AdapterEvent::Failed { reason } => return Err(reason),
         }
         Ok(())
     }
@@ -387,17 +407,6 @@ impl Running {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn dbus_errors_map_to_advice() {
-        let denied = advice("org.freedesktop.DBus.Error.AccessDenied: Rejected send message");
-        assert!(denied.contains("group `bluetooth`"), "{denied}");
-        let absent = advice("The name org.bluez was not provided by any .service files");
-        assert!(absent.contains("systemctl start bluetooth"), "{absent}");
-        let bus = advice("Failed to connect to socket /run/dbus/system_bus_socket: No such file");
-        assert!(bus.contains("start D-Bus"), "{bus}");
-        assert_eq!(advice("something else"), "something else");
-    }
 
     #[tokio::test]
     async fn only_a_panicked_task_fails_the_radio() {

@@ -7,7 +7,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::central::OutgoingFrame;
-use crate::radio::{Adapter, Event, Port};
+use crate::monitor::Monitor;
+use crate::radio::{Adapter, Device, Event, Port};
 
 /// Access to the peripheral role, which does not exist here.
 pub(super) struct Peripherals;
@@ -29,7 +30,11 @@ impl LowEnergy {
 }
 
 impl Peripherals {
-    pub(super) async fn open() -> Result<Self, String> {
+    pub(super) async fn open(monitor: Monitor) -> Result<Self, String> {
+        monitor.set_limitation(
+            "only Linux can advertise, so this computer can join a game over Bluetooth, but the \
+             host must run Linux",
+        );
         Ok(Self)
     }
 
@@ -56,7 +61,11 @@ impl Peripheral {
         match *self {}
     }
 
-    pub(super) fn notifications(&self) -> &mpsc::UnboundedSender<OutgoingFrame> {
+    pub(super) fn notify(&self, _device: &Device, _outgoing: OutgoingFrame) -> bool {
+        match *self {}
+    }
+
+    pub(super) fn disconnected(&self, _device: &Device) {
         match *self {}
     }
 }

@@ -1,25 +1,30 @@
 //! An adapter as a peripheral: advertises, receives writes and sends notifications.
 
+use std::collections::BTreeMap;
 use std::future::ready;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bluer::SessionEvent;
 use bluer::adv::{Advertisement, AdvertisementHandle, Type};
 use bluer::gatt::local::{
     Application, ApplicationHandle, Characteristic, CharacteristicNotifier, CharacteristicNotify,
-    CharacteristicNotifyMethod, CharacteristicWrite, CharacteristicWriteMethod, ReqError, Service,
+    CharacteristicNotifyMethod, CharacteristicRead, CharacteristicWrite, CharacteristicWriteMethod,
+    ReqError, Service,
 };
+use bluer::{ErrorKind, SessionEvent};
 use bytes::Bytes;
-use futures_util::future::OptionFuture;
-use futures_util::stream::{BoxStream, StreamExt as _};
+use futures_util::future::FutureExt as _;
+use futures_util::stream::{BoxStream, FuturesUnordered, StreamExt as _};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::central::OutgoingFrame;
 pub(super) use super::low_energy::LowEnergy;
-use super::{FRAMES, SERVICE, call};
+use super::{SERVICE, call, slot_uuid};
 use crate::greeting::MOST_FRAME_BYTES;
+use crate::monitor::Monitor;
+use crate::platform::slots::{EXCLUSIVE, SHARED, Slots};
 use crate::radio::{Adapter, Device, Event, Port, Role};
 
 /// Size of the header of a packet, in bytes: 3 for a write, 5 for a notification among several.
@@ -29,18 +34,22 @@ const WITHDRAWN: Duration = Duration::from_millis(100);
 
 pub(super) struct Peripherals {
     session: bluer::Session,
+    monitor: Monitor,
 }
 
 /// An adapter as a peripheral, until dropped.
 pub(super) struct Peripheral {
     advertised: watch::Sender<Option<Bytes>>,
-    notifications: mpsc::UnboundedSender<OutgoingFrame>,
+    /// Frames with their slots. The windows of the node's links limit how many wait here.
+    notifications: mpsc::UnboundedSender<(u8, OutgoingFrame)>,
+    slots: Arc<Mutex<Slots>>,
+    monitor: Monitor,
     _application: ApplicationHandle,
 }
 
 impl Peripherals {
-    pub(super) async fn open() -> Result<Self, String> {
-        Ok(Self { session: call(bluer::Session::new()).await? })
+    pub(super) async fn open(monitor: Monitor) -> Result<Self, String> {
+        Ok(Self { session: call(bluer::Session::new()).await?, monitor })
     }
 
     /// Returns a stream of adapters that appear from now on. They appear again after a restart of
@@ -61,7 +70,7 @@ impl Peripherals {
         LowEnergy { session: self.session.clone(), port: port.clone() }
     }
 
-    /// Offers the service. Returns `None` if the adapter cannot advertise.
+    /// Offers the service. Fails if the adapter cannot advertise. Only other systems return `None`.
     pub(super) async fn serve(
         &self,
         adapter: &Adapter,
@@ -69,23 +78,25 @@ impl Peripherals {
         tasks: &mut JoinSet<()>,
     ) -> Result<Option<Peripheral>, String> {
         let own = self.session.adapter(&adapter.0).map_err(|error| error.to_string())?;
-        if call(own.supported_advertising_instances()).await? == 0 {
-            return Ok(None);
+        // BlueZ counts only free instances as supported, and others may become free later.
+        if call(own.supported_advertising_instances()).await? == 0
+            && call(own.active_advertising_instances()).await? == 0
+        {
+            return Err("the adapter does not support it; to host, use another adapter".to_owned());
         }
+        let slots = Arc::new(Mutex::new(Slots::default()));
         let (subscribe, subscribers) = mpsc::unbounded_channel();
-        let frames = Characteristic {
-            uuid: FRAMES,
+        let characteristic = |slot| Characteristic {
+            uuid: slot_uuid(slot),
+            read: (slot == SHARED).then(|| assign(slots.clone())),
             write: Some(CharacteristicWrite {
                 write_without_response: true,
-                method: written(adapter.clone(), events.clone()),
+                method: written(adapter.clone(), slot, slots.clone(), events.clone()),
                 ..CharacteristicWrite::default()
             }),
             notify: Some(CharacteristicNotify {
                 notify: true,
-                method: CharacteristicNotifyMethod::Fun(Box::new(move |notifier| {
-                    drop(subscribe.send(notifier));
-                    Box::pin(ready(()))
-                })),
+                method: subscribed(slot, subscribe.clone()),
                 ..CharacteristicNotify::default()
             }),
             ..Characteristic::default()
@@ -93,16 +104,23 @@ impl Peripherals {
         let service = Service {
             uuid: SERVICE,
             primary: true,
-            characteristics: vec![frames],
+            characteristics: (SHARED..=EXCLUSIVE).map(characteristic).collect(),
             ..Service::default()
         };
         let application = Application { services: vec![service], ..Application::default() };
         let application = call(own.serve_gatt_application(application)).await?;
         let (notifications, queue) = mpsc::unbounded_channel();
-        tasks.spawn(notify(adapter.clone(), subscribers, queue, events.clone()));
+        tasks.spawn(notify(adapter.clone(), slots.clone(), subscribers, queue, events.clone()));
         let (advertised, wanted) = watch::channel(None);
-        tasks.spawn(advertise(adapter.clone(), own, wanted));
-        Ok(Some(Peripheral { advertised, notifications, _application: application }))
+        let monitor = self.monitor.clone();
+        tasks.spawn(advertise(adapter.clone(), own, wanted, monitor.clone()));
+        Ok(Some(Peripheral {
+            advertised,
+            notifications,
+            slots,
+            monitor,
+            _application: application,
+        }))
     }
 }
 
@@ -112,20 +130,55 @@ impl Peripheral {
         self.advertised.send_replace(data);
     }
 
-    /// Returns the channel for notifications. The windows of the node's links limit how many wait
-    /// there.
-    pub(super) const fn notifications(&self) -> &mpsc::UnboundedSender<OutgoingFrame> {
-        &self.notifications
+    /// Queues a notification. Returns false if `device` has not written since it connected.
+    pub(super) fn notify(&self, device: &Device, outgoing: OutgoingFrame) -> bool {
+        let Some((slot, others)) = lock(&self.slots).route(device) else { return false };
+        self.monitor.copied(&outgoing.frame, others);
+        self.notifications.send((slot, outgoing)).is_ok()
+    }
+
+    pub(super) fn disconnected(&self, device: &Device) {
+        lock(&self.slots).disconnected(device);
     }
 }
 
+fn lock(slots: &Mutex<Slots>) -> MutexGuard<'_, Slots> {
+    slots.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Responds to each read with the number of a slot.
+fn assign(slots: Arc<Mutex<Slots>>) -> CharacteristicRead {
+    CharacteristicRead {
+        read: true,
+        fun: Box::new(move |_| Box::pin(ready(Ok(vec![lock(&slots).assign()])))),
+        ..CharacteristicRead::default()
+    }
+}
+
+/// Forwards the subscriptions to `slot`.
+fn subscribed(
+    slot: u8,
+    subscribers: mpsc::UnboundedSender<(u8, CharacteristicNotifier)>,
+) -> CharacteristicNotifyMethod {
+    CharacteristicNotifyMethod::Fun(Box::new(move |notifier| {
+        drop(subscribers.send((slot, notifier)));
+        Box::pin(ready(()))
+    }))
+}
+
 /// Reports writes. Never waits, so that they stay in order.
-fn written(adapter: Adapter, events: mpsc::Sender<Event>) -> CharacteristicWriteMethod {
+fn written(
+    adapter: Adapter,
+    slot: u8,
+    slots: Arc<Mutex<Slots>>,
+    events: mpsc::Sender<Event>,
+) -> CharacteristicWriteMethod {
     CharacteristicWriteMethod::Fun(Box::new(move |frame, request| {
         if request.offset != 0 {
             return Box::pin(ready(Err(ReqError::InvalidOffset)));
         }
         let device = Device(request.device_address.to_string().into());
+        lock(&slots).written(device.clone(), slot);
         let most = request.mtu.saturating_sub(ATT_HEADER_BYTES).min(MOST_FRAME_BYTES);
         let received = Event::Received {
             port: Port { adapter: adapter.clone(), device },
@@ -142,24 +195,35 @@ fn written(adapter: Adapter, events: mpsc::Sender<Event>) -> CharacteristicWrite
 /// Sends notifications to the subscribers, and reports when the last one is gone.
 async fn notify(
     adapter: Adapter,
-    mut subscribers: mpsc::UnboundedReceiver<CharacteristicNotifier>,
-    mut queue: mpsc::UnboundedReceiver<OutgoingFrame>,
+    slots: Arc<Mutex<Slots>>,
+    mut subscribers: mpsc::UnboundedReceiver<(u8, CharacteristicNotifier)>,
+    mut queue: mpsc::UnboundedReceiver<(u8, OutgoingFrame)>,
     events: mpsc::Sender<Event>,
 ) {
-    let mut subscribed: Option<CharacteristicNotifier> = None;
+    let mut notifiers = BTreeMap::new();
+    let mut stops = FuturesUnordered::new();
     loop {
-        let stopped = subscribed.as_ref().map(CharacteristicNotifier::stopped);
         tokio::select! {
             biased;
-            Some(newest) = subscribers.recv() => subscribed = Some(newest),
-            Some(()) = OptionFuture::from(stopped) => {
-                subscribed = None;
-                drop(events.send(Event::Unheard { adapter: adapter.clone() }).await);
+            Some((slot, notifier)) = subscribers.recv() => {
+                stops.push(notifier.stopped().map(move |()| slot));
+                notifiers.insert(slot, notifier);
+                lock(&slots).subscribed(slot);
+            }
+            Some(slot) = stops.next() => {
+                // A notifier also stops when that of a further subscriber replaces it.
+                if notifiers.get(&slot).is_some_and(CharacteristicNotifier::is_stopped) {
+                    notifiers.remove(&slot);
+                    lock(&slots).unsubscribed(slot);
+                    if notifiers.is_empty() {
+                        drop(events.send(Event::Unheard { adapter: adapter.clone() }).await);
+                    }
+                }
             }
             outgoing = queue.recv() => {
-                let Some(OutgoingFrame { frame, token }) = outgoing else { return };
-                if let Some(subscribed) = &mut subscribed
-                    && let Err(error) = subscribed.notify(frame.into()).await
+                let Some((slot, OutgoingFrame { frame, token })) = outgoing else { return };
+                if let Some(notifier) = notifiers.get_mut(&slot)
+                    && let Err(error) = notifier.notify(frame.into()).await
                 {
                     tracing::debug!(%error, "cannot send a notification");
                 }
@@ -174,6 +238,7 @@ async fn advertise(
     adapter: Adapter,
     own: bluer::Adapter,
     mut wanted: watch::Receiver<Option<Bytes>>,
+    monitor: Monitor,
 ) {
     let mut shown: Option<AdvertisementHandle> = None;
     while wanted.changed().await.is_ok() {
@@ -181,16 +246,35 @@ async fn advertise(
         if shown.take().is_some() {
             sleep(WITHDRAWN).await;
         }
-        let Some(data) = data else { continue };
+        let Some(data) = data else {
+            monitor.advertised(&adapter, Ok(false));
+            continue;
+        };
         let advertisement = Advertisement {
             advertisement_type: Type::Peripheral,
             service_data: [(SERVICE, data.to_vec())].into(),
             discoverable: Some(true),
             ..Advertisement::default()
         };
-        match call(own.advertise(advertisement)).await {
-            Ok(handle) => shown = Some(handle),
-            Err(reason) => tracing::debug!(%adapter, reason, "cannot advertise"),
-        }
+        let result = register(&own, advertisement).await.map(|handle| shown = Some(handle));
+        monitor.advertised(&adapter, result.map(|()| true));
     }
+}
+
+/// Registers an advertisement, or returns the cause of the refusal and its remedy.
+async fn register(
+    adapter: &bluer::Adapter,
+    advertisement: Advertisement,
+) -> Result<AdvertisementHandle, String> {
+    let explain = |error: bluer::Error| {
+        let advice = match error.kind {
+            ErrorKind::NotPermitted => "other programs use all of its advertisements; close them",
+            ErrorKind::Failed => {
+                "the kernel or the adapter refused; update Linux and BlueZ, or use another adapter"
+            }
+            _ => return Err(error),
+        };
+        Ok(Err(format!("{advice} ({error})")))
+    };
+    call(async { adapter.advertise(advertisement).await.map(Ok).or_else(explain) }).await?
 }

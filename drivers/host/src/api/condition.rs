@@ -26,6 +26,7 @@ pub fn condition(handle: &Handle) -> ConditionView {
     view.silent = silent.map(|it| AwayView::new(it.validator, it.peer, it.since_ms)).collect();
     view.gateways = handle.gateways().views();
     view.routes = routes;
+    view.bluetooth = handle.services().bluetooth();
     view.halt_cause = handle.halted().map(|halt| halt.cause.name().into());
     let findings = handle.diagnosis().findings();
     // The core's status is outdated while the disk blocks its thread.

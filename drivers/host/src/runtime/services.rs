@@ -4,12 +4,17 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use bitcraps_api::BluetoothView;
+
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
 /// The health of each of a node's services.
 #[derive(Debug, Default)]
-pub struct Services(Mutex<BTreeMap<&'static str, Option<Trouble>>>);
+pub struct Services {
+    troubles: Mutex<BTreeMap<&'static str, Option<Trouble>>>,
+    bluetooth: Mutex<Option<BluetoothView>>,
+}
 
 /// A service and its health.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +59,7 @@ impl Services {
 
     /// Marks the service `name` as healthy.
     pub fn works(&self, name: &'static str) {
-        let before = lock(&self.0).insert(name, None);
+        let before = lock(&self.troubles).insert(name, None);
         if before.flatten().is_some() {
             tracing::info!(service = name, "service recovered");
         }
@@ -63,7 +68,7 @@ impl Services {
     /// Marks the service `name` as failed, with the suggested fix `next`. Warns once per outage.
     pub fn fails(&self, name: &'static str, reason: impl Into<String>, next: &'static str) {
         let reason = reason.into();
-        let mut services = lock(&self.0);
+        let mut services = lock(&self.troubles);
         let before = services.get(name).cloned().flatten();
         let since_ms = before.as_ref().map_or_else(unix_ms, |trouble| trouble.since_ms);
         services.insert(name, Some(Trouble { reason: reason.clone(), next, since_ms }));
@@ -87,9 +92,19 @@ impl Services {
         left < LOW_MEMORY_BYTES
     }
 
+    /// Records the state of the Bluetooth radio.
+    pub fn set_bluetooth(&self, view: BluetoothView) {
+        *lock(&self.bluetooth) = Some(view);
+    }
+
+    /// Returns the state of the Bluetooth radio, if the node has started one.
+    pub fn bluetooth(&self) -> Option<BluetoothView> {
+        lock(&self.bluetooth).clone()
+    }
+
     /// Returns all services that have reported their health.
     pub fn all(&self) -> Vec<Service> {
-        let services = lock(&self.0);
+        let services = lock(&self.troubles);
         let all = services.iter();
         all.map(|(name, trouble)| Service { name, trouble: trouble.clone() }).collect()
     }

@@ -29,8 +29,8 @@ pub use bitcraps_host::api::{
     TransactionRequest, TransactionState, TransactionView, TrustView, UnreachableView,
 };
 pub use bitcraps_host::api::{
-    ActivityEvent, ActivityView, EscrowedSupply, HistoryCursor, HistoryPageView, HostedSummary,
-    HostedTable, HostingView,
+    ActivityEvent, ActivityView, AdapterView, BluetoothView, EscrowedSupply, HistoryCursor,
+    HistoryPageView, HostedSummary, HostedTable, HostingView, NearbyNodeView,
 };
 pub use bitcraps_host::api::{CauseCode, RequestError};
 #[expect(deprecated, reason = "released paths")]

@@ -11,7 +11,7 @@ use crate::cli::exit::Stopped;
 use crate::cli::host::{advice, game};
 use crate::cli::network::{self, rotate, validators};
 use crate::cli::output::labels::Labels;
-use crate::cli::output::{absence, diagnosis, words};
+use crate::cli::output::{absence, diagnosis, radio, words};
 use crate::cli::session::Session;
 
 #[derive(Serialize)]
@@ -66,6 +66,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         text.push_str(&diagnosis::waits(&condition, &status.waiting_for));
         text.push_str(&diagnosis::faults(&diagnostics, &ZonedDateTime::now()));
         text.push_str(&words::gateways(&condition.gateways));
+        text.extend(condition.bluetooth.iter().map(|view| radio::status(view, &status.network)));
         if condition.light_clients > 0 {
             let (all, subscribed) = (condition.light_clients, condition.subscribers);
             text.push_str(&format!("pages and light nodes: {all}, subscribed: {subscribed}\n"));
@@ -106,8 +107,11 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
             text.push_str(&format!("{}\n", words::plugin(plugin)));
         }
         let reasons = condition.life.iter().flat_map(|life| &life.reasons);
-        // Stalled blocks and plugins are reported above.
-        let is_reported = |part: &str| matches!(part, "blocks" | "plugins");
+        // Stalled blocks, plugins and the radio are reported above.
+        let is_reported = |part: &str| {
+            matches!(part, "blocks" | "plugins")
+                || (part == "bluetooth" && condition.bluetooth.is_some())
+        };
         for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_reported(&it.part)) {
             text.push_str(&format!("{part} is failing: {reason}; {next}\n"));
         }

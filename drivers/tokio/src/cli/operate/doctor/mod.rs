@@ -1,6 +1,7 @@
 //! `doctor`: diagnoses a running or stopped node and its machine, and suggests fixes.
 
 mod address;
+mod bluetooth;
 mod gateways;
 mod machine;
 mod running;
@@ -95,6 +96,7 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
         }
     }
     checks.extend(gateways::checks(&client, &config, &data_dir).await);
+    bluetooth::amend(&client, &config, &mut checks).await;
     if let Some(copies) = page::try_key_copies(&client).await {
         let finding = match copies.problem {
             Some(problem) => Err((problem, page::REPAIR)),
