@@ -130,7 +130,7 @@ jobs:
       - name: Pack the static site
         run: |
           name=bitcraps-$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)-site
-          python3 drivers/sandbox/site "target/$name"
+          python3 drivers/sandbox/site "target/$name" --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           cp LICENSE-APACHE LICENSE-MIT "target/$name"
           mkdir target/packages && cd target/packages
           python3 -m zipfile --create "$name.zip" "../$name"

@@ -26,7 +26,8 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}sandbox.html
     steps:
       - uses: actions/checkout@v5
-      - run: python3 drivers/sandbox/site target/site && cp LICENSE-APACHE LICENSE-MIT target/site
+      - run: python3 drivers/sandbox/site target/site --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      - run: cp LICENSE-APACHE LICENSE-MIT target/site
       - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site

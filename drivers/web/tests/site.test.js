@@ -43,9 +43,9 @@ function assertFails(message, ...args) {
   assert.equal(status, 1);
 }
 
-/** Starts the server, and returns the address that it prints. */
-async function serve() {
-  const child = spawn('python3', [join(checkout, 'sandbox/site')]);
+/** Starts the server, and returns the address that it prints. @param {string[]} args */
+async function serve(...args) {
+  const child = spawn('python3', [join(checkout, 'sandbox/site'), ...args]);
   servers.push(child);
   let output = '';
   child.stderr.on('data', (text) => (output += text));
@@ -58,16 +58,23 @@ async function serve() {
 }
 
 for (const newline of ['\n', '\r\n']) {
-  test(`the site is the unchanged page plus the sandbox, with lines that end in ${JSON.stringify(newline)}`, async () => {
+  test(`the site is the ordinary page plus the sandbox, with lines that end in ${JSON.stringify(newline)}`, async () => {
     for (const path of ['web/files.txt', 'web/page/index.html', 'sandbox/site'])
       edit(path, (text) => text.replaceAll('\n', newline));
     assert.equal(site('my site').status, 0);
     for (const [name, path] of await pageFiles()) {
-      const source = { 'index.html': 'web/page/index.html', 'files.txt': 'web/files.txt' }[name];
+      if (name === 'index.html') continue;
+      const source = { 'files.txt': 'web/files.txt' }[name];
       assert.ok(read(`my site/${name}`).equals(source ? read(source) : readFileSync(path)), name);
     }
-    const entry = `<link rel="stylesheet" href="sandbox/sandbox.css">${newline}    <script type="module" src="sandbox/main.js"></script>`;
-    assert.equal(String(read('my site/sandbox.html')), String(read('web/page/index.html')).replace(SCRIPT, entry));
+    const links = ['panel', 'views', 'sandbox'].map((name) => `<link rel="stylesheet" href="sandbox/${name}.css">`);
+    const entry = [...links, '<script type="module" src="sandbox/main.js"></script>'].join(`${newline}    `);
+    const index = String(read('web/page/index.html'));
+    assert.equal(String(read('my site/index.html')).replace(/<template>.*<\/template>/, ''), index);
+    assert.equal(
+      String(read('my site/sandbox.html')).replace(/<meta name="description".*">/, ''),
+      index.replace(SCRIPT, entry),
+    );
     assert.ok(read('my site/sandbox/main.js').equals(read('sandbox/page/main.js')));
     assert.ok(read('my site/sandbox/licences.txt').equals(read('sandbox/built/licences.txt')));
     assert.ok(read('my site/sandbox/sandbox.wasm').equals(gunzipSync(read('sandbox/built/sandbox.wasm.gz'))));
@@ -105,9 +112,10 @@ test('a changed index.html or a damaged module is an error that says what to do'
 
 test('the server leads to the sandbox, and sends only the site, with its types and compressed', async () => {
   const { url } = await serve();
+  site('out');
   assert.equal((await fetch(url.origin)).url, `http://127.0.0.1:${url.port}/sandbox.html`);
   for (const [name, type, source] of /** @type {const} */ ([
-    ['index.html', 'text/html; charset=utf-8', read('web/page/index.html')],
+    ['index.html', 'text/html; charset=utf-8', read('out/index.html')],
     ['sandbox/main.js?retry=1', 'text/javascript; charset=utf-8', read('sandbox/page/main.js')],
     ['sandbox/sandbox.css', 'text/css; charset=utf-8', read('sandbox/page/sandbox.css')],
     ['node.wasm', 'application/wasm', read('web/built/node.wasm')],
@@ -143,4 +151,19 @@ test('a second server takes a free port, revalidates cached files, and both stop
   second.child.kill('SIGTERM');
   for (const { exited, url } of [first, second])
     assert.deepEqual(await exited, { status: 0, output: `Open ${url}\nPress Ctrl-C to stop.\n` });
+});
+
+test('the sandbox has a description for link previews, and names its source only if told', () => {
+  site('out');
+  assert.match(String(read('out/sandbox.html')), /<meta property="og:description" content="A craps[^"]+"><\/head>/);
+  site('out', '--source', 'https://example.org/"a"');
+  assert.match(String(read('out/sandbox.html')), /"code-repository" href="https:\/\/example.org\/&quot;a&quot;">/);
+  assert.match(site('out', '--source', 'example.org').stderr, /starts with https/);
+});
+
+test('--bind chooses the address', { skip: process.platform !== 'linux' }, async () => {
+  const { url } = await serve('--bind', '127.0.0.2', '--port', '0');
+  assert.deepEqual([url.hostname, (await fetch(url)).status], ['127.0.0.2', 200]);
+  assert.match(site('--bind', '127.0.0.1:80').stderr, /give only an IP address/);
+  assert.match(site('--bind', '127.0.0.1', 'out').stderr, /omit it or DIR/);
 });
