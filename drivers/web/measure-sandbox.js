@@ -94,7 +94,10 @@ async function measure(site, isThrottled) {
     const times = await watch(page);
     const sample = async () => ({
       at: performance.now(),
-      height: Number(await page.locator('#strip small').first().textContent()),
+      height: await page
+        .locator('#views [data-outcome="final"] > :last-child')
+        .last()
+        .evaluate((it) => Number(it.firstChild?.textContent?.replace(/\D/g, ''))),
       worker: await cpuTime(ids, /^DedicatedWorker/),
       all: await cpuTime(ids, /./),
     });
@@ -105,7 +108,7 @@ async function measure(site, isThrottled) {
     const [blocks, { bets, rolls }] = [last.height - first.height, await times.jsonValue()];
     return {
       'a fixed computation in the worker': `${(await page.workers()[0]?.evaluate(calibrate))?.ms.toFixed(0)} ms`,
-      'from the link to the join button': `${(startMs / 1000).toFixed(1)} s`,
+      'from the link to the table': `${(startMs / 1000).toFixed(1)} s`,
       "the worker's CPU time per block": `${((last.worker - first.worker) / blocks).toFixed(0)} ms (${blocks} blocks)`,
       "the tab's share of a core": `${((100 * (last.all - first.all)) / (last.at - first.at)).toFixed(0)}%`,
       'from a click to a final bet': `${spread(bets)} (${bets.length} bets)`,

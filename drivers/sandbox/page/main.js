@@ -13,10 +13,10 @@ import { localRoutes } from '../node/routes.js';
 import { joinText } from '../text/join.js';
 import { byId, h } from '../ui/dom.js';
 import { Sheet } from '../ui/sheet.js';
-import { ofTab } from '../ui/stored.js';
 import { Network } from './network.js';
 import { Panel } from './panel.js';
 import { rewordPage, words } from './text.js';
+import { Visitor } from './visitor.js';
 
 // `boot.js` reloads the page until this point is reached.
 byId('loading').dataset.started = '';
@@ -29,11 +29,10 @@ const failure = new Sheet('sandbox-failure', words.failure.title);
 failure.addEventListener('close', () => location.reload());
 
 localRoutes.push(...network.routes);
-new Panel(network);
-ofTab.set('name', (screen.name.value = words.name));
-screen.name.addEventListener('input', () => ofTab.set('name', screen.name.value));
+const panel = new Panel(network);
+const visitor = new Visitor(network, () => panel.open());
 network.addEventListener('change', showProgress);
-network.addEventListener('ticket', (event) => join(/** @type {CustomEvent<string>} */ (event).detail));
+network.addEventListener('ticket', (event) => openTable(/** @type {CustomEvent<string>} */ (event).detail));
 network.addEventListener('failed', (event) => fail(/** @type {CustomEvent} */ (event).detail));
 // The page's own node then comes from the cache, and loads while the key is generated.
 network.addEventListener('change', () => download(new URL('node.wasm', ROOT)).catch(() => {}), { once: true });
@@ -42,25 +41,25 @@ network.start();
 
 function showProgress() {
   screen.show({
-    asksName: true,
     button: words.progress[network.status?.phase ?? 'loading'],
     notes: [h('p', {}, joinText.join.oneTab)],
   });
 }
 
-/** Hands over to the ordinary page, whose join screen replaces this one. @param {string} ticket */
-function join(ticket) {
+/** Hands over to the ordinary page, which shows the table without a tap. @param {string} ticket */
+function openTable(ticket) {
   network.removeEventListener('change', showProgress);
+  const own = byId('entrance');
   const observer = new MutationObserver(() => {
-    if (byId('join-name') === screen.name) return;
-    const wasTyping = document.activeElement === screen.name;
+    if (byId('entrance') === own) return;
     observer.disconnect();
     screen.close();
-    if (wasTyping) byId('join-name').focus();
   });
   observer.observe(document.body, { childList: true });
   history.replaceState(null, '', `#${ticket}`);
-  import('../main.js').catch((error) => fail({ kind: 'download', detail: String(error) }));
+  import('../main.js')
+    .then(({ game }) => visitor.attach(game))
+    .catch((error) => fail({ kind: 'download', detail: String(error) }));
 }
 
 /** @param {import('./network.js').Failure} why */

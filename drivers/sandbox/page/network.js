@@ -5,21 +5,36 @@
  * @module
  */
 
+import { clock } from './clock.js';
+
 /** @typedef {'crash' | 'restart' | 'cut_off' | 'reconnect' | 'wipe' | 'vote_twice'} Control */
 /** @typedef {'voting' | 'crashed' | 'cut_off' | 'catching_up' | 'abstaining' | 'duplicated'} State */
 /** @typedef {{state: State, height: number, is_marked: boolean, controls: Control[]}} Validator */
-/** @typedef {{phase: 'key_generation' | 'opening' | 'playing', height: number, has_quorum: boolean, validators: Validator[]}} Status */
-/** @typedef {{validator: number, kind: 'notarize' | 'finalize' | 'nullify', block: string | null, is_copy: boolean}} Vote */
+/**
+ * @typedef {{phase: 'key_generation' | 'opening' | 'playing', height: number, has_quorum: boolean, validators: Validator[],
+ *   stalls: {reporter: number, absent: number[]}[]}} Status
+ */
+/**
+ * @typedef {{validator: number, view: number, kind: 'notarize' | 'finalize' | 'nullify', block: string | null,
+ *   time_ms: number | null, highest: number | null, signature: string, is_copy: boolean, is_cut_off: boolean}} Vote
+ */
 /**
  * @typedef {{epoch: number, view: number, leader: number, votes: Vote[], outcome: 'open' | 'notarized' | 'nullified' | 'final',
- *   height: number | null, transactions: number | null, dice: [number, number] | null, equivocator: number | null}} View
+ *   height: number | null, transactions: number | null, has_roll: boolean, round: number | null,
+ *   dice: [number, number] | null, shares: {validator: number, digits: string}[], equivocator: number | null,
+ *   failure: {reporter: number, reason: string, description: string, waited_ms: number} | null}} View
  */
+/** @typedef {{height: number, votes: [Vote, Vote]}} Conviction */
+/** @typedef {{validator: number, from: number | null, height: number}} Fetched */
 /** @typedef {{reporter: number, validator: number, what: string}} Evidence */
 /** @typedef {{kind: 'download' | 'browser' | 'trap', detail: string}} Failure */
-/** @typedef {{link: number, dial: number} | {link: number, frame: Uint8Array} | {link: number} | {validator: number, control: Control}} Request A bare link closes it. */
+/**
+ * @typedef {{link: number, dial: number} | {link: number, frame: Uint8Array} | {link: number} |
+ *   {validator: number, control: Control} | {speed: number} | {pause: number, rests: boolean}} Request A bare link closes it.
+ */
 /**
  * @typedef {{link: number, frame: Uint8Array} | {link: number, isOpen: boolean} | {ticket: string} | {network: Status} |
- *   {view: View} | {evidence: Evidence} | {failure: Failure}} Report
+ *   {view: View} | {evidence: Evidence} | {conviction: Conviction} | {fetched: Fetched} | {failure: Failure}} Report
  */
 
 export const VALIDATORS = [0, 1, 2, 3];
@@ -27,7 +42,7 @@ const MTU = 65_535;
 /** The module changes no older view. */
 const MAX_VIEWS = 200;
 
-/** Fires `change` and `view`, and once each `ticket` and `failed`, which have a `detail`. */
+/** Fires `change`, `view` and `control`, and once each `ticket` and `failed`, which have a `detail`. */
 export class Network extends EventTarget {
   /** `null` until the module runs. @type {Status | null} */
   status = null;
@@ -35,6 +50,12 @@ export class Network extends EventTarget {
   views = new Map();
   /** The first evidence of equivocation. @type {Evidence | null} */
   evidence = null;
+  /** The chain's proof of it. @type {Conviction | null} */
+  conviction = null;
+  /** Each validator's latest catch-up since the visitor last controlled it. @type {Map<number, Fetched>} */
+  fetched = new Map();
+  /** The newest view at the visitor's latest control. */
+  controlledView = 0;
   /** The latest validator to vote again after an outage, or `null` if one was told to cheat since. @type {number | null} */
   recovered = null;
   /** @type {import('../node/routes.js').Route[]} */
@@ -50,6 +71,25 @@ export class Network extends EventTarget {
   #number = 0;
   /** The validators that the visitor has taken down, until they vote again. @type {Set<number>} */
   #disturbed = new Set();
+  /** The pace that the worker has. */
+  #pace = '';
+
+  /** The validators that wait for the visitor to restart or reconnect them. */
+  get down() {
+    return VALIDATORS.filter((index) => ['crashed', 'cut_off'].includes(this.status?.validators[index]?.state ?? ''));
+  }
+
+  /** The speed of the page's and the validators' time. */
+  get speed() {
+    return clock.speed;
+  }
+
+  set speed(speed) {
+    if (speed === clock.speed) return;
+    clock.speed = speed;
+    this.#post({ speed });
+    this.dispatchEvent(new Event('change'));
+  }
 
   start() {
     let hasModules = false;
@@ -73,9 +113,21 @@ export class Network extends EventTarget {
 
   /** @param {number} validator @param {Control} control */
   control(validator, control) {
-    if (control === 'vote_twice') this.recovered = null;
-    else this.#disturbed.add(validator);
+    if (control === 'vote_twice') {
+      this.recovered = null;
+      this.#disturbed.clear();
+    } else this.#disturbed.add(validator);
+    this.fetched.delete(validator);
+    this.controlledView = [...this.views.values()].at(-1)?.view ?? 0;
     this.#post({ validator, control });
+    this.dispatchEvent(new Event('control'));
+  }
+
+  /** Paces the bots, once the module runs. @param {number} pause Before a throw, in milliseconds. @param {boolean} rests Whether they need the visitor to play. */
+  pace(pause, rests) {
+    if (!this.status || this.#pace === `${pause} ${rests}`) return;
+    this.#pace = `${pause} ${rests}`;
+    this.#post({ pause, rests });
   }
 
   /** @param {number} validator @param {import('../node/relay.js').Listener} listener @returns {import('../node/relay.js').Connection} */
@@ -109,6 +161,8 @@ export class Network extends EventTarget {
     else if ('failure' in report) this.#fail(report.failure);
     else {
       if ('network' in report) this.#follow(report.network);
+      else if ('conviction' in report) this.conviction = report.conviction;
+      else if ('fetched' in report) this.fetched.set(report.fetched.validator, report.fetched);
       else this.evidence ??= report.evidence;
       this.dispatchEvent(new Event('change'));
     }

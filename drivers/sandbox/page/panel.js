@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * The validators' panel: the summary, the controls and the views. It is beside the table on a wide screen, and a sheet
- * on any other. It draws at most once per frame, and only the strip while it is closed.
+ * The validators' panel: the tour, the summary, the dice, the controls and the views. It is beside the table on a wide
+ * screen, and a sheet on any other. It draws at most once per frame, and only the strip while it is closed.
  *
  * @module
  */
@@ -11,10 +11,14 @@ import { joinText } from '../text/join.js';
 import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { Sheet } from '../ui/sheet.js';
+import { SPEEDS } from './clock.js';
+import { showConviction } from './conviction.js';
 import { VALIDATORS } from './network.js';
+import { Shares } from './shares.js';
 import { Strip, lamp, lookOf } from './strip.js';
 import { summarize } from './summary.js';
 import { words } from './text.js';
+import { Tour } from './tour.js';
 import { Views, legend } from './views.js';
 
 /** @typedef {import('./network.js').Control} Control */
@@ -27,6 +31,8 @@ const BUTTONS = [['crash', 'restart'], ['cut_off', 'reconnect'], ['wipe'], ['vot
 export class Panel {
   #network;
   #views;
+  #tour;
+  #shares;
   #strip = new Strip();
   #sheet = new Sheet('panel-sheet', words.title, { tall: true });
   #aside = h('aside', { id: 'panel', 'aria-labelledby': 'panel-title', hidden: true });
@@ -41,10 +47,24 @@ export class Panel {
     ),
   );
   #summary = h('p', { id: 'summary', role: 'status' });
+  /** It changes too often to be announced. */
+  #diagnosis = h('p', { id: 'diagnosis' });
+  #story = h('div', { id: 'story' }, this.#summary, this.#diagnosis);
+  #conviction = h('section', { id: 'conviction', tabindex: -1, 'aria-label': words.conviction.label, hidden: true });
+  #speeds = /** @type {const} */ (['slow', 'paused']).map((name) => {
+    const speed = SPEEDS[name];
+    const onclick = () => (this.#network.speed = this.#network.speed === speed ? SPEEDS.normal : speed);
+    return h(
+      'button',
+      { id: `speed-${name}`, class: 'speed', type: 'button', value: speed, onclick },
+      words.speeds[name],
+    );
+  });
+  #target = h('b', { 'aria-hidden': 'true' });
   /** Announces the summary while the panel is closed. */
   #announcer = h('p', { id: 'announcer', class: 'heard', role: 'status' });
   #hint = h('p', { id: 'control-hint', role: 'status' });
-  #cards = VALIDATORS.map(() => ({ state: h('span'), height: h('small') }));
+  #cards = VALIDATORS.map(() => h('span'));
   #buttons = BUTTONS.map((_, index) => h('button', { type: 'button', onclick: () => this.#use(index) }));
   #content;
   #selected = 0;
@@ -55,6 +75,8 @@ export class Panel {
   constructor(network) {
     this.#network = network;
     this.#views = new Views(network);
+    this.#shares = new Shares(network);
+    this.#tour = new Tour(network, () => this.#conviction.focus());
     this.#content = this.#build();
     byId('play').append(this.#announcer);
     byId('play').after(this.#aside);
@@ -66,36 +88,35 @@ export class Panel {
     this.#show(wide.matches);
   }
 
+  open() {
+    this.#show(true);
+  }
+
   get #isOpen() {
     return this.#sheet.isOpen || !this.#aside.hidden;
   }
 
   #build() {
-    const cards = this.#cards.map(({ state, height }, index) => {
+    const cards = this.#cards.map((state, index) => {
       const onchange = () => {
         this.#selected = index;
         tell(this.#hint, '');
         this.#draw();
       };
       const input = h('input', { type: 'radio', name: 'validator', value: index, checked: index === 0, onchange });
-      return h(
-        'label',
-        {},
-        input,
-        h('span', { class: 'heard' }, `${words.validator} `),
-        h('b', {}, index + 1),
-        state,
-        height,
-      );
+      return h('label', {}, input, h('span', { class: 'heard' }, `${words.validator} `), h('b', {}, index + 1), state);
     });
     const sheet = new Sheet('further-sheet', words.further.title);
     return [
-      this.#summary,
+      this.#tour.element,
+      this.#story,
       h('div', { id: 'cards', role: 'radiogroup', 'aria-label': words.choose }, ...cards),
-      h('div', { id: 'controls' }, ...this.#buttons, this.#hint),
+      this.#shares.element,
+      h('div', { id: 'controls' }, this.#target, ...this.#buttons, this.#hint),
+      this.#conviction,
       this.#views.element,
       legend(),
-      h('p', { class: 'one-tab' }, joinText.join.oneTab),
+      h('p', { class: 'one-tab' }, joinText.join.oneTab, ' ', sourceLink()),
       h(
         'div',
         { class: 'row' },
@@ -114,6 +135,7 @@ export class Panel {
     if (isOpen && !isBeside) this.#sheet.open(...this.#content);
     else this.#sheet.close();
     if (isBeside) put(this.#aside, this.#header, ...this.#content);
+    (isBeside ? this.#header : this.#sheet.element).querySelector('h2')?.after(...this.#speeds);
     if (isOpen) this.#views.follow();
     this.#draw();
   }
@@ -151,7 +173,9 @@ export class Panel {
   }
 
   #draw() {
-    const { status } = this.#network;
+    // The buttons that end a pause are in the panel.
+    if (!this.#isOpen) this.#network.speed = SPEEDS.normal;
+    const { status, speed, conviction } = this.#network;
     mark(this.#strip.button, { 'aria-expanded': String(this.#isOpen) });
     if (!status) return;
     const summary = summarize(this.#network);
@@ -161,15 +185,28 @@ export class Panel {
       tell(this.#announcer, this.#isOpen ? '' : sentence);
       tell(this.#hint, '');
     }
-    this.#strip.draw(status);
+    this.#strip.draw(status, speed === SPEEDS.paused);
     if (!this.#isOpen) return;
-    mark(this.#summary, { 'data-situation': summary.situation });
+    for (const button of this.#speeds) mark(button, { 'aria-pressed': String(Number(button.value) === speed) });
+    mark(this.#story, { 'data-situation': summary.situation });
+    tell(this.#diagnosis, summary.diagnosis);
     redraw(this.#summary, sentence, () => [h('span', {}, h('b', {}, summary.fact), summary.reason)]);
-    status.validators.forEach((validator, index) => {
+    this.#drawValidators(status.validators);
+    for (const part of [this.#tour, this.#shares, this.#views]) part.draw();
+    if (conviction && this.#conviction.hidden) {
+      put(this.#conviction, ...showConviction(conviction));
+      this.#conviction.hidden = false;
+      this.#conviction.scrollIntoView({ block: 'nearest' });
+    }
+  }
+
+  /** @param {import('./network.js').Validator[]} validators */
+  #drawValidators(validators) {
+    tell(this.#target, `${words.validator} ${this.#selected + 1}`);
+    validators.forEach((validator, index) => {
       const [card, look] = [this.#cards[index], lookOf(validator)];
       if (!card) return;
-      redraw(card.state, look, () => [lamp(look), h('span', {}, words.states[look])]);
-      tell(card.height, say(words.height, { n: validator.height }));
+      redraw(card, look, () => [lamp(look), h('span', {}, words.states[look])]);
     });
     this.#buttons.forEach((button, index) => {
       const { control, isOffered, isUndo } = this.#controlOf(index);
@@ -182,11 +219,16 @@ export class Panel {
         'aria-label': `${label}: ${target}`,
       });
     });
-    this.#views.draw();
   }
 }
 
-/** The ways on from the sandbox. They are commands, because the project has no public address. */
+/** The link to the source code, if the site was given one. */
+function sourceLink() {
+  const href = document.querySelector('link[rel="code-repository"]')?.getAttribute('href');
+  return href && h('a', { href, target: '_blank' }, words.source);
+}
+
+/** The ways on from the sandbox. */
 function further() {
   return [
     ...words.further.sections.map(([title, what, command, page]) =>

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * What stays in view of the validators during play: a button in the header with their states and heights, and a banner
- * on the rail while there is no quorum.
+ * What stays in view of the validators during play: a button in the header with their states, and a banner on the rail
+ * while the network is paused or has no quorum.
  *
  * @module
  */
@@ -35,15 +35,15 @@ export const lamp = (look) =>
   );
 
 export class Strip {
-  #parts = VALIDATORS.map(() => ({ symbol: h('span'), height: h('small') }));
+  #parts = VALIDATORS.map(() => h('span'));
   #states = h('i', { class: 'heard' });
-  #banner = h('p', { id: 'no-quorum', hidden: true, 'aria-hidden': 'true' }, words.noQuorum);
+  #banner = h('p', { id: 'no-quorum', hidden: true, 'aria-hidden': 'true' });
   button = h(
     'button',
     { id: 'strip', type: 'button', class: 'bare' },
     h('b', {}, words.title),
     this.#states,
-    ...this.#parts.map(({ symbol, height }) => h('span', { 'aria-hidden': 'true' }, symbol, height)),
+    ...this.#parts,
   );
 
   constructor() {
@@ -51,17 +51,17 @@ export class Strip {
     byId('banner').after(this.#banner);
   }
 
-  /** @param {import('./network.js').Status} status */
-  draw({ validators, has_quorum: hasQuorum }) {
+  /** @param {import('./network.js').Status} status @param {boolean} isPaused */
+  draw({ validators, has_quorum: hasQuorum }, isPaused) {
     validators.forEach((validator, index) => {
       const [part, look] = [this.#parts[index], lookOf(validator)];
       if (!part) return;
-      redraw(part.symbol, look, () => [lamp(look)]);
-      tell(part.height, String(validator.height));
+      redraw(part, look, () => [lamp(look)]);
     });
     const states = validators.map((validator, index) => `${index + 1} ${words.states[lookOf(validator)]}`).join(', ');
     tell(this.#states, `: ${states}`);
     mark(this.button, { 'data-quorum': hasQuorum });
-    mark(this.#banner, { hidden: hasQuorum });
+    tell(this.#banner, isPaused ? words.paused : words.noQuorum);
+    mark(this.#banner, { hidden: hasQuorum && !isPaused, 'data-paused': isPaused });
   }
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { text } from '../text/format.js';
+import { listNames, text } from '../text/format.js';
 import { joinText } from '../text/join.js';
 import { words as social } from '../text/social.js';
 import { words as table } from '../text/table.js';
@@ -15,7 +15,11 @@ export const words = {
   title: 'Validators',
   validator: 'Validator',
   choose: 'The validator to control',
-  height: 'Block {n}',
+  watching: 'Four programs, the validators, run this table together. Can you stop them?',
+  breakIt: 'Break them',
+  source: 'Source code',
+  speeds: { slow: 'Slow', paused: 'Pause' },
+  paused: 'Paused: the network’s clocks have stopped.',
   startOver: 'Start over',
   counts: ['None', 'One', 'Two', 'Three', 'All four'],
 
@@ -31,6 +35,36 @@ export const words = {
     browser:
       'This browser can’t run the validators, which need WebAssembly and module workers. Open the page in a current Chrome, Edge, Firefox or Safari.',
     trap: 'The validators’ program has failed. That is a bug, unless the device ran out of memory. Start over with a new network.',
+  },
+
+  tour: {
+    label: 'Three things to try',
+    /** Each button's text before and after its step. */
+    steps: [
+      ['Crash one', 'Restart it'],
+      ['Crash two', 'Restart one'],
+      ['Cheat', 'See proof'],
+    ],
+  },
+  shares: {
+    states: { secret: 'secret', sent: 'share sent', used: 'used', spare: 'spare', missing: 'no share' },
+    roll: 'Roll {n}',
+    next: 'Next roll',
+    waiting: 'Any three shares make the dice.',
+    arriving: 'Shares sent: {n}. Three must arrive.',
+    stopped: 'No dice without three shares.',
+    combined: 'Three shares have arrived.',
+    made: 'Made from the shares of {who}.',
+  },
+  conviction: {
+    label: 'Proof of cheating',
+    title: 'Validator {who} signed both (proof in block {n})',
+    fields: ['Vote', 'Block', 'Time', 'Holds'],
+    vote: '{kind} view {view}',
+    highest: 'view {view}',
+    signature: 'Signature',
+    twoTimes: 'Votes set the chain’s clock, so an honest validator states just one time per view.',
+    contradiction: 'These contradict each other, so an honest validator never signs both.',
   },
 
   states: {
@@ -59,15 +93,9 @@ export const words = {
   /** One sentence each: what has happened, and the rest. */
   summary: {
     starting: ['The validators are starting', ', and generate the dice key together.'],
-    healthy: [
-      'All four validators are voting',
-      ', and any three can make a block final, so pick one and try to break the game.',
-    ],
-    crashed: [
-      'Validator {who} has crashed',
-      ', so its views are nullified, but the other three are a quorum and play goes on.',
-    ],
-    cut_off: ['Validator {who} is cut off', ', so it falls behind, but the other three are a quorum and play goes on.'],
+    healthy: ['All four validators are voting', ', and any three keep the game going. Try to stop it.'],
+    crashed: ['Validator {who} has crashed', ', but the other three are a quorum, so the dice roll on.'],
+    cut_off: ['Validator {who} is cut off', ', but the other three are a quorum, so the dice roll on.'],
     catching_up: ['Validator {who} is catching up', ', because the other three finalized blocks while it was away.'],
     abstaining: [
       'Validator {who} abstains',
@@ -81,19 +109,23 @@ export const words = {
       'Validator {reporter} has conflicting votes from validator {who}',
       ', and sends both signatures to the chain as proof.',
     ],
-    marked: [
-      'Validator {who} was caught voting twice',
-      ': its own signatures prove it, so the chain has marked its key.',
-    ],
+    marked: ['Validator {who} was caught voting twice', ', and the chain has marked its key.'],
     recovered: ['Validator {who} is voting again', ', because it has caught up with the others.'],
-    no_quorum: [
-      '{n} validators are down, so there is no quorum',
-      ': no bet or roll becomes final until three can vote again.',
-    ],
+    no_quorum: ['{n} validators are down, so there is no quorum', ': the dice stop, and no chip is lost.'],
     stranded: [
       'There is no quorum',
       ', because validator {who} is down, and another one abstains until the others have made progress.',
     ],
+  },
+  /** The line below: the core's diagnostics, or else a term explained. */
+  diagnosis: {
+    healthy: 'A validator is a program that votes on every bet, and holds a share of the dice key.',
+    marked: 'It votes on until the next change of validators, which removes it. Alone, it cannot alter a roll.',
+    stall: 'Validator {reporter} reports: a block is overdue, and it hears nothing from {who}.',
+    timedOut: 'Validator {reporter} reports: view {view} failed after {ms} ms, because {why}.',
+    skipped: 'Validator {reporter} reports: view {view} was skipped, because {why}.',
+    blocks: 'Validator {reporter} reports: validator {who} sent it the blocks up to {n}.',
+    snapshot: 'Validator {reporter} reports: it adopted a snapshot of block {n}.',
   },
   noQuorum: 'No quorum: bets and rolls wait until three validators can vote.',
 
@@ -102,6 +134,14 @@ export const words = {
     view: 'View',
     outcome: 'Outcome',
     outcomes: { open: 'Open', notarized: 'Notarized', nullified: 'Nullified', final: 'Block {n}' },
+    /** By the names of the core's reasons. */
+    failures: /** @type {Record<string, string>} */ ({
+      no_proposal: 'No block in time',
+      missing_votes: 'Too few votes',
+      leader_absent: 'Leader absent',
+      leader_gave_up: 'Leader gave up',
+    }),
+    legend: 'How to read the votes',
     equivocation: '{who} voted twice',
     transactions: '{n} tx',
     dice: 'Dice: {a} and {b}',
@@ -112,6 +152,7 @@ export const words = {
     notarize: ['Notarize', '“The leader’s block is valid.”'],
     finalize: ['Finalize', '“Three notarized it, so make it final.”'],
     nullify: ['Nullify', '“No block in time, so skip this view.”'],
+    unheard: ['Unheard', 'A vote that was cast while cut off.'],
     copy: ['Clone', 'A second node’s vote, with the same key.'],
   },
 
@@ -137,20 +178,17 @@ export const words = {
   },
 };
 
+/** Lists validators by their numbers. @param {number[]} indexes */
+export const listNumbers = (indexes) => listNames(indexes.map((index) => ({ name: String(index + 1) })));
+
 /** Replaces the ordinary page's sentences about a host, friends and Wi-Fi. */
 export function rewordPage() {
   const { join, rebuy } = joinText;
-  const lead = 'A whole network in one tab';
   const waiting = 'Waiting for the validators. Restart or reconnect any that are down.';
   Object.assign(join, {
-    invited: lead,
-    invitedBy: lead,
-    invitedTo: lead,
-    about: 'Play craps with bots on four real validators, and try to break them.',
+    about: 'A whole network in one tab: watch four validators roll the dice, and try to break them.',
     connecting: words.progress.opening,
     notLoaded: 'The game didn’t load. Check your connection.',
-    slowRelayed: 'Still starting. This takes longer on a slow device.',
-    received: 'You have {n} chips. The four validators are at the top: try to break them.',
     reload: words.startOver,
   });
   rebuy.requested = 'You asked for a re-buy.';
@@ -159,6 +197,7 @@ export function rewordPage() {
   Object.assign(table.status, {
     slow: waiting,
     stuck: waiting,
+    noChips: 'Bots are playing. Join to bet.',
     broke: 'You’re out of chips. Re-buys are free.',
     rebuyPending: 'You asked for more chips.',
   });

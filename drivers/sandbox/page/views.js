@@ -9,7 +9,9 @@
 import { say } from '../text/format.js';
 import { h, mark, put } from '../ui/dom.js';
 import { pair } from '../ui/pieces.js';
+import { statementOf } from './conviction.js';
 import { VALIDATORS } from './network.js';
+import { describeFailure } from './summary.js';
 import { words } from './text.js';
 
 /** @typedef {import('./network.js').View} View */
@@ -80,7 +82,6 @@ export class Views {
       if (shown?.view === view) continue;
       const row = shown?.row ?? this.#body.appendChild(h('tr'));
       this.#rows.set(key, { row, view });
-      if (view.votes.some((vote) => vote.is_copy)) this.element.classList.add('has-copy');
       mark(row, { 'data-outcome': view.outcome, 'data-equivocation': view.equivocator !== null });
       put(row, h('th', { scope: 'row' }, view.view), ...VALIDATORS.map((index) => cell(view, index)), outcome(view));
     }
@@ -92,9 +93,18 @@ function cell({ leader, votes, equivocator }, index) {
   const own = votes
     .filter(({ validator }) => validator === index)
     .sort((a, b) => Number(a.is_copy) - Number(b.is_copy));
-  const marks = own.map(({ kind, block, is_copy: isCopy }) => {
-    const label = [isCopy && words.legend.copy[0], words.legend[kind][0], block].filter(Boolean).join(' ');
-    return h('i', { class: `vote ${kind}`, 'data-copy': isCopy, role: 'img', 'aria-label': label, title: label });
+  const marks = own.map((vote) => {
+    const { kind, is_copy: isCopy, is_cut_off: isUnheard } = vote;
+    const label = [isCopy && words.legend.copy[0], isUnheard && words.legend.unheard[0], ...statementOf(vote)]
+      .filter(Boolean)
+      .join(', ');
+    return h('i', {
+      class: `vote ${isUnheard ? 'unheard' : kind}`,
+      'data-copy': isCopy,
+      role: 'img',
+      'aria-label': label,
+      title: label,
+    });
   });
   return h(
     'td',
@@ -105,22 +115,30 @@ function cell({ leader, votes, equivocator }, index) {
 }
 
 /** @param {View} view */
-function outcome({ outcome, height, transactions, dice, equivocator }) {
+function outcome(view) {
+  const { outcome, height, transactions, dice, equivocator, failure } = view;
   const result = say(text.outcomes[outcome], { n: height ?? 0 });
   if (equivocator !== null && !dice)
     return h('td', { title: result }, say(text.equivocation, { who: equivocator + 1 }));
+  if (outcome === 'nullified' && failure)
+    return h('td', { title: describeFailure(view) }, text.failures[failure.reason] ?? result);
   const detail = dice
     ? h('span', { role: 'img', 'aria-label': say(text.dice, { a: dice[0], b: dice[1] }) }, pair(dice, 'red'))
     : Boolean(transactions) && h('small', {}, say(text.transactions, { n: transactions ?? 0 }));
   return h('td', {}, result, detail);
 }
 
-/** The meaning of the table's symbols. */
+/** The meaning of the table's symbols, folded away. */
 export const legend = () =>
   h(
-    'dl',
-    { class: 'legend' },
-    ...Object.entries(words.legend).map(([kind, [term, meaning]]) =>
-      h('div', { class: `legend-${kind}` }, h('dt', {}, h('i', { class: `vote ${kind}` }), term), h('dd', {}, meaning)),
+    'details',
+    { id: 'legend' },
+    h('summary', {}, text.legend),
+    h(
+      'dl',
+      { class: 'legend' },
+      ...Object.entries(words.legend).map(([kind, [term, meaning]]) =>
+        h('div', {}, h('dt', {}, h('i', { class: `vote ${kind}` }), term), h('dd', {}, meaning)),
+      ),
     ),
   );

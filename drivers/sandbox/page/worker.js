@@ -7,6 +7,7 @@
 
 import { Core } from '../node/core.js';
 import { DownloadError, download } from '../node/origin.js';
+import { clock } from './clock.js';
 
 /** @typedef {import('./network.js').Report} Report */
 
@@ -17,10 +18,16 @@ const [SEND, CLOSE, JSON_OUTPUT] = [1, 2, 3];
 const CONTROLS = ['crash', 'restart', 'cut_off', 'reconnect', 'wipe', 'vote_twice'];
 /** The interval at which the module gets the wall clock. */
 const CLOCK_MS = 2000;
+/** The longest interval between ticks. Neither the bots' pause nor a stall has a deadline. */
+const TICK_MS = 250;
+/** The module rounds its deadline up by a microsecond. An event that is due must not wait for a paused clock. */
+const ROUNDING_MS = 0.0015;
+
+const now = () => Math.floor(clock.now());
 
 /** `null` before the start and after a trap. @type {Core | null} */
 let core = null;
-let clockSentAt = Date.now();
+let clockSentAt = clock.date();
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
 /** Lets the page's messages in between the ticks of a backlog. A timer would add 4 ms each time. */
@@ -35,7 +42,11 @@ onmessage = (/** @type {MessageEvent<import('./network.js').Request>} */ { data 
   if ('dial' in data) call('connect', [data.link, data.dial]);
   else if ('frame' in data) call('handle', [RECEIVED, data.link], data.frame);
   else if ('control' in data) call('control', [data.validator, CONTROLS.indexOf(data.control)]);
-  else call('handle', [CLOSED, data.link]);
+  else if ('pause' in data) call('pace', [data.pause, Number(data.rests)]);
+  else if ('speed' in data) {
+    clock.speed = data.speed;
+    call('handle', [TICK, 0]);
+  } else call('handle', [CLOSED, data.link]);
 };
 start().catch((error) => fail(error instanceof DownloadError ? 'download' : 'browser', error));
 
@@ -46,7 +57,7 @@ async function start() {
   if (status !== 200 || !new TextDecoder().decode(bytes.slice(0, 4)).startsWith('\0asm'))
     throw new DownloadError(`${url.pathname} is missing`);
   core = await Core.of(await WebAssembly.compile(bytes));
-  clockSentAt = Date.now();
+  clockSentAt = clock.date();
   call('start', [clockSentAt], crypto.getRandomValues(new Uint8Array(32)));
 }
 
@@ -54,14 +65,14 @@ async function start() {
 function call(name, numbers, input) {
   if (!core) return;
   try {
-    if (Math.abs(Date.now() - clockSentAt) >= CLOCK_MS) {
-      clockSentAt = Date.now();
-      core.run('handle', [performance.now(), WALL_CLOCK, clockSentAt]);
+    if (Math.abs(clock.date() - clockSentAt) >= CLOCK_MS) {
+      clockSentAt = clock.date();
+      core.run('handle', [now(), WALL_CLOCK, clockSentAt]);
     }
-    core.run(name, [performance.now(), ...numbers], input);
+    core.run(name, [now(), ...numbers], input);
     const reports = drain(core);
     if (reports.length) postMessage(reports);
-    schedule(core.run('deadline') - performance.now());
+    schedule(core.run('deadline') - now());
   } catch (error) {
     fail('trap', error);
   }
@@ -82,8 +93,10 @@ function drain(core) {
 /** @param {number} delay */
 function schedule(delay) {
   clearTimeout(timer);
-  if (delay > 0) timer = setTimeout(() => call('handle', [TICK, 0]), Math.ceil(Math.min(delay, CLOCK_MS)));
-  else if (!isTickQueued) {
+  if (delay > ROUNDING_MS) {
+    if (clock.speed)
+      timer = setTimeout(() => call('handle', [TICK, 0]), Math.min(Math.ceil(delay) / clock.speed, TICK_MS));
+  } else if (!isTickQueued) {
     isTickQueued = true;
     backlog.port2.postMessage(null);
   }

@@ -58,9 +58,9 @@ function stepsOf(tab) {
     await tab.click(x, y);
   }
 
-  /** Waits for the first roll, and returns the pips on each die. @returns {Promise<number[]>} */
-  async function dice() {
-    await shows('#play[data-round="2"] #dice[data-round="1"]');
+  /** Waits for a roll, and returns the pips on each die. @returns {Promise<number[]>} */
+  async function dice(round = 1) {
+    await shows(`#play[data-round="${round + 1}"] #dice[data-round="${round}"]`);
     return tab.evaluate(() =>
       [...document.querySelectorAll('#dice .die')].map((die) => die.querySelectorAll('circle').length),
     );
@@ -119,18 +119,22 @@ export async function playSandbox(tab) {
   await shows('#join-go', 'Join with 1,000 chips');
   await click('#join-go');
   await shows('#purse', '^1,000 chips');
-  for (const bet of ['pass', 'field']) {
+  // The bots hand over the dice, possibly in the middle of a hand.
+  await shows('#play[data-turn]:not(:has(#watching, [data-tumbling]))');
+  const round = Number(await tab.evaluate(() => document.getElementById('play')?.dataset.round));
+  const hasPoint = await tab.evaluate(() => document.querySelector('.puck[data-on]') !== null);
+  for (const bet of [hasPoint ? 'come' : 'pass', 'field']) {
     await click(`#felt [data-bet="${bet}"]`);
     await shows(`#felt [data-bet="${bet}"][data-up="5"]:not([data-sent])`);
   }
   await click('#go[data-action="roll"][aria-disabled="false"]');
-  const [a, b] = await dice();
+  const [a, b] = await dice(round);
   await shows('#net', '^You .*Field [+−]');
   await shows(`#views [data-outcome="final"] [aria-label="Dice: ${a} and ${b}"]`);
   await shows('#verified', 'Verified');
   await save('sandbox');
   await sandboxFits(/** @type {any} */ (tab));
   await click('#verified');
-  await shows('#verdict', `Roll 1 at .* checks out: ${a}\\sand\\s${b}`);
+  await shows('#verdict', `Roll ${round} at .* checks out: ${a}\\sand\\s${b}`);
   await shows('#trust', 'All four validators run in this tab');
 }

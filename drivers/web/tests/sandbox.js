@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { PATIENCE, arrive, atTable, hasChips, press, singleTap } from './people.js';
+import { PATIENCE, arrive, hasChips, press, singleTap } from './people.js';
 import { centre, drawn, measure } from './screens.js';
 import { TYPES } from './serve.js';
 
@@ -76,14 +76,14 @@ export class Site {
   }
 }
 
-/** Waits until the join screen offers the chips. @param {Page} page */
+/** Waits until the table offers the chips. @param {Page} page */
 export const isOffered = (page) => page.locator('#join-go', { hasText: 'Join with 1,000 chips' }).waitFor();
 
-/** Takes the chips with one tap. @param {Page} page */
+/** Takes the chips and a seat with one tap. @param {Page} page */
 export async function enter(page) {
   await isOffered(page);
   await press(page, '#join-go');
-  await atTable(page);
+  await page.locator('#watching').waitFor({ state: 'detached' });
   await hasChips(page, 1000);
   return page;
 }

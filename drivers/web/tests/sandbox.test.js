@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * The sandbox, as `drivers/sandbox/site` assembles it, on a plain file server. `BITCRAPS_SHOTS` names a folder for
- * screenshots. The README's is `picture-1280.png`, reduced with `pngquant 160`.
+ * screenshots.
  */
 
 import assert from 'node:assert/strict';
@@ -68,7 +68,7 @@ test('a tab plays before it is frozen', async () => {
   frozen = await freeze();
 });
 
-test('one tap leads to the table and a verified roll, from a few files of the site', async (t) => {
+test('one tap leads to a seat, a bet and a verified roll, from a few files of the site', async (t) => {
   const page = await arrive(browser, 'about:blank', WIDE);
   /** @type {string[]} */
   const urls = [];
@@ -77,10 +77,9 @@ test('one tap leads to the table and a verified roll, from a few files of the si
   page.on('console', (message) => message.type() === 'error' && wrong.push(message.text()));
   await page.goto(site.link);
   await isOffered(page);
-  await page.locator('.welcome-notes', { hasText: ONE_TAB }).waitFor();
-  await audit(page);
+  await page.locator('.one-tab', { hasText: ONE_TAB }).waitFor();
 
-  // The first bet needs no file that the join screen lacks.
+  // The first bet needs no file that has not loaded yet.
   const first = [...new Set(site.requests)];
   const ratios = new Map([
     ['node.wasm', await sizeRatio(new URL('../built/inputs.txt', import.meta.url))],
@@ -93,6 +92,7 @@ test('one tap leads to the table and a verified roll, from a few files of the si
   assert.ok(first.includes('sandbox/sandbox.wasm') && first.includes('node.wasm'), first.join());
   assert.ok(total <= FIRST_BET_BYTES, `${total} bytes`);
 
+  await audit(page);
   await playSandbox({
     name: 'chromium',
     evaluate: (run, ...values) => page.evaluate(`(${run})(...${JSON.stringify(values)})`),
@@ -105,19 +105,12 @@ test('one tap leads to the table and a verified roll, from a few files of the si
 
   await choose(page, 'Ask for a re-buy');
   await page.locator('#purse', { hasText: /^(1,9|2,0)\d\d chips/ }).waitFor();
-  const entries = () => page.locator('#menu-sheet[open] li').allTextContents();
   await page.locator('#menu').click();
-  assert.doesNotMatch((await entries()).join(), /Invite|break/);
-  await page.keyboard.press('Escape');
-  await choose(page, 'About');
+  const entries = await page.locator('#menu-sheet[open] li').allTextContents();
+  t.diagnostic(entries.join(', '));
+  assert.doesNotMatch(entries.join(), /Invite|break|Send|tables|name|More/);
+  await button(page, 'About').click();
   await page.locator('#menu-page[open]', { hasText: ONE_TAB }).waitFor();
-  assert.deepEqual(await page.locator('#menu-sheet li').allTextContents(), [
-    'Your name',
-    'All tables',
-    'Your tables',
-    'About',
-    'Back',
-  ]);
   assert.equal(await page.getByRole('button', { name: 'Back up', includeHidden: true }).count(), 0);
   assert.deepEqual(
     urls.filter((url) => !url.replace(/^(GET|HEAD) /, '').startsWith(site.root)),
@@ -125,9 +118,11 @@ test('one tap leads to the table and a verified roll, from a few files of the si
   );
 });
 
-test('the ordinary page requests no file of the sandbox', async () => {
+test('the ordinary page links to the sandbox, and requests none of its files', async () => {
   const page = await arrive(browser, site.root, WIDE);
   await page.getByRole('heading', { name: 'You need an invitation' }).waitFor();
+  assert.equal(await page.getByRole('link', { name: 'Try the sandbox' }).getAttribute('href'), 'sandbox.html');
+  await shoot(page, 'root');
   assert.ok(site.requests.includes('node.wasm'));
   assert.deepEqual(
     site.requests.filter((name) => name.includes('sandbox')),
@@ -263,22 +258,6 @@ test('the list of views holds still when scrolled up, and a closed panel only an
   }
 });
 
-test('a picture of a point with one validator down', { skip: !process.env.BITCRAPS_SHOTS }, async () => {
-  const page = await site.visit(browser, WIDE);
-  await page.locator('#skip').click();
-  await page.locator('#cards input[value="1"]').click();
-  do await play(page);
-  while (await page.locator('#play[data-turn]').count());
-  await page.locator('[data-control="crash"]').click();
-  do await play(page);
-  while (!(await page.locator('.puck[data-on]').count()));
-  await press(page, '#felt [data-bet="come"]');
-  await page.locator('#felt [data-bet="come"][data-up]:not([data-sent])').waitFor();
-  await page.mouse.move(0, 0);
-  await page.locator('#toast:empty').waitFor({ state: 'attached' });
-  await shoot(page, 'picture');
-});
-
 test('a visit touches no real game and no other tab, and a reload starts a new network', async () => {
   const page = await arrive(browser, `${site.root}icon.svg`, WIDE);
   const context = page.context();
@@ -303,7 +282,6 @@ test('a visit touches no real game and no other tab, and a reload starts a new n
   await page.goto(site.link + pasted);
   await other.goto(site.link);
   await isOffered(page);
-  assert.equal(await page.locator('#join-name').inputValue(), 'Guest');
   await enter(page);
   await enter(other);
   const [first, address] = [networkOf(page), page.url()];
@@ -325,7 +303,6 @@ test('a visit touches no real game and no other tab, and a reload starts a new n
   // The first reload has the old network's id in its address, and the second an old ticket.
   await button(page, 'Start over').click();
   await page.waitForURL(/#.*ticket/i);
-  await isOffered(page);
   await page.reload();
   await enter(page);
   assert.equal(new Set([first, networkOf(page), undefined]).size, 3);

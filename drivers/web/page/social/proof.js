@@ -160,10 +160,21 @@ export class Proof {
       .receipt(table, round)
       .catch((error) => (error.code === 'not_found' ? null : Promise.reject(error)));
     if (!receipt) return this.#withoutReceipt(say(text.gone, { n: round }));
-    const keep = () => save(receipt.file, receipt.bytes, 'application/octet-stream');
+    return [...(await this.#explain(receipt.verdict)), ...this.#offerFiles(receipt)];
+  }
+
+  /** Offers everything that `bitcraps verify` needs. Browsers allow one download for each tap. @param {{file: string, bytes: Uint8Array}} receipt */
+  #offerFiles(receipt) {
+    const { node } = this.#game;
+    const genesis = { file: `${node.condition.network.slice(0, 8)}.genesis`, bytes: node.genesis };
+    /** @param {string} id @param {string} label @param {typeof receipt} content */
+    const button = (id, label, { file, bytes }) =>
+      h('button', { id, type: 'button', onclick: () => save(file, bytes, 'application/octet-stream') }, label);
     return [
-      ...(await this.#explain(receipt.verdict)),
-      h('button', { id: 'save-receipt', type: 'button', onclick: keep }, text.save),
+      button('save-receipt', text.save, receipt),
+      button('save-genesis', text.saveGenesis, genesis),
+      h('p', { class: 'quiet' }, text.offline),
+      h('code', { id: 'verify-command', class: 'card' }, `bitcraps verify ${receipt.file} --genesis ${genesis.file}`),
     ];
   }
 

@@ -1,0 +1,163 @@
+// @ts-check
+/**
+ * The sandbox for a visitor who places no bet. `BITCRAPS_SHOTS` names a folder for screenshots. The manual's is
+ * `show-one-down-1280.png`, reduced with `pngquant 160`.
+ */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFile, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, afterEach, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { launch, renderersOf } from './browser.js';
+import { PROGRAM } from './network.js';
+import { WIDE, arrive, atTable, closePages, press, sees } from './people.js';
+import { Site, fits, isOffered, play } from './sandbox.js';
+import { SIZES, audit, shoot } from './screens.js';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+/** Longer than the interval between two rolls. */
+const STILL_MS = 4000;
+
+/** @type {import('playwright-core').Browser} */
+let browser;
+/** @type {Site} */
+let site;
+
+before(async () => {
+  site = await Site.start();
+  browser = await launch();
+});
+afterEach(() => closePages(browser));
+after(async () => {
+  await browser?.close();
+  await site?.close();
+});
+
+/** @param {Page} page @param {string} selector @param {string | RegExp} hasText */
+const shows = (page, selector, hasText) => page.locator(selector, { hasText }).waitFor();
+/** @param {Page} page @param {string} label */
+const step = (page, label) => press(page, `#tour button:text-is("${label}")`);
+/** The round of the next roll. @param {Page} page */
+const roundOf = async (page) => Number(await page.locator('#play').getAttribute('data-round'));
+
+/** The time for which the page and its worker have waited for a CPU, in milliseconds. Only Linux reports it. */
+async function starvedMs() {
+  let total = 0;
+  for (const id of await renderersOf(browser))
+    for (const thread of await readdir(`/proc/${id}/task`).catch(() => [])) {
+      const read = (/** @type {string} */ file) =>
+        readFile(`/proc/${id}/task/${thread}/${file}`, 'utf8').catch(() => '');
+      if (Number(thread) === id || (await read('comm')).startsWith('DedicatedWorker'))
+        total += Number((await read('schedstat')).split(' ')[1] ?? 0) / 1e6;
+    }
+  return Math.round(total);
+}
+
+/**
+ * Asserts that the table shows the next roll in time. Waiting for a busy machine's CPU does not count.
+ *
+ * @param {Page} page
+ * @param {number} limitMs
+ * @param {string} [button] A button to click first.
+ * @returns {Promise<string>} The measured time.
+ */
+async function rollsWithin(page, limitMs, button) {
+  const before = await starvedMs();
+  const elapsed = await page.evaluate(async (button) => {
+    const roundOf = (/** @type {string} */ id) => Number(document.getElementById(id)?.dataset.round ?? 0);
+    const round = roundOf('play');
+    const since = performance.now();
+    if (button) /** @type {HTMLElement} */ (document.querySelector(button)).click();
+    while (roundOf('dice') < round && performance.now() < since + 60_000)
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    return Math.round(performance.now() - since);
+  }, button);
+  const starved = Math.max(0, (await starvedMs()) - before);
+  const report = `${elapsed} ms, with ${starved} ms of waiting for a CPU`;
+  assert.ok(elapsed < 60_000 && elapsed - starved <= limitMs, report);
+  return report;
+}
+
+test('untouched, the dice roll; they survive one crash, stop with two, and resume after a restart', async (t) => {
+  const page = await arrive(browser, site.link, WIDE);
+  await atTable(page);
+  t.diagnostic(`first roll: ${await rollsWithin(page, 10_000)}`);
+  await shows(page, '#verified', 'Verified');
+  await shows(page, '#shares', /Made from the shares/);
+  await shoot(page, 'show-start');
+
+  await step(page, 'Crash one');
+  await shows(page, '#diagnosis', /reports: view \d+ .* because the leader/);
+  await sees(page, (await roundOf(page)) + 1);
+  await shows(page, '#shares', /^no share[\da-f]{24}Roll \d+Made from the shares of 2, 3,? and 4/);
+  await shoot(page, 'show-one-down');
+
+  await step(page, 'Crash two');
+  await shows(page, '#diagnosis', 'hears nothing from 1 and 2');
+  const round = await roundOf(page);
+  await sleep(STILL_MS);
+  assert.equal(await roundOf(page), round);
+  await shoot(page, 'show-two-down');
+
+  t.diagnostic(`after the restart: ${await rollsWithin(page, 3000, '#tour [data-taken]')}`);
+  await step(page, 'Cheat');
+  await shows(page, '#conviction', 'Validator 4 signed both');
+  await shoot(page, 'show-caught');
+});
+
+test('a phone keeps a cheat’s two votes in view, stops time, and saves a receipt that verifies', async () => {
+  const page = await arrive(browser, site.link, SIZES.small);
+  await isOffered(page);
+  await sees(page, 1);
+  await fits(page);
+  await shoot(page, 'show-start');
+  await press(page, '#break-it');
+  await shoot(page, 'show-panel');
+  await step(page, 'Crash two');
+  await shows(page, '#diagnosis', 'hears nothing');
+  await shoot(page, 'show-two-down');
+  await step(page, 'Cheat');
+  await shows(page, '#diagnosis', 'next change of validators, which removes it');
+  await sees(page, await roundOf(page));
+  const [first, second] = await page.locator('#conviction mark').allTextContents();
+  assert.ok(first && second && first !== second);
+  assert.ok(await page.locator('#conviction').evaluate((it) => it.getBoundingClientRect().bottom <= innerHeight));
+
+  await press(page, '#speed-paused');
+  await shoot(page, 'show-caught');
+  await audit(page, '#panel-sheet');
+  const views = await page.locator('#views').textContent();
+  await sleep(STILL_MS);
+  assert.equal(await page.locator('#views').textContent(), views);
+  await press(page, '#speed-slow');
+  await shows(page, '#shares', /Next rollShares sent/);
+  await shoot(page, 'show-slow');
+
+  // Closing the panel ends a pause.
+  await press(page, '#speed-paused');
+  await press(page, '#panel-sheet .sheet-close');
+  await sees(page, await roundOf(page));
+  await press(page, '#verified');
+  for (const button of ['#save-receipt', '#save-genesis']) {
+    const [download] = await Promise.all([page.waitForEvent('download'), press(page, button)]);
+    await download.saveAs(join(site.folder, download.suggestedFilename()));
+  }
+  const command = page.locator('#verify-command');
+  await command.scrollIntoViewIfNeeded();
+  await shoot(page, 'show-receipt');
+  const [, ...args] = (await command.innerText()).split(' ');
+  const { status, stderr } = spawnSync(PROGRAM, args, { cwd: site.folder, env: { HOME: site.folder } });
+  assert.equal(status, 0, String(stderr));
+});
+
+test('the table does not wait for a seated visitor who crashes a validator, and they can bet again', async () => {
+  const page = await site.visit(browser, WIDE);
+  await page.locator('#play[data-turn]').waitFor();
+  await step(page, 'Crash one');
+  // The house would throw only after a minute.
+  await sees(page, (await roundOf(page)) + 1);
+  await play(page);
+});
