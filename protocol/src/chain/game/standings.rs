@@ -1,4 +1,4 @@
-//! Accumulates each roll's results and ranks the members (`docs/games.md`, S1 to S4).
+//! Accumulates each roll's results and ranks the members (`docs/games.md`, T1 to T4).
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

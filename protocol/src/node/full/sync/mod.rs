@@ -342,6 +342,12 @@ impl Node {
         {
             return;
         }
+        // An epoch that ends during the download discards the ends. Without them, this node would
+        // hold the state of one epoch with the validators of another, so it downloads again.
+        let begins_epoch = |end: &Decided| end.as_end().is_some_and(|it| it.epoch == epoch);
+        if epoch != self.consensus.epoch() && !ends.iter().any(begins_epoch) {
+            return;
+        }
         for end in ends.into_iter().take_while(|end| end.block.header.epoch < epoch) {
             let closing = end.as_end().expect("the fetcher has verified the end");
             self.consensus.skip_to_end(end);
