@@ -57,9 +57,9 @@ function openTable(ticket) {
   });
   observer.observe(document.body, { childList: true });
   history.replaceState(null, '', `#${ticket}`);
-  import('../main.js')
-    .then(({ game }) => visitor.attach(game))
-    .catch((error) => fail({ kind: 'download', detail: String(error) }));
+  const stop = (/** @type {unknown} */ error) => fail({ kind: 'download', detail: String(error) });
+  addEventListener('game', (event) => visitor.attach(/** @type {CustomEvent} */ (event).detail).catch(stop));
+  import('../main.js').catch(stop);
 }
 
 /** @param {import('./network.js').Failure} why */

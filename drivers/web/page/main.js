@@ -34,8 +34,9 @@ const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 
 const { node, table, greeting, lacksSpareKey } = await enter(isSpectator);
-/** The sandbox seats its visitor through this. */
-export const game = new Game(node);
+const game = new Game(node);
+// The sandbox seats its visitor through this.
+dispatchEvent(new CustomEvent('game', { detail: game }));
 const rebuy = new Rebuy(game);
 const members = new Members(game);
 /** Resolves when the parts at the end of this file are connected. */
