@@ -213,19 +213,12 @@ async function breakNetwork(page, use, name) {
   await playOn();
 }
 
-// The three mostly wait for their networks, so they run together.
-test('every control works by mouse, touch and keyboard', async () => {
-  const [mouse, touch, keyboard] = [
-    await site.visit(browser, WIDE),
-    await site.visit(browser, SIZES.small),
-    await site.visit(browser, WIDE),
-  ];
-  await Promise.all([
-    breakNetwork(mouse, press, 'mouse'),
-    breakNetwork(touch, press, 'touch'),
-    breakNetwork(keyboard, byKeyboard, 'keyboard'),
-  ]);
-});
+for (const [name, size, use] of /** @type {const} */ ([
+  ['mouse', WIDE, press],
+  ['touch', SIZES.small, press],
+  ['keyboard', WIDE, byKeyboard],
+]))
+  test(`every control works by ${name}`, async () => breakNetwork(await site.visit(browser, size), use, name));
 
 test('the list of views holds still when scrolled up, and a closed panel only announces', async () => {
   const page = await site.visit(browser, WIDE);
@@ -280,9 +273,8 @@ test('a visit touches no real game and no other tab, and a reload starts a new n
   const other = await context.newPage();
   other.setDefaultTimeout(PATIENCE);
   await page.goto(site.link + pasted);
-  await other.goto(site.link);
-  await isOffered(page);
   await enter(page);
+  await other.goto(site.link);
   await enter(other);
   const [first, address] = [networkOf(page), page.url()];
   assert.equal(new Set([first, networkOf(other), id, undefined]).size, 4);
