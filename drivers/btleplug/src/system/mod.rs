@@ -50,6 +50,8 @@ const CALL: Duration = Duration::from_secs(20);
 const DEVICES: usize = 512;
 /// Capacity of the channel for events of the adapters.
 const NEWS: usize = 256;
+/// The signal strength by which a controller says that it has not measured one.
+const UNKNOWN_RSSI: i16 = 127;
 
 static ADAPTERS: AdapterCache<Central> = AdapterCache::new(Platform::CURRENT);
 
@@ -364,6 +366,7 @@ impl Running {
                 }
                 if let Some(known) = air.known.get(&device) {
                     let data = known.data.clone();
+                    let rssi = rssi.filter(|rssi| *rssi != UNKNOWN_RSSI);
                     let seen = Event::Seen { port: Port { adapter, device }, rssi, data };
                     // Dropped if there is no room; the device will be heard again soon.
                     drop(self.events.try_send(seen));
