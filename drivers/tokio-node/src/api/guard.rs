@@ -220,6 +220,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
     fn token_is_created_once_with_owner_only_permissions() {
         use std::os::unix::fs::PermissionsExt as _;
         let directory = tempfile::tempdir().unwrap();

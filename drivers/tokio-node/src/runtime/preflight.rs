@@ -135,6 +135,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
     fn configuration_of_another_user_is_not_trusted_by_root() {
         let file = tempfile::NamedTempFile::new().unwrap();
         check_owner(file.path()).unwrap();

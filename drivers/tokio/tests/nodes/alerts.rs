@@ -63,7 +63,7 @@ impl Prometheus {
     }
 }
 
-/// All queries of the dashboard, as Grafana sends them.
+/// The queries of the dashboard that have data on this system, as Grafana sends them.
 fn dashboard() -> Vec<String> {
     let text = std::fs::read_to_string(format!("{DEPLOY}/dashboard.json")).unwrap();
     let dashboard: Value = serde_json::from_str(&text).unwrap();
@@ -73,7 +73,12 @@ fn dashboard() -> Vec<String> {
         let query = query["expr"].as_str().unwrap().replace("$__rate_interval", "10s");
         query.replace("$job", "bitcraps").replace("$instance", ".*")
     };
-    queries.map(sent).collect()
+    // These gauges come from `/proc`.
+    let linux_only = ["bitcraps_resident_memory_bytes", "bitcraps_open_files"];
+    let has_data = |query: &String| {
+        cfg!(target_os = "linux") || !linux_only.iter().any(|gauge| query.contains(gauge))
+    };
+    queries.map(sent).filter(has_data).collect()
 }
 
 /// The name and expression of each alert, as Prometheus has read them.

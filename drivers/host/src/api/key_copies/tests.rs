@@ -1,3 +1,4 @@
+#[cfg(unix)]
 use std::os::unix::fs::PermissionsExt as _;
 
 use bitcraps_api::key_copy::Deposit;
@@ -45,6 +46,7 @@ fn key_returns_after_a_restart_only_to_the_approved_page_despite_a_flood() {
         store(&mut load(home.path(), 1), seed, Standing::Account).unwrap();
     }
     let path = home.path().join("key-copies");
+    #[cfg(unix)]
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     assert!(!fs::read_to_string(&path).unwrap().contains(&hex(&MAYA)));
 
