@@ -2,7 +2,7 @@
 //! containers limit a process (see `Documentation/admin-guide/cgroup-v2.rst` and
 //! `cgroup-v1/memory.rst` in the kernel). Windows reports only that of the machine.
 
-#![cfg_attr(windows, expect(dead_code, reason = "Windows has no cgroups"))]
+#![cfg_attr(all(windows, not(test)), expect(dead_code, reason = "Windows has no cgroups"))]
 
 use std::fs;
 use std::path::Path;

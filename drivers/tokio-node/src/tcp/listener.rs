@@ -46,7 +46,7 @@ fn listen(at: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(bitcraps_host::net::tcp::listen(at)?)
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests {
     use std::net::{Ipv4Addr, Shutdown};
     use std::os::fd::AsFd as _;
