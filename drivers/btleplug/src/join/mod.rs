@@ -82,7 +82,11 @@ pub enum JoinError {
     )]
     NotFound,
     /// A node was seen, but no connection lasted.
-    #[error("cannot connect to the game over Bluetooth ({0}). Move closer, and try again")]
+    #[error(
+        "cannot connect to the game over Bluetooth ({0}). Move closer, and try again. Linux \
+         computers with BlueZ 5.66 or older may need `Channels = 1` under [GATT] in \
+         /etc/bluetooth/main.conf, and then `systemctl restart bluetooth`"
+    )]
     Unreachable(String),
     /// A node has not completed the exchange.
     #[error(
