@@ -61,11 +61,11 @@ fn arrange_network(network: Command) -> Command {
     let tasks = NETWORK_TASKS.map(|(heading, names, example)| {
         let commands = describe(&network, names);
         format!(
-            "{header}{heading}:{header:#}\n{}  Example: bitcraps network {example}",
+            " {header}{heading}{header:#}\n{}  Example: bitcraps network {example}",
             commands.ansi()
         )
     });
-    with_list(network, tasks.join("\n\n"))
+    with_list(network, format!("{header}Commands:{header:#}\n{}", tasks.join("\n\n")))
 }
 
 /// Replaces clap's list of subcommands.
@@ -155,25 +155,32 @@ mod tests {
 
     #[test]
     fn every_command_is_in_one_group() {
-        let mut root = commands().remove(0);
-        let help = root.render_long_help().to_string();
+        let root = commands().remove(0);
         let mut defined: Vec<_> = root.get_subcommands().map(Command::get_name).collect();
         let mut grouped: Vec<_> = GROUPS.iter().flat_map(|(_, names)| names.split(' ')).collect();
         defined.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(grouped, defined);
-        for name in defined {
-            assert!(help.contains(&format!("\n  {name}  ")), "{name} is not in {help}");
+    }
+
+    /// Scripts discover commands in that section, which ends at the next unindented line.
+    #[test]
+    fn long_help_lists_each_subcommand_once_under_commands() {
+        for mut command in commands() {
+            let help = command.render_long_help().to_string();
+            let section = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+            let section = section.take_while(|line| line.is_empty() || line.starts_with(' '));
+            for subcommand in command.get_subcommands().filter(|it| !it.is_hide_set()) {
+                let entry = format!("  {}  ", subcommand.get_name());
+                let entries = section.clone().filter(|line| line.starts_with(&entry));
+                assert_eq!(entries.count(), 1, "{entry} in {help}");
+            }
         }
     }
 
     #[test]
-    fn network_help_lists_each_command_once_and_its_examples_parse() {
+    fn network_examples_parse() {
         let mut network = commands().into_iter().find(|it| it.get_name() == "network").unwrap();
-        let help = network.render_help().to_string();
-        for name in network.get_subcommands().map(Command::get_name) {
-            assert_eq!(help.matches(&format!("\n  {name}  ")).count(), 1, "{name} in {help}");
-        }
         for (.., example) in NETWORK_TASKS {
             network.try_get_matches_from_mut(format!("network {example}").split(' ')).unwrap();
         }

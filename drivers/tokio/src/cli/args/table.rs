@@ -32,9 +32,9 @@ impl std::str::FromStr for Roll {
 
 #[derive(Debug, Args)]
 pub(crate) struct Receipt {
-    /// The table's number or name, a colon and the roll's number, such as 1:17 [default table: where
-    /// you sit, or the only one]
-    #[arg(value_name = "[TABLE:]ROLL")]
+    /// The table's number or name, a colon and the roll's number, such as 1:17; 17 alone is a roll
+    /// where you sit, or at the only table
+    #[arg(value_name = "TABLE:ROLL")]
     pub(crate) roll: Roll,
     /// The player whose bets to prove: a name, address or key [default: this node's account]
     #[arg(long, value_name = "ADDRESS", conflicts_with = "anybody")]
