@@ -258,8 +258,7 @@ impl Period {
 /// dash, so no name can pass for the bank.
 pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
     let view = period.of(game);
-    let mut rows =
-        vec![["#", "player", "buy-ins", "received", "chips", "net", ""].map(str::to_owned)];
+    let mut rows = vec![["#", "player", "buy-ins", "chips", "net", ""].map(str::to_owned)];
     for row in &ranking(game, period) {
         let name = name(game, row);
         let role = match (row.player.peer == game.host.peer, row.is_guest) {
@@ -274,14 +273,16 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
             row.place.map_or("-".to_owned(), |place| place.to_string()),
             name.into(),
             bought_in,
-            if row.received > 0 { grouped(row.received) } else { String::new() },
             chips,
             signed(row.net),
-            role.to_owned(),
+            match row.received {
+                0 => role.to_owned(),
+                chips => format!("{role}  received {}", grouped(chips)).trim_start().to_owned(),
+            },
         ]);
     }
     let mut unranked = |name: &str, chips: &str, net: i128| {
-        rows.push(["", name, "", "", chips, &signed(net), ""].map(str::to_owned));
+        rows.push(["", name, "", chips, &signed(net), ""].map(str::to_owned));
     };
     if view.others_net != 0 {
         unranked("others", "", view.others_net);
@@ -292,13 +293,11 @@ pub(crate) fn lines(game: &GameView, period: Period) -> Vec<String> {
 
     let width = |text: &str| Span::raw(text).width();
     let widest = |column: usize| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0);
-    let [ranks, names, buy_ins, gifts, balances, nets] = [0, 1, 2, 3, 4, 5].map(widest);
-    let has_received = view.players.iter().any(|row| row.received > 0);
-    let line = |[rank, name, bought_in, received, chips, net, role]: &[String; 7]| {
+    let [ranks, names, buy_ins, balances, nets] = [0, 1, 2, 3, 4].map(widest);
+    let line = |[rank, name, bought_in, chips, net, notes]: &[String; 6]| {
         let gap = " ".repeat(names - width(name));
-        let received = if has_received { format!("  {received:>gifts$}") } else { String::new() };
-        let numbers = format!("{bought_in:>buy_ins$}{received}  {chips:>balances$}  {net:>nets$}");
-        format!("{rank:>ranks$}  {name}{gap}  {numbers}  {role}").trim_end().to_owned()
+        let numbers = format!("{bought_in:>buy_ins$}  {chips:>balances$}  {net:>nets$}");
+        format!("{rank:>ranks$}  {name}{gap}  {numbers}  {notes}").trim_end().to_owned()
     };
     rows.iter().map(line).collect()
 }
@@ -402,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn latecomer_has_no_place_tonight_and_received_chips_get_a_column() {
+    fn latecomer_has_no_place_tonight_and_received_chips_follow_the_released_columns() {
         let rows = [("ben", 500, -1), ("maya", 500, -101)];
         let mut game = game(&rows, &rows);
         let contenders = Some(["maya00".to_owned()].into());
@@ -410,7 +409,7 @@ mod tests {
         NightResults { contenders, received, ..NightResults::default() }.apply(&mut game);
         assert_eq!(
             ranked(&game, Period::Tonight),
-            ["1 maya 500 499 7 -101", "- ben 500 7 -1 late"]
+            ["1 maya 500 7 -101 received 499", "- ben 500 7 -1 late"]
         );
         assert_eq!(ranked(&game, Period::Overall), ["1 ben 500 7 -1", "2 maya 500 7 -101"]);
     }

@@ -57,14 +57,18 @@ pub(super) async fn with_call<T: FromStr<Err: Display>>(
         Ok(Reading { table: Some(table), call, .. }) => return Ok((table, call)),
         // Such words are wrong at any table, so the list only improves the message.
         Err(error) if error.is::<Usage>() => client.tables().await.unwrap_or_default(),
-        Ok(_) | Err(_) => client.tables().await?,
+        Ok(_) | Err(_) => match (client.tables().await, table_number(&words[0])) {
+            // `bet 1 pass` is a usage error even without a node.
+            (Err(_), Some(table)) => return Ok((table, parse(&words[1..]).map_err(Usage)?)),
+            (tables, _) => tables?,
+        },
     };
     let mut reading = read::<T>(words, &tables)?;
     // Anybody can open a table called `place`. Without a seat, a call there cannot be meant.
     if let Some(named) = reading.table.filter(|_| reading.warning.is_some()) {
         let seat = client.seat(named, None).await?;
         if !seat.seated && seat.bets.is_empty() {
-            reading = read(words, &[])?;
+            reading = Reading { warning: Some(not_a_table(&words[0])), ..read(words, &[])? };
         }
     }
     let Reading { table, call, warning } = reading;
@@ -82,18 +86,15 @@ fn read<T: FromStr<Err: Display>>(
     words: &[String],
     tables: &[TableSummary],
 ) -> anyhow::Result<Reading<T>> {
-    let parse = |words: &[String]| {
-        let text = words.join(" ");
-        text.parse::<T>().map_err(|error| format!("{text:?}: {error}"))
-    };
     // A script's empty variable must not select the default.
     let Some((first, rest)) = words.split_first().filter(|(first, _)| !first.is_empty()) else {
         bail!(Usage("the table is empty: give its number or name, or leave it out".into()));
     };
-    let number = first.parse::<u32>().ok().filter(|_| !first.starts_with('+'));
+    let number = table_number(first);
     let named = number.map_or_else(|| table_named(tables, first), Ok);
     let is_open = |id| tables.iter().any(|table| table.id == id);
-    match (named, parse(rest), parse(words)) {
+    let has_existed = |id| tables.iter().any(|table| table.id >= id);
+    match (named, parse::<T>(rest), parse::<T>(words)) {
         (Ok(table), Ok(call), whole) => {
             let warning = (number.is_none() && whole.is_ok()).then(|| {
                 format!(
@@ -105,14 +106,12 @@ fn read<T: FromStr<Err: Display>>(
             Ok(Reading { table: Some(table), call, warning })
         }
         // `bet 1 pass` lacks its amount, and is no bet of one chip.
-        (Ok(table), Err(why), Ok(_)) if number.is_some_and(is_open) => {
+        (Ok(table), Err(why), Ok(_)) if number.is_some_and(has_existed) => {
             bail!(Usage(format!("at table {table}, {why}")))
         }
-        (_, _, Ok(call)) => {
-            let closed = number.filter(|number| tables.iter().any(|table| table.id > *number));
-            let warning = closed.map(|number| {
-                format!("{first:?} is read as part of the bet, because table {number} has closed")
-            });
+        (_, rest, Ok(call)) => {
+            let is_name = tables.iter().any(|table| table.name.trim().eq_ignore_ascii_case(first));
+            let warning = (is_name && rest.is_ok()).then(|| not_a_table(first));
             Ok(Reading { table: None, call, warning })
         }
         (Ok(table), Err(why), Err(_)) if is_open(table) || tables.is_empty() => bail!(Usage(why)),
@@ -121,6 +120,20 @@ fn read<T: FromStr<Err: Display>>(
             bail!(no_such_table(format!("{unknown}\nWithout a table, the bet is {why}")))
         }
     }
+}
+
+fn parse<T: FromStr<Err: Display>>(words: &[String]) -> Result<T, String> {
+    let text = words.join(" ");
+    text.parse().map_err(|error| format!("{text:?}: {error}"))
+}
+
+fn table_number(word: &str) -> Option<u32> {
+    word.parse().ok().filter(|_| !word.starts_with('+'))
+}
+
+/// Returns the warning for a word of a bet that is also the name of a table.
+fn not_a_table(word: &str) -> String {
+    format!("{word:?} is read as part of the bet; if it is a table, give that table's number")
 }
 
 async fn default(client: &Client, tables: &[TableSummary]) -> anyhow::Result<u32> {
@@ -170,7 +183,8 @@ mod tests {
 
     /// Describes the reading of a `bet` whose arguments are separated by `|`.
     fn bet(line: &str) -> Result<String, String> {
-        let tables = [(1, "kitchen"), (2, "hard"), (4, "field")].map(|(id, name)| TableSummary {
+        let tables = [(1, "kitchen"), (2, "hard"), (4, "field"), (5, "lay"), (6, "Lay")];
+        let tables = tables.map(|(id, name)| TableSummary {
             id,
             name: name.into(),
             owner: String::new(),
@@ -202,7 +216,7 @@ mod tests {
             ("pass|10", "pass 10"),
             ("pass 10", "pass 10"),
             ("10|pass", "pass 10"),
-            ("3|pass", "pass 3, warning"),
+            ("lay|4|40", "lay:4 40, warning"),
             ("field|5", "field 5"),
             ("dont|pass|10", "dont_pass 10"),
             ("buy|4|20", "buy:4 20"),
@@ -212,10 +226,21 @@ mod tests {
         }
     }
 
+    #[tokio::test]
+    async fn missing_amount_is_a_usage_error_without_a_node() {
+        let directory = tempfile::tempdir().unwrap();
+        let client = Client::new(directory.path());
+        for (words, is_usage) in [(["1", "pass"], true), (["pass", "1"], false)] {
+            let error = with_call::<Stake>(&client, &words.map(Into::into)).await.unwrap_err();
+            assert_eq!(error.is::<Usage>(), is_usage, "{error}");
+        }
+    }
+
     #[test]
     fn mistakes_do_not_become_bets_at_the_default_table() {
         for (line, error) in [
             ("1|pass", "at table 1, \"pass\": "),
+            ("3|pass", "at table 3, \"pass\": "),
             ("1|pass|0", "\"pass 0\": "),
             ("kitchen|place|6", "\"place 6\": "),
             ("pas|10", "\"pas 10\": "),

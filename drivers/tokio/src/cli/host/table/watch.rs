@@ -1,6 +1,7 @@
 //! `table watch`: redraws a terminal with a countdown, or writes one line per event to a pipe.
 
 use std::collections::VecDeque;
+use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{
@@ -119,7 +120,7 @@ impl<'s> Watch<'s> {
                 if output.is_screen() {
                     self.push_chat(&line);
                     self.draw()?;
-                } else if output.json || !output.plain {
+                } else if output.json || !io::stdout().is_terminal() {
                     // A program gets every message as it was sent.
                     output.answer(&event, || {
                         format!("{}: {}", seat::who(&self.seat, from), plain(text))
