@@ -122,6 +122,20 @@ async fn goal_and_break_survive_a_restart_and_the_closed_night_is_played_again()
     assert_eq!(std::fs::read_to_string(&nights).unwrap(), stored, "a restore keeps the goal");
 }
 
+/// The last night's table could reach its time limit while the lobby forbids bets.
+#[tokio::test]
+async fn new_night_reuses_the_open_table_only_without_a_lobby() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    for (options, table) in [("", 1), ("--new-night", 1), ("--new-night --lobby", 2)] {
+        let mut host = start(directory, &arguments(directory, 600_000, &free_place(), options));
+        host.link().await;
+        let game = host.client.game(&host.key().await).await.unwrap();
+        assert_eq!((game.table, game.paused), (table, table == 2), "{options}");
+        host.process.kill().await.unwrap();
+    }
+}
+
 #[tokio::test]
 async fn night_with_a_lobby_a_late_second_key_and_a_rematch_with_equal_chips() {
     let temporary = tempfile::tempdir().unwrap();

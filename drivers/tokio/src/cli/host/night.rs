@@ -99,7 +99,8 @@ impl Night {
                 .as_ref()
                 .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
             let rules = keeps_rules.map_or(&rules, |table| &table.rules).clone();
-            let may_reuse = keeps_rules.is_some();
+            // A table closes a day after its last roll, which could be during the lobby.
+            let may_reuse = keeps_rules.is_some() && !host.lobby;
             let plan = |funds| Plan::new(host, &link, rules.clone(), funds);
             let table = prepare_table(client, &own, current, may_reuse, name, plan).await?;
             if host.lobby {

@@ -21,20 +21,21 @@ pub(super) struct Contest {
     equal_chips: Option<u64>,
     /// The part of those that each member had at first. Giving chips away later earns no more.
     brought: BTreeMap<String, u64>,
-    /// The players who were seen with stakes up while rolls counted.
-    staked: BTreeSet<String>,
+    /// The players who were seen with stakes up while rolls counted, with the first such round.
+    staked: BTreeMap<String, u64>,
     /// Whether the host has called the last hand, which ends the count early.
     pub(super) is_cut_short: bool,
     /// Each member's surplus when the table closed. Later transfers do not affect equal chips.
     closing: BTreeMap<String, i128>,
-    /// The chips that members got between the last night's close and this night with equal chips.
+    /// The chips that members got between the last night's close and this rematch.
     head_starts: BTreeMap<String, u64>,
 }
 
-/// The basis of a rematch with equal chips.
+/// The chips that a rematch starts from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct EqualChips {
-    level: u64,
+pub(super) struct Carryover {
+    /// The level of equal chips, if the host has chosen them.
+    level: Option<u64>,
     /// Each member's chips, without the transfers since the table closed.
     stacks: BTreeMap<String, u64>,
 }
@@ -50,17 +51,17 @@ pub(super) enum Lobby {
 
 impl Contest {
     /// Begins a night. The chain shows a lobby, so that no crash can lose it.
-    pub(super) fn begin(scene: &Scene, equal_chips: Option<EqualChips>) -> Self {
+    pub(super) fn begin(scene: &Scene, carryover: Option<Carryover>) -> Self {
         let is_paused = scene.table.as_ref().is_some_and(|table| table.is_paused);
         let has_results = scene.members.values().any(|member| member.has_bet);
         let lobby = if is_paused && !has_results { Lobby::Waiting } else { Lobby::Unused };
         let mut contest = Self { lobby, ..Self::default() };
-        if let Some(EqualChips { level, stacks }) = equal_chips {
-            contest.equal_chips = Some(level);
+        if let Some(Carryover { level, stacks }) = carryover {
+            contest.equal_chips = level;
             for (key, stack) in stacks {
                 let now = scene.members.get(&key).map_or(0, brought);
-                contest.head_starts.insert(key.clone(), now.saturating_sub(stack));
-                contest.brought.insert(key, stack.min(level));
+                contest.head_starts.extend((now > stack).then(|| (key.clone(), now - stack)));
+                contest.brought.extend(level.map(|level| (key, stack.min(level))));
             }
         }
         contest
@@ -111,10 +112,16 @@ impl Contest {
         if is_over && results.contenders.is_some() {
             return;
         }
-        let staked = table.seats.iter().filter(|(_, seat)| seat.has_bets);
-        self.staked.extend(staked.map(|(key, _)| key.clone()));
-        self.staked.retain(|key| scene.members.contains_key(key) || table.seats.contains_key(key));
-        results.contenders = is_over.then(|| &self.staked | &results.bettors);
+        // A bet that comes down before any roll reserves no place.
+        self.staked.retain(|key, round| {
+            *round < table.round
+                && (scene.members.contains_key(key) || table.seats.contains_key(key))
+        });
+        for (key, _) in table.seats.iter().filter(|(_, seat)| seat.has_bets) {
+            self.staked.entry(key.clone()).or_insert(table.round);
+        }
+        results.contenders =
+            is_over.then(|| self.staked.keys().chain(&results.bettors).cloned().collect());
     }
 
     /// Returns the payments for equal chips that are due. The chain records them as buy-ins, so
@@ -138,13 +145,14 @@ impl Contest {
         plan
     }
 
-    /// Plans equal chips after this night has closed with `results`. The level is its players'
-    /// largest stack, and at least a buy-in. Fails if too little would be left for a bank.
-    pub(super) fn equalize(
+    /// Plans a rematch after this night has closed with `results`. The level of equal chips is its
+    /// players' largest stack, and at least a buy-in. Fails if too little would be left for a bank.
+    pub(super) fn carry_over(
         &self,
         scene: &Scene,
         results: &NightResults,
-    ) -> Result<EqualChips, RequestError> {
+        equal_chips: bool,
+    ) -> Result<Carryover, RequestError> {
         let players = scene.members.iter().filter(|(_, member)| member.is_player);
         let stacks = players.map(|(key, member)| {
             let moved = self.closing.get(key).map_or(0, |before| member.surplus() - before);
@@ -154,8 +162,8 @@ impl Contest {
         let played = || results.closed.iter().flatten().filter_map(|(key, _)| stacks.get(key));
         let level = played().copied().fold(scene.buy_in.max(scene.link_buy_in), u64::max);
         let cost = played().map(|stack| level - stack).fold(0, u64::saturating_add);
-        if cost <= scene.host_chips / 2 {
-            return Ok(EqualChips { level, stacks });
+        if !equal_chips || cost <= scene.host_chips / 2 {
+            return Ok(Carryover { level: equal_chips.then_some(level), stacks });
         }
         let message = format!(
             "topping everybody up to {} takes {}, which is over half of yours: play again \

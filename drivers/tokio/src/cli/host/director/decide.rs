@@ -14,7 +14,7 @@ use bitcraps_host::api::night::{
 use bitcraps_host::api::{CauseCode, Code, NightSettings, NightState, RequestError};
 use serde::{Deserialize, Serialize};
 
-use super::contest::{Contest, EqualChips, Lobby};
+use super::contest::{Carryover, Contest, Lobby};
 
 pub(crate) const MAX_ROLLS: u32 = 10_000;
 pub(crate) const MAX_REBUYS: u32 = 100;
@@ -45,9 +45,9 @@ pub(crate) struct Director {
     bots: BTreeSet<String>,
     /// Oldest first.
     earlier: VecDeque<NightResults>,
-    /// The equal chips for a rematch that is being started.
+    /// The chips for a rematch that is being started.
     #[serde(skip_serializing_if = "Option::is_none")]
-    next_equal_chips: Option<EqualChips>,
+    carryover: Option<Carryover>,
 }
 
 /// A night's goal, limit on re-buys and number of bots.
@@ -147,8 +147,11 @@ pub(super) enum Input {
     LobbyChosen,
     /// The host has said that everybody is in.
     StartChosen,
-    /// The host has chosen whether the next night has equal chips.
-    EqualChipsChosen(bool),
+    RematchChosen {
+        equal_chips: bool,
+    },
+    /// The rematch has begun, or has failed to.
+    RematchAttempted,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -345,7 +348,7 @@ impl Director {
     fn begin_night(&mut self, scene: &Scene) {
         let results = NightResults { started_ms: scene.started_ms, ..NightResults::default() };
         let first_round = scene.table.as_ref().map_or(1, |table| table.round);
-        let contest = Contest::begin(scene, self.next_equal_chips.take());
+        let contest = Contest::begin(scene, self.carryover.take());
         let tonight = Tonight { results, first_round, contest, ..Tonight::default() };
         let ended = std::mem::replace(&mut self.tonight, tonight).results;
         if ended != NightResults::default() {
@@ -401,11 +404,11 @@ impl Director {
             }
             Input::LobbyChosen => return Ok(table.and_then(|table| self.open_lobby(table))),
             Input::StartChosen => return self.leave_lobby(table),
-            Input::EqualChipsChosen(is_wanted) => {
+            Input::RematchChosen { equal_chips } => {
                 let Tonight { contest, results, .. } = &self.tonight;
-                self.next_equal_chips =
-                    is_wanted.then(|| contest.equalize(scene, results)).transpose()?;
+                self.carryover = Some(contest.carry_over(scene, results, equal_chips)?);
             }
+            Input::RematchAttempted => self.carryover = None,
         }
         Ok(None)
     }

@@ -203,10 +203,10 @@ impl<'a> Driver<'a> {
             return Err(RequestError::new(Code::Refused, CauseCode::TABLE_OPEN, message));
         }
         // Stored first, so that a start after a crash completes the rematch with them.
-        self.step(Input::EqualChipsChosen(equal_chips)).await?;
+        self.step(Input::RematchChosen { equal_chips }).await?;
         let started = self.rematch.start(&self.client, &self.bans, lobby).await;
         // A night that has begun takes the choice before it is withdrawn.
-        self.step(Input::EqualChipsChosen(false)).await?;
+        self.step(Input::RematchAttempted).await?;
         started.map_err(|error| RequestError::new(Code::Failed, cause(&error), sentence(&error)))
     }
 

@@ -67,6 +67,11 @@ fn night_that_continues_gets_a_lobby_only_before_its_first_roll() {
 fn places_close_with_the_last_counted_roll_and_open_with_a_later_goal() {
     let mut night = Night::with_goal(2);
     night.seat("anna").has_bets = true;
+    // Cleo takes her bet down before the roll.
+    for has_bets in [true, false] {
+        night.seat("cleo").has_bets = has_bets;
+        night.tick();
+    }
     night.roll(false);
     night.seat("anna").has_bets = false;
     assert_eq!(night.contenders(), None, "the last hand is called, but a roll still counts");
@@ -103,7 +108,7 @@ fn closed_night_ignores_later_goals_and_transfers() {
 #[test]
 fn equal_chips_are_paid_once_on_arrival_whatever_was_given_away() {
     let mut night = Night::closed([900, 300, 0]);
-    night.send(Input::EqualChipsChosen(true));
+    night.send(Input::RematchChosen { equal_chips: true });
     night.begin_in_lobby();
     night.member("ben").chips = 0;
     for player in ["anna", "ben", "stranger"] {
@@ -135,25 +140,30 @@ fn equal_chips_are_paid_once_on_arrival_whatever_was_given_away() {
 fn equal_chips_that_the_host_cannot_afford_are_refused() {
     let mut night = Night::closed([3_000, 0, 0]);
     let before = night.director.clone();
-    let refusal = night.director.handle(&night.scene, Input::EqualChipsChosen(true)).unwrap_err();
+    let refusal = night
+        .director
+        .handle(&night.scene, Input::RematchChosen { equal_chips: true })
+        .unwrap_err();
     assert!(refusal.message.contains("up to 3,000 takes 6,000 chips"), "{refusal}");
     assert_eq!(night.director, before);
 }
 
 #[test]
 fn transfers_after_the_close_earn_no_top_up_and_show_in_the_rematch() {
-    let mut night = Night::closed([500; 3]);
-    night.member("ben").chips = 0;
-    night.member("cleo").chips = 1_000;
-    night.send(Input::EqualChipsChosen(true));
-    night.begin_in_lobby();
-    for player in PLAYERS {
-        night.seat(player);
-        night.member(player).received = Some(0);
+    for equal_chips in [true, false] {
+        let mut night = Night::closed([500; 3]);
+        night.member("ben").chips = 0;
+        night.member("cleo").chips = 1_000;
+        night.send(Input::RematchChosen { equal_chips });
+        night.begin_in_lobby();
+        for player in PLAYERS {
+            night.seat(player);
+            night.member(player).received = Some(0);
+        }
+        assert_eq!(night.tick(), NOTHING);
+        let received = night.director.state(&night.scene).results.received;
+        assert_eq!(received, [("cleo".to_owned(), 500)].into());
     }
-    assert_eq!(night.tick(), NOTHING);
-    let received = night.director.state(&night.scene).results.received;
-    assert_eq!(received, [("cleo".to_owned(), 500)].into());
 }
 
 #[test]
