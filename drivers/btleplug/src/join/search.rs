@@ -26,6 +26,9 @@ const SCAN_TIMEOUT: Duration = Duration::from_secs(60);
 const ADAPTER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time to connect, and then for the exchange. Each further attempt on a device adds as much.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
+/// The least time to connect in a further attempt. It outlasts a request that the system has lost,
+/// which fails after the 30 s of ATT's transaction timeout.
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(40);
 /// The pause between attempts, in which the adapter scans.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The pause before a device is asked again.
@@ -253,7 +256,8 @@ impl Search {
         candidate.attempts += 1;
         let port = port.clone();
         let number = candidate.attempts;
-        let until = now + number * ATTEMPT_TIMEOUT;
+        let least = if number > 1 { RECONNECT_TIMEOUT } else { Duration::ZERO };
+        let until = now + least.max(number * ATTEMPT_TIMEOUT);
         self.attempt = Some(Attempt { port: port.clone(), number, until, exchange: None });
         if number == 1 {
             self.report(now, Progress::Asking(port.clone()));

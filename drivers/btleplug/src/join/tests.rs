@@ -17,7 +17,8 @@ use super::frame::{Frame, Refusal, SessionId};
 use super::keys::{Handshake, Side, code_password};
 use super::*;
 use crate::greeting::Packet;
-use crate::radio::{Adapter, Device, Port};
+use crate::radio::{Adapter, Command, Condition, Device, Event, Port};
+use crate::{Beacon, Card};
 
 fn genesis(validators: usize) -> Genesis {
     GenesisBuilder::new(&keypairs(validators)).build()
@@ -210,6 +211,31 @@ fn repeated_reads_are_answered_five_times_a_second() {
     let request = guest(code(2, 1), 1).poll(Time::ZERO);
     let replies = |ms| send(&mut server, Time::ZERO + Duration::from_millis(ms), 0, &request);
     assert_eq!((0..1000).flat_map(replies).count(), 5);
+}
+
+#[test]
+fn second_attempt_to_connect_outlasts_a_lost_att_request() {
+    let mut now = Time::ZERO;
+    let mut search = Search::new(now, code(1, 1), 510, Rng::new([1; 32]));
+    let adapter = Adapter("hci0".into());
+    let port = Port { adapter: adapter.clone(), device: Device("host".into()) };
+    let data = Beacon { card: Card::of(genesis(1).network(), peer(0)), tables: 1 }.encode();
+    search.handle(now, Event::Adapter { adapter, condition: Condition::On { advertises: true } });
+    search.handle(now, Event::Seen { port, rssi: None, data });
+    let mut began = now;
+    let mut attempts = Vec::new();
+    while attempts.len() < 3 {
+        match search.poll() {
+            Some(Output::Radio(Command::Connect { .. })) => began = now,
+            Some(Output::Radio(Command::Disconnect { .. })) => attempts.push(now.since(began)),
+            Some(output) => assert!(!matches!(output, Output::Done(_)), "{attempts:?}"),
+            None => {
+                now = search.deadline();
+                search.tick(now);
+            }
+        }
+    }
+    assert_eq!(attempts, [15, 40, 45].map(Duration::from_secs));
 }
 
 /// Frames of `session` that are often valid.

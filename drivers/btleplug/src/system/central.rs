@@ -209,24 +209,32 @@ async fn connect(
 ) -> Result<(Characteristic, impl Stream<Item = ValueNotification> + use<>), String> {
     // The other side may have connected first.
     let is_theirs = call(device.is_connected()).await?;
-    if !is_theirs {
-        dial(device, low_energy).await?;
+    // btleplug stops waiting for the services just before BlueZ recovers from a lost request.
+    if !is_theirs
+        && let Err(reason) = dial(device, low_energy).await
+        && !call(device.is_connected()).await?
+    {
+        return Err(reason);
     }
     tracing::debug!(%port, is_theirs, "device connected");
-    let shared = loop {
+    // A read fails while the system still has the handles of the peer's previous process.
+    let characteristic = loop {
         call(device.discover_services()).await?;
-        if let Some(found) = find(device, FRAMES) {
+        if let Some(found) = request_slot(device).await {
             break found;
         }
         sleep(AGAIN).await;
     };
-    let characteristic = request_slot(device, &shared).await.unwrap_or(shared);
     let uuid = characteristic.uuid;
     tracing::debug!(%port, %uuid, "service found");
     // Before subscribing, since notifications may follow at once.
     let notifications = call(device.notifications()).await?;
     // Without the time limit of local calls, since the other device has to answer.
-    device.subscribe(&characteristic).await.map_err(|error| error.to_string())?;
+    if device.subscribe(&characteristic).await.is_err() {
+        // Linux can cross its two Enhanced ATT channels, which loses one response. BlueZ then
+        // closes both, and continues on the fixed channel.
+        device.subscribe(&characteristic).await.map_err(|error| error.to_string())?;
+    }
     let ours = move |it: &ValueNotification| it.uuid == uuid;
     Ok((characteristic, notifications.filter(move |it| std::future::ready(ours(it)))))
 }
@@ -235,12 +243,14 @@ fn find(device: &Peripheral, uuid: Uuid) -> Option<Characteristic> {
     device.characteristics().into_iter().find(|it| it.uuid == uuid && it.service_uuid == SERVICE)
 }
 
-/// Asks for a characteristic that no other central uses. Releases up to 0.5.0 have none.
-async fn request_slot(device: &Peripheral, shared: &Characteristic) -> Option<Characteristic> {
+/// Asks for a characteristic that no other central uses. Releases up to 0.5.0 have only the shared
+/// one.
+async fn request_slot(device: &Peripheral) -> Option<Characteristic> {
+    let shared = find(device, FRAMES)?;
     if !shared.properties.contains(CharPropFlags::READ) {
-        return None;
+        return Some(shared);
     }
-    let slot = *device.read(shared).await.ok()?.first()?;
+    let slot = *device.read(&shared).await.ok()?.first()?;
     find(device, slot_uuid(slot))
 }
 
