@@ -216,14 +216,23 @@ fn commands_default_to_the_table_of_the_seat_or_the_only_one() {
     for line in ["bet pass 10", "bet hard 8 5", "off hard 8", "on hard 8", "down hard 8 2"] {
         runs(line);
     }
+    runs("table close 3");
+    assert!(refuses("bet 3 field").contains("at table 3, play has ended"));
+    runs("bet 2 3 field");
+    let unambiguous = run(&home, &["bet", "4", "field"]);
+    assert_eq!((unambiguous.status.code(), &*text(&unambiguous.stderr)), (Some(0), ""));
     let table = json(&home, &["table", "show"]);
-    assert_eq!((&table["id"], &table["seat"]["on_table"]), (&json!(2), &json!(13)));
+    assert_eq!((&table["id"], &table["seat"]["on_table"]), (&json!(2), &json!(20)));
     runs("roll");
     runs("chat 2 hello");
     assert_eq!(runs("chat"), "you: hello");
     assert!(runs("table stats").starts_with("table 2: 1 roll in"));
     assert_eq!(runs("hand export"), runs("hand export 2"));
     runs("receipt 1 --json");
+    runs("table open attic 1000");
+    for line in ["bet place 4 5", "off 4", "down 4"] {
+        runs(line);
+    }
     runs("stand");
     assert!(refuses("sit").contains("several tables are open, and you sit at none"));
 }

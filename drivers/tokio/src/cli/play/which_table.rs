@@ -71,6 +71,17 @@ pub(super) async fn with_call<T: FromStr<Err: Display>>(
             reading = Reading { warning: Some(not_a_table(&words[0])), ..read(words, &[])? };
         }
     }
+    // The list lacks closed tables, which may have the highest numbers.
+    if let (None, Some(number)) = (reading.table, plausible_table(words)) {
+        match has_existed(client, number).await? {
+            Some(true) => bail!(read_as_table(number, "play has ended")),
+            Some(false) => {}
+            None => {
+                reading.warning =
+                    Some(format!("{number} is read as part of the bet, not as a table"))
+            }
+        }
+    }
     let Reading { table, call, warning } = reading;
     if let Some(warning) = warning {
         aside(&format!("warning: {warning}"));
@@ -93,7 +104,7 @@ fn read<T: FromStr<Err: Display>>(
     let number = table_number(first);
     let named = number.map_or_else(|| table_named(tables, first), Ok);
     let is_open = |id| tables.iter().any(|table| table.id == id);
-    let has_existed = |id| tables.iter().any(|table| table.id >= id);
+    let is_known = |id| tables.iter().any(|table| table.id >= id);
     match (named, parse::<T>(rest), parse::<T>(words)) {
         (Ok(table), Ok(call), whole) => {
             let warning = (number.is_none() && whole.is_ok()).then(|| {
@@ -106,8 +117,8 @@ fn read<T: FromStr<Err: Display>>(
             Ok(Reading { table: Some(table), call, warning })
         }
         // `bet 1 pass` lacks its amount, and is no bet of one chip.
-        (Ok(table), Err(why), Ok(_)) if number.is_some_and(has_existed) => {
-            bail!(Usage(format!("at table {table}, {why}")))
+        (Ok(table), Err(why), Ok(_)) if plausible_table(words).is_some_and(is_known) => {
+            bail!(read_as_table(table, &why))
         }
         (_, rest, Ok(call)) => {
             let is_name = tables.iter().any(|table| table.name.trim().eq_ignore_ascii_case(first));
@@ -129,6 +140,32 @@ fn parse<T: FromStr<Err: Display>>(words: &[String]) -> Result<T, String> {
 
 fn table_number(word: &str) -> Option<u32> {
     word.parse().ok().filter(|_| !word.starts_with('+'))
+}
+
+/// Returns the number that starts a call, if it could be meant as a table. It cannot in `off 6` or
+/// `bet 10 on pass`.
+fn plausible_table(words: &[String]) -> Option<u32> {
+    let [first, second, ..] = words else { return None };
+    let continues_bet = ["on", "each"].iter().any(|word| second.eq_ignore_ascii_case(word));
+    table_number(first).filter(|_| !continues_bet)
+}
+
+/// Returns whether `table` was ever open, or `None` on a light node.
+async fn has_existed(client: &Client, table: u32) -> Result<Option<bool>, ClientError> {
+    // Only the status is read; the node stops the export when the response is dropped.
+    match client.hands(table).await {
+        Ok(_) => Ok(Some(true)),
+        Err(ClientError::Refused(error)) if error.code == Code::NotFound => Ok(Some(false)),
+        Err(ClientError::Refused(error)) if error.code == Code::Refused => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns the error for a call that is valid only if its first word is not the number of `table`.
+fn read_as_table(table: u32, problem: &str) -> Usage {
+    Usage(format!(
+        "at table {table}, {problem}\nIf {table} is part of the bet, put your table's number before it."
+    ))
 }
 
 /// Returns the warning for a word of a bet that is also the name of a table.
@@ -220,6 +257,8 @@ mod tests {
             ("field|5", "field 5"),
             ("dont|pass|10", "dont_pass 10"),
             ("buy|4|20", "buy:4 20"),
+            ("5|on|field", "field 5"),
+            ("6|each|on|6|and|8", "place:6 6, place:8 6"),
             ("12|each|on|6|and|8", "place:6 12, place:8 12"),
         ] {
             assert_eq!(bet(line).as_deref(), Ok(meaning), "{line}");
