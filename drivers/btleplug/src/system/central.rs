@@ -209,19 +209,20 @@ async fn connect(
 ) -> Result<(Characteristic, impl Stream<Item = ValueNotification> + use<>), String> {
     // The other side may have connected first.
     let is_theirs = call(device.is_connected()).await?;
-    // btleplug stops waiting for the services just before BlueZ recovers from a lost request.
-    if !is_theirs
-        && let Err(reason) = dial(device, low_energy).await
-        && !call(device.is_connected()).await?
-    {
-        return Err(reason);
+    if !is_theirs && let Err(reason) = dial(device, low_energy).await {
+        // btleplug stops waiting for the services just before BlueZ recovers from a lost request.
+        if !call(device.is_connected()).await? {
+            return Err(reason);
+        }
+        tracing::debug!(%port, reason, "dial failed, but the device is connected");
     }
     tracing::debug!(%port, is_theirs, "device connected");
     // A read fails while the system still has the handles of the peer's previous process.
     let characteristic = loop {
         call(device.discover_services()).await?;
-        if let Some(found) = request_slot(device).await {
-            break found;
+        match request_slot(device).await {
+            Ok(found) => break found,
+            Err(reason) => tracing::debug!(%port, reason, "no characteristic yet; retrying"),
         }
         sleep(AGAIN).await;
     };
@@ -230,7 +231,8 @@ async fn connect(
     // Before subscribing, since notifications may follow at once.
     let notifications = call(device.notifications()).await?;
     // Without the time limit of local calls, since the other device has to answer.
-    if device.subscribe(&characteristic).await.is_err() {
+    if let Err(error) = device.subscribe(&characteristic).await {
+        tracing::debug!(%port, %error, "subscription failed; retrying");
         // Linux can cross its two Enhanced ATT channels, which loses one response. BlueZ then
         // closes both, and continues on the fixed channel.
         device.subscribe(&characteristic).await.map_err(|error| error.to_string())?;
@@ -245,13 +247,14 @@ fn find(device: &Peripheral, uuid: Uuid) -> Option<Characteristic> {
 
 /// Asks for a characteristic that no other central uses. Releases up to 0.5.0 have only the shared
 /// one.
-async fn request_slot(device: &Peripheral) -> Option<Characteristic> {
-    let shared = find(device, FRAMES)?;
+async fn request_slot(device: &Peripheral) -> Result<Characteristic, String> {
+    let shared = find(device, FRAMES).ok_or("the service is missing")?;
     if !shared.properties.contains(CharPropFlags::READ) {
-        return Some(shared);
+        return Ok(shared);
     }
-    let slot = *device.read(&shared).await.ok()?.first()?;
-    find(device, slot_uuid(slot))
+    let response = device.read(&shared).await.map_err(|error| error.to_string())?;
+    let slot = *response.first().ok_or("the response is empty")?;
+    find(device, slot_uuid(slot)).ok_or_else(|| format!("slot {slot} is missing"))
 }
 
 async fn dial(device: &Peripheral, low_energy: &LowEnergy) -> Result<(), String> {
