@@ -110,7 +110,9 @@ async fn game_survives_a_deleted_journal_and_a_move() {
     assert!(fails(&new, &["game", "import", file]).await.contains("has a key or a game"));
 
     fs::remove_file(&path).unwrap();
-    assert!(fails(&old, &["game", "export", file]).await.contains("was exported"));
+    let repeated = run(&old, &["game", "export", file]);
+    assert_eq!(repeated.status.code(), Some(4));
+    assert!(text(&repeated.stderr).contains("was exported"));
     let height = json(&new, &["game", "export", file])["height"].clone();
     answer(&old, &["game", "import", file]).await;
     assert_eq!(json(&old, &["store", "check"])["newest_block"], height);
