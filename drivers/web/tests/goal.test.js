@@ -186,6 +186,10 @@ test('a page that cannot request the terms follows the host’s notices', () => 
     await announce(page, 'break until somebody says /back');
     await page.locator('#play[data-hold="break"]').waitFor();
     await page.evaluate(`node.say(1, '[lobby] waiting until the host says that everybody is in', '${HOST}')`);
+    // A page may have missed the start, so a break takes precedence. The host ends it for a lobby.
+    await drawn(page);
+    assert.equal(await page.locator('#night-lobby').isVisible(), false);
+    await announce(page, 'no goal, limit or break');
     await page.locator('#night-lobby').waitFor();
   });
 });
