@@ -12,12 +12,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, readdir } from 'node:fs/promises';
 import { launch, renderersOf } from './tests/browser.js';
-import { WIDE, arrive } from './tests/people.js';
+import { WIDE, arrive, sees } from './tests/people.js';
 import { Site, enter, isOffered, play } from './tests/sandbox.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const ROLLS = Number(process.argv[2] ?? 20);
+const STARTS = 5;
 /** A program of its own, whose timing does not depend on this one's event loop. */
 const THROTTLE = `
   const send = (signal) => process.argv.slice(1).forEach((id) => { try { process.kill(Number(id), signal); } catch {} });
@@ -119,6 +120,28 @@ async function measure(site, isThrottled) {
     await browser.close();
   }
 }
+
+/** Times from writing the site until an untouched page shows a verified roll. The browser is already open. */
+async function timeFirstRoll() {
+  const browser = await launch();
+  try {
+    const began = performance.now();
+    const site = await Site.start();
+    try {
+      const page = await arrive(browser, site.link, WIDE);
+      await sees(page, 1);
+      return performance.now() - began;
+    } finally {
+      await site.close();
+    }
+  } finally {
+    await browser.close();
+  }
+}
+
+const firstRolls = [];
+for (let count = 0; count < STARTS; count += 1) firstRolls.push(await timeFirstRoll());
+console.log(`From the command to a verified roll: ${spread(firstRolls)} (${STARTS} starts)\n`);
 
 const site = await Site.start();
 try {
