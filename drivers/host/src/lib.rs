@@ -62,4 +62,6 @@ pub use runtime::{
 #[doc(hidden)]
 pub use bitcraps_store::history::night_starts;
 #[doc(hidden)]
+pub use bitcraps_store::host_options;
+#[doc(hidden)]
 pub use bitcraps_store::rescue;

@@ -30,7 +30,7 @@ const HOST: &str = "
 const STORE: &str = "
     rescue
     backup history identity role
-    dealer_removal journal
+    dealer_removal host_options journal
     data_dir lock
     access files secret tilde
     mount owner path_mistake windows";

@@ -19,6 +19,8 @@ pub mod dealer_removal;
 pub mod files;
 #[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
+pub mod host_options;
 pub mod identity;
 pub mod journal;
 pub mod lock;

@@ -8,6 +8,10 @@ pub(crate) const NIGHTS: &str = "nights";
 pub const RECOVERED_NIGHTS: &str = "nights.recovered";
 pub(crate) const BACKUP_TARGET: &str = "game-backups.other";
 pub(crate) const PRIVACY_UNKNOWN: &str = "privacy-unknown";
+pub(crate) const HOST_OPTIONS: &str = "host-options";
+pub(crate) const HOST_RULES: &str = "host-rules.json";
+/// The house rules of the game's latest night.
+pub const NIGHT_RULES: &str = "night-rules.json";
 /// The number of bots that `host` can run.
 const BOTS: u8 = 8;
 
@@ -26,6 +30,8 @@ pub const TABLE: &[Row] = &[
     Row::network(&[NIGHTS]).attached(Rule::WithBlocks).archived(),
     Row::network(&["group-terms"]).attached(Rule::Newer).archived(),
     Row::network(&["timeline", "link-address", RECOVERED_NIGHTS]).attached(Rule::Newer),
+    Row::network(&[HOST_RULES, NIGHT_RULES, HOST_OPTIONS]).attached(Rule::Newer),
+    Row::network(&["night-rules-*.json"]),
     Row::network(&["milestone"]).attached(Rule::Own).archived(),
     Row::node(&["peers", "known-peers", "known-validators"]).attached(Rule::Newer).archived(),
     Row::node(&["via", "ticket-gateways"]).secret().attached(Rule::Newer).archived(),

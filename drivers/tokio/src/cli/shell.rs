@@ -49,6 +49,17 @@ pub(super) fn typed_without(omitted: &str) -> Option<String> {
     Some(format!("{} {}", start(None), words.collect::<Option<Vec<_>>>()?.join(" ")))
 }
 
+/// Returns the `host` command with these unquoted `words`, for this data directory.
+pub(super) fn host_command(words: impl IntoIterator<Item = String>) -> String {
+    let rescue::Shell { program, data_dir, .. } = notation();
+    let data_dir = data_dir.map(|path| format!("--data-dir {}", quoted(&path)));
+    let mut command = vec![program];
+    command.extend(data_dir);
+    command.push("host".into());
+    command.extend(words.into_iter().map(|word| quoted(Path::new(&word))));
+    command.join(" ")
+}
+
 fn local_time(time: BlockTime) -> String {
     let time = Timestamp::from_millisecond(time.as_millis().cast_signed()).unwrap_or_default();
     time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S").to_string()

@@ -1,6 +1,8 @@
 //! Arguments of `host`.
 
-use clap::Args;
+use bitcraps_host::host_options::HostOption;
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, Command};
 
 use super::network::seconds;
 use super::node_flags::NodeFlags;
@@ -93,4 +95,26 @@ pub(crate) struct Host {
     pub(crate) no_qr: bool,
     #[command(flatten, next_help_heading = "Node options")]
     pub(crate) flags: NodeFlags,
+    /// The options on the command line, in their order.
+    #[arg(skip)]
+    pub(crate) typed: Vec<HostOption>,
+}
+
+/// Returns the options of `host` that `matches` has from the command line.
+pub(super) fn typed(matches: &ArgMatches) -> Vec<HostOption> {
+    let command = Host::augment_args(Command::new("host"));
+    let is_typed = |argument: &&Arg| {
+        matches.value_source(argument.get_id().as_str()) == Some(ValueSource::CommandLine)
+    };
+    let mut arguments: Vec<_> = command.get_arguments().filter(is_typed).collect();
+    arguments.sort_by_key(|argument| matches.index_of(argument.get_id().as_str()));
+    let option = |argument: &Arg| {
+        let values = matches.get_raw(argument.get_id().as_str()).into_iter().flatten();
+        let values: Vec<_> = values.map(|value| value.to_string_lossy()).collect();
+        HostOption {
+            flag: argument.get_long().unwrap_or_default().into(),
+            value: argument.get_action().takes_values().then(|| values.join(",")),
+        }
+    };
+    arguments.into_iter().map(option).collect()
 }

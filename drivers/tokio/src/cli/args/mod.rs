@@ -59,10 +59,19 @@ impl Cli {
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
         let matches = command.try_get_matches_from_mut(std::env::args_os());
-        let mut matches =
+        let matches =
             matches.unwrap_or_else(|error| reworded(layout::with_simulator_tip(error)).exit());
-        Self::from_arg_matches_mut(&mut matches)
-            .unwrap_or_else(|error| error.format(&mut command).exit())
+        Self::of(matches).unwrap_or_else(|error| error.format(&mut command).exit())
+    }
+
+    /// Converts a parsed command line.
+    pub(crate) fn of(mut matches: clap::ArgMatches) -> Result<Self, clap::Error> {
+        let typed = matches.subcommand_matches("host").map(host::typed);
+        let mut cli = Self::from_arg_matches_mut(&mut matches)?;
+        if let (Command::Host(host), Some(typed)) = (&mut cli.command, typed) {
+            host.typed = typed;
+        }
+        Ok(cli)
     }
 
     /// Returns the node's options, if the command runs one.

@@ -3,6 +3,7 @@
 
 pub(super) mod advice;
 mod announce;
+mod backups;
 mod bots;
 mod console;
 pub(super) mod director;
@@ -81,7 +82,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         if !data_dir.has_genesis() {
             create_network(&data_dir, identity, &name, host.private)?;
         }
-        rescue::note_target(&config);
+        backups::note_target(&config);
         Ok(())
     };
     let is_restored = is_loss_accepted(&data_dir);
@@ -122,6 +123,10 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             let _bots = bots::start(running, &session.client, driver.bots(), &humans);
             if let Some(link) = announce().await?.filter(|_| host.open) {
                 shell::open_in_browser(&link);
+            }
+            // Before the QR code, it would scroll out of sight.
+            if let Some(warning) = &night.rules_change {
+                aside(warning);
             }
             let stays_awake = sleep_lock.as_ref().is_some_and(SleepLock::is_effective);
             aside(if stays_awake { SLEEP_PREVENTED } else { SLEEP_NOT_PREVENTED });

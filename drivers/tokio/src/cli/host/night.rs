@@ -3,6 +3,7 @@
 //! is being unseated during a roll, and stays removed.
 
 pub(super) mod plan;
+mod record;
 mod renewal;
 
 use std::time::Duration;
@@ -21,6 +22,7 @@ use bitcraps_tokio::data_dir::DataDir;
 use tokio::time::{Instant, sleep};
 
 use self::plan::{Funds, Plan};
+use self::record::Record;
 pub(super) use self::renewal::renew_link;
 use super::director::scene::Bans;
 use super::game::room;
@@ -53,6 +55,8 @@ pub(super) struct Night {
     pub(super) rules: Rules,
     /// Whether this run started it.
     pub(super) is_new: bool,
+    /// The warning that its rules differ from the last night's.
+    pub(super) rules_change: Option<String>,
 }
 
 /// The terms on which a running `host` begins another night.
@@ -94,7 +98,15 @@ impl Night {
             Some((game, table)) => !continues(client, host, &rules, game, table).await,
             None => true,
         };
-        if is_new {
+        let open_table = current.as_ref().filter(|it| game.is_some_and(|game| game.table == it.id));
+        let open_table = open_table.map(|table| table.rules.clone());
+        let record = |table: &Rules| {
+            let last_night = game.map(|game| game.night);
+            let open_table = open_table.as_ref();
+            Record { data_dir: &data_dir, host, wanted: &rules, table, last_night, open_table }
+                .store()
+        };
+        let rules_change = if is_new {
             let keeps_rules = current
                 .as_ref()
                 .filter(|table| !plan::asks_for_other_rules(&host.house, &rules, &table.rules));
@@ -106,6 +118,8 @@ impl Night {
             if host.lobby {
                 pause_for_lobby(client, table).await?;
             }
+            // The start of the night causes a backup, which should have the record.
+            let rules_change = record(&client.table(table).await?.rules);
             let buy_in = host.buy_in.unwrap_or(if game.is_some() { usual } else { link.buy_in });
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
             if let Some(GameView { night, .. }) = game {
@@ -113,7 +127,10 @@ impl Night {
                     "For the results of night {night}, type: standings --night {night}"
                 ));
             }
-        }
+            rules_change
+        } else {
+            open_table.as_ref().and_then(record)
+        };
         // The start of this night may have been interrupted before the renewal.
         let is_outdated = previous.zip(game).is_none_or(|(previous, game)| {
             !previous.revoked && previous.expires_ms <= timeline(client).local_ms(game.started_ms)
@@ -128,7 +145,7 @@ impl Night {
         warn_of_terms(client, host, &game).await?;
         room::offer(&game);
         let rules = found(client.table(game.table).await)?.map_or(rules, |table| table.rules);
-        Ok(Self { rules, is_new })
+        Ok(Self { rules, is_new, rules_change })
     }
 }
 

@@ -89,17 +89,6 @@ pub(crate) fn with_secrets(
     Ok(())
 }
 
-/// Tells the host how the configured target brings the game back.
-pub(super) fn note_target(config: &Settings) {
-    let Ok(Some(target)) = advice::open(config, None) else { return };
-    let place = target.place();
-    aside(&format!(
-        "note: the game is backed up to {place}. Write down your recovery phrase (`bitcraps key \
-         export`) in case this disk is lost.\n{}",
-        advice::guide(&DataDir::new(&config.data_dir.value)).after_loss(&place)
-    ));
-}
-
 impl View {
     fn of(Report { restored, warnings, next, .. }: &Report, dry_run: bool) -> Self {
         let effect = restored.effect.as_ref();

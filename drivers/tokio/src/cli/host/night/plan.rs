@@ -100,17 +100,19 @@ const fn long_shots(limits: &mut Limits) -> [(&mut Limit, u64); 4] {
 /// Whether `options`, which give `wanted`, ask for rules that a table lacks. What a [`Plan`] adds
 /// does not count.
 pub(super) fn asks_for_other_rules(options: &HouseOptions, wanted: &Rules, table: &Rules) -> bool {
-    let comparable = |rules: &Rules| {
-        let mut rules = rules.clone();
-        if !has_rules_file(options) {
-            rules.max_seats = 0;
-            for (limit, _) in long_shots(&mut rules.limits) {
-                limit.max_win = Chips::ZERO;
-            }
-        }
-        rules
-    };
-    *options != HouseOptions::default() && comparable(wanted) != comparable(table)
+    if has_rules_file(options) {
+        return wanted != table;
+    }
+    *options != HouseOptions::default() && without_additions(wanted) != without_additions(table)
+}
+
+/// Returns `rules` without the terms that a [`Plan`] sets, for comparisons.
+pub(super) fn without_additions(rules: &Rules) -> Rules {
+    let mut rules = Rules { max_seats: 0, ..rules.clone() };
+    for (limit, _) in long_shots(&mut rules.limits) {
+        limit.max_win = Chips::ZERO;
+    }
+    rules
 }
 
 /// Returns the reasons why some of `players` could not play with this buy-in at a table.
