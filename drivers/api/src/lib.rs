@@ -42,6 +42,9 @@ pub mod night;
 mod odds;
 mod outcome;
 #[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod output_file;
+#[cfg(feature = "std")]
 pub mod parse_error;
 pub mod phrase;
 pub mod proofs;

@@ -11,7 +11,7 @@ use bitcraps_sim::scenario::NetworkOptions;
 use bitcraps_sim::tested::Tested;
 
 use super::junit::{Case, Junit};
-use super::print_line;
+use super::{files, print_line};
 
 /// Runs every twins scenario, or a sample. Returns the exit code of the first that fails.
 pub(super) fn twins(
@@ -48,6 +48,7 @@ pub(super) fn twins(
         if code == 0 {
             code = violation.check.exit_code();
             if let (Some(path), Some(failure)) = (&keep, FailedRun::of(&outcome)) {
+                files::prepare(path, files::Kind::SavedRun)?;
                 failure.write(path).with_context(|| format!("writing {}", path.display()))?;
             }
         }

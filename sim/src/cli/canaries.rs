@@ -10,7 +10,7 @@ use bitcraps_sim::canary::{self, AnyCanary, DECISIONS, Trial};
 use bitcraps_sim::checks::Check;
 
 use super::junit::{Case, Junit};
-use super::print_line;
+use super::{files, print_line};
 
 #[derive(serde::Serialize)]
 struct Json<'a> {
@@ -83,7 +83,8 @@ fn case(trial: &Trial, shrink: bool) -> Case {
 
 fn print_trial(trial: &Trial, shrink: bool, keep: Option<&Path>, json: bool) -> anyhow::Result<()> {
     if let (Some(keep), Some(caught)) = (keep, &trial.caught) {
-        caught.failure.write(&keep.join(format!("canary-{}.sim", trial.name)))?;
+        let path = keep.join(format!("canary-{}.sim", trial.name));
+        caught.failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;
     }
     let versioned = Json { trial, version: bitcraps_sim::VERSION };
     print_line(&if json { serde_json::to_string(&versioned)? } else { line(trial, shrink) })

@@ -1,9 +1,45 @@
-//! Output files. Their paths are checked before a run starts, so that no run is wasted.
+//! Output files. Their paths are checked before a run starts, so that no run is wasted. A file of
+//! another [`Kind`] is copied just before it is replaced.
 
 use std::fs::{self, OpenOptions};
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use bitcraps_api::output_file::{self, has_marks};
+use bitcraps_sim::recorder::MAGIC;
+
+use super::print_warning;
+
+/// The kinds of output.
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Trace,
+    SavedRun,
+    Page,
+    Reports,
+    Junit,
+    Table,
+    Plot,
+}
+
+impl Kind {
+    /// Returns whether a file with this `start` is an earlier output of this kind.
+    fn matches(self, start: &[u8]) -> bool {
+        let has = |marks: &[&str]| has_marks(start, marks);
+        match self {
+            Self::Trace => start.starts_with(MAGIC),
+            Self::SavedRun => has(&["{", "\"format\":", "\"commit\":", "\"protocol\":"]),
+            Self::Page => has(&["<!doctype html>", "<title>bitcraps-sim</title>"]),
+            // Releases before 0.6.0 did not record their version.
+            Self::Reports => ["{\"version\":", "{\"config\":"]
+                .into_iter()
+                .any(|first| has(&[first, "\"config\":{\"seed\":"])),
+            Self::Junit => has(&["<?xml", "<testsuites name=\"bitcraps-sim\""]),
+            Self::Table => has(&["", ",runs,failed,", ",to_final_ms_median,"]),
+            Self::Plot => has(&["<svg ", "<title>Sweep of "]),
+        }
+    }
+}
 
 /// Checks that the outputs can be written, and that none is the input or another output. Creates
 /// their directories, and leaves existing files as they are.
@@ -42,7 +78,16 @@ pub(super) fn check_directory(directory: Option<&Path>) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) fn write(path: &Path, contents: impl AsRef<[u8]>) -> anyhow::Result<()> {
+/// Returns `path` for writing. If it has a file of another `kind`, keeps a copy and warns.
+pub(super) fn prepare(path: &Path, kind: Kind) -> anyhow::Result<&Path> {
+    if let Some(warning) = output_file::preserve(path, |start| kind.matches(start))? {
+        print_warning(&warning);
+    }
+    Ok(path)
+}
+
+pub(super) fn write(path: &Path, kind: Kind, contents: impl AsRef<[u8]>) -> anyhow::Result<()> {
+    prepare(path, kind)?;
     fs::write(path, contents).with_context(|| format!("writing {}", path.display()))
 }
 

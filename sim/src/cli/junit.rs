@@ -66,7 +66,8 @@ impl Junit {
 
     /// Writes the file, if one was requested.
     pub(super) fn write(&self, suites: impl FnOnce() -> Vec<Suite>) -> anyhow::Result<()> {
-        self.path().map_or(Ok(()), |path| files::write(path, document(&suites())?))
+        self.path()
+            .map_or(Ok(()), |path| files::write(path, files::Kind::Junit, document(&suites())?))
     }
 }
 

@@ -72,6 +72,7 @@ impl Replay {
         let (trace, html) = (self.trace.as_deref(), self.html.as_deref());
         files::check(Some(&self.file), &[trace, html, self.junit.path()])?;
         self.junit.begin("replay")?;
+        let trace = trace.map(|path| files::prepare(path, files::Kind::Trace)).transpose()?;
         let runner = Runner::new().threads(self.threads.count(&saved.config));
         let outcome = runner.watch(watch(trace, html)).replay_saved(&saved);
         let reports = std::slice::from_ref(&outcome.report);
@@ -101,7 +102,8 @@ impl Replay {
                  change the exit code.",
             )?;
         }
-        html.map(|path| files::write(path, show::render(&outcome, &requested))).transpose()?;
+        html.map(|path| files::write(path, files::Kind::Page, show::render(&outcome, &requested)))
+            .transpose()?;
         let kept = |_| self.file.clone();
         self.junit.write(|| vec![Suite::of_runs("replay", reports, &requested, &summary, kept)])?;
         // Another version's nodes send other bytes, which says nothing about determinism.
@@ -175,6 +177,9 @@ impl Shrink {
         rounding::check(&self.file, &failure.config, failure.version.as_deref(), || {
             failure.replay(Watch::default()).1.report.digest == failure.digest
         })?;
+        if out != self.file {
+            files::prepare(out, files::Kind::SavedRun)?;
+        }
         let before = failure.decisions.len();
         let (mut progress, mut kept) = (Progress::new(0), Ok(()));
         let smaller = Runner::new().shrink(failure, self.attempts, |best| {
@@ -203,7 +208,7 @@ impl Show {
             _ => self.enlarged(&saved)?,
         };
         progress::finish();
-        files::write(&self.html, page)?;
+        files::write(&self.html, files::Kind::Page, page)?;
         Ok(0)
     }
 

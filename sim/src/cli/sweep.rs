@@ -78,8 +78,8 @@ impl Sweep {
                 table(&sweep) + &tested.to_string() + &self.notes(&sweep, &reports, &summaries)
             }
         })?;
-        files::write(&self.csv, sweep.csv()?)?;
-        files::write(&self.svg, sweep.svg())?;
+        files::write(&self.csv, files::Kind::Table, sweep.csv()?)?;
+        files::write(&self.svg, files::Kind::Plot, sweep.svg())?;
         let suite = |(index, (value, options)): (usize, &(f64, NetworkOptions))| {
             let name = format!("{} {value}", parameter.column());
             let kept = |seed| self.kept(*value, seed);
@@ -101,7 +101,8 @@ impl Sweep {
         let run = |(index, seed): (usize, u64)| {
             let outcome = varied[index].1.config(seed)?.run();
             if let Some(failure) = FailedRun::of(&outcome) {
-                failure.write(&self.kept(varied[index].0, seed))?;
+                let path = self.kept(varied[index].0, seed);
+                failure.write(files::prepare(&path, files::Kind::SavedRun)?)?;
             }
             Ok((index, outcome.report))
         };

@@ -225,6 +225,32 @@ fn a_plain_run_plays_and_begins_with_its_verdict() {
 }
 
 #[test]
+fn outputs_replace_only_their_own_kind_without_a_copy() {
+    let shell = Shell::new();
+    // Each command finds an output of the previous one, which has another kind.
+    shell.write("out", "nodes = 7");
+    shell.expect(0, &format!("run {SHORT} --save saved --out out"));
+    for line in [
+        format!("run {SHORT} --html out"),
+        format!("run {SHORT} --trace out"),
+        format!("run {SHORT} --save out"),
+        format!("swarm --profile lan --seeds 1..1 {SHORT} --json out"),
+        format!("sweep nodes 4 --seeds 1..1 {SHORT} --csv out"),
+        format!("sweep nodes 4 --seeds 1..1 {SHORT} --svg out"),
+        "replay saved --junit out".into(),
+        "replay saved --trace out".into(),
+        "show saved --html out".into(),
+    ] {
+        let before = fs::read(shell.path("out")).unwrap();
+        shell.expect(0, &line).says("a copy is in out.bak\n");
+        assert!(fs::read(shell.path("out.bak")).unwrap() == before, "{line}");
+        fs::remove_file(shell.path("out.bak")).unwrap();
+        shell.expect(0, &line);
+        assert!(!shell.path("out.bak").exists(), "{line}");
+    }
+}
+
+#[test]
 fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     let shell = Shell::new();
     shell.write("file", "");

@@ -37,7 +37,7 @@ use self::guard::AllowedHosts;
 use self::proxy::TrustedProxies;
 use self::respond::Site;
 use self::routes::Routes;
-pub use self::standalone::{export_page, page_response};
+pub use self::standalone::{export_page, page_files, page_response};
 use crate::tcp::{RebindingListener, until};
 
 /// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over

@@ -40,3 +40,9 @@ pub fn export_page(directory: &Path) -> io::Result<usize> {
     }
     Ok(ASSETS.len())
 }
+
+/// Returns the relative paths that [`export_page`] writes.
+#[doc(hidden)]
+pub fn page_files() -> impl Iterator<Item = &'static str> {
+    ASSETS.iter().map(|asset| asset.name)
+}

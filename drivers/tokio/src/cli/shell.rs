@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::args::Cli;
-use super::output::{Output, aside, write_stdout};
+use super::output::{Output, aside, file, write_stdout};
 use super::sys;
 
 const NAME: &str = "bitcraps";
@@ -138,10 +138,22 @@ pub(super) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Resu
         return Ok(clap_mangen::Man::new(Cli::command()).render(&mut std::io::stdout())?);
     };
     let path = directory.display();
+    let mut command = Cli::command().disable_help_subcommand(true);
+    command.build();
     std::fs::create_dir_all(&directory)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), &directory))
+        .and_then(|()| write_pages(&command, &directory))
         .with_context(|| format!("cannot write man pages to {path}"))?;
     Ok(output.words(&format!("man pages written to {path}"))?)
+}
+
+/// Writes the man pages of `command` and its subcommands.
+fn write_pages(command: &clap::Command, directory: &Path) -> std::io::Result<()> {
+    let page = clap_mangen::Man::new(command.clone());
+    let is_page = |start: &[u8]| file::has_marks(start, &[".", "\n.TH "]);
+    file::preserve(&directory.join(page.get_filename()), is_page)?;
+    page.generate_to(directory)?;
+    let mut visible = command.get_subcommands().filter(|command| !command.is_hide_set());
+    visible.try_for_each(|command| write_pages(command, directory))
 }
 
 #[cfg(test)]

@@ -57,6 +57,7 @@ mod night;
 mod operate;
 mod outage;
 mod output;
+mod output_files;
 mod outside;
 mod paths;
 mod plugins;

@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use bitcraps_tokio::web::{export_page, fingerprint};
+use bitcraps_host::user_file;
+use bitcraps_tokio::web::{export_page, fingerprint, page_files};
 use serde::Serialize;
 
 use crate::cli::exit::Usage;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, file};
 
 #[derive(Serialize)]
 struct Exported {
@@ -22,6 +23,9 @@ pub(crate) fn run(directory: &Path, output: Output) -> anyhow::Result<()> {
         let problem = format!("{shown} contains another site; choose an empty directory");
         return Err(Usage(problem).into());
     }
+    let index = user_file::read_text(&directory.join("index.html"), user_file::TEXT_BYTES);
+    let is_update = index.is_ok_and(|page| page.contains("<title>BitCraps"));
+    page_files().try_for_each(|name| file::preserve(&directory.join(name), |_| is_update))?;
     let files = export_page(directory).with_context(|| format!("cannot write to {shown}"))?;
     let exported = Exported { directory: shown, files, web_hash: fingerprint() };
     output.answer(&exported, || {

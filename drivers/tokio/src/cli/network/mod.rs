@@ -23,13 +23,13 @@ use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::data_dir::{DataDir, write_whole};
+use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use serde::Serialize;
 
 use self::change::Consent;
 use super::args::{Network, NewNetwork};
 use super::exit::Usage;
-use super::output::{Output, aside, words};
+use super::output::{Output, aside, file, words};
 use super::session::Session;
 
 pub(crate) async fn run(
@@ -173,7 +173,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     let genesis = genesis.map_err(|refusal| Usage(refusal.to_string()))?;
     let path = match out {
         Some(path) => {
-            write_whole(&path, &genesis.encode())?;
+            file::replace(&path, &genesis.encode(), |_| read_genesis(&path).is_ok())?;
             path
         }
         None => {
@@ -184,7 +184,8 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     let network_key = if private {
         let key = NetworkKey::first(&mut entropy()?);
         let key_path = key_path(&path);
-        write_whole(&key_path, format!("{key}\n").as_bytes())?;
+        // Even an earlier key is kept, because it cannot be made again.
+        file::replace(&key_path, format!("{key}\n").as_bytes(), |_| false)?;
         if path == data_dir.genesis_path() {
             data_dir.adopt_key(key)?;
         }

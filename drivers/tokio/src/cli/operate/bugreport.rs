@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::doctor::{Diagnosis, diagnose};
-use crate::cli::output::{Output, grouped};
+use crate::cli::output::{Output, file, grouped};
 
 /// The prefix of a ticket, before its version digit. Tickets grant access and carry chips.
 const TICKET: &str = "ticket";
@@ -81,7 +81,7 @@ pub(crate) async fn run(
         contains.push(ArchiveEntry { name, bytes: text.len(), about });
     }
     let packed = archive.into_inner()?.finish()?;
-    bitcraps_tokio::data_dir::write_whole(&path, &packed)?;
+    file::replace(&path, &packed, is_report)?;
     let view = View { file: path.display().to_string(), contains };
     output.answer(&view, || {
         let line = |part: &ArchiveEntry| {
@@ -94,6 +94,13 @@ pub(crate) async fn run(
             view.file
         )
     })
+}
+
+/// Returns whether a file with this `start` is a report. An exported game is such an archive too.
+fn is_report(start: &[u8]) -> bool {
+    let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(start));
+    let first = archive.entries().ok().and_then(|mut entries| entries.next()?.ok());
+    first.is_some_and(|entry| entry.path().is_ok_and(|path| path.ends_with("doctor.json")))
 }
 
 fn pretty(value: &impl Serialize) -> String {

@@ -5,6 +5,7 @@ pub(crate) mod absence;
 pub(crate) mod chat;
 pub(crate) mod diagnosis;
 pub(crate) mod dice_wait;
+pub(crate) mod file;
 pub(crate) mod hosting;
 pub(super) mod labels;
 pub(crate) mod qr;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use bitcraps_host::user_text;
 use bitcraps_tokio::strategy::simulation::Report;
 
-use crate::cli::output::{quantity, signed};
+use crate::cli::output::{file, quantity, signed};
 
 const MAX_BARS: i64 = 20;
 /// The width of the longest bar in a terminal.
@@ -38,6 +38,11 @@ enum End {
 }
 
 impl Chart {
+    /// Returns whether a file with this `start` is a chart, and not just any drawing.
+    pub(super) fn is_svg(start: &[u8]) -> bool {
+        file::has_marks(start, &["<svg ", "viewBox=\"0 0 890 450\" role=\"img\""])
+    }
+
     /// Builds the histogram from the number of hands per result.
     pub(super) fn of(results: &BTreeMap<i64, u64>) -> Self {
         let hands: u64 = results.values().sum();

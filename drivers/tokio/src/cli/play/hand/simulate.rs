@@ -19,7 +19,7 @@ use serde::Serialize;
 use super::chart::Chart;
 use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, aside, quantity, signed};
+use crate::cli::output::{Output, aside, file, quantity, signed};
 use crate::cli::sys::has_unicode;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
@@ -72,8 +72,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
     let chart = Chart::of(&report.results);
     let title = if strategy.about().is_empty() { &name } else { strategy.about() };
     if let Some(path) = &arguments.svg {
-        std::fs::write(path, chart.svg(title, &report))
-            .with_context(|| format!("cannot write {}", path.display()))?;
+        file::write(path, chart.svg(title, &report).as_bytes(), Chart::is_svg)?;
     }
     output.answer(&SimulationView { strategy: &name, report: &report }, || {
         format!("{title}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))

@@ -14,15 +14,18 @@ use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Receipt, Step, Trust};
+use bitcraps_protocol::receipt::{
+    Asked, ENDS_BYTES, MAGIC, MAGIC_2, MAGIC_3, MAGIC_4, Passed, RECEIPT_BYTES, Receipt, Step,
+    Trust,
+};
 use bitcraps_protocol::wire::{decode, is_cut_short};
-use bitcraps_tokio::data_dir::{DataDir, DataDirError, read_genesis, write_whole};
+use bitcraps_tokio::data_dir::{DataDir, DataDirError, read_genesis};
 
 use crate::cli::args::{self, Roll};
 use crate::cli::exit::{No, Usage};
 use crate::cli::output::labels::Labels;
 use crate::cli::output::words::dice_text;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::output::{Output, aside, file, grouped};
 use crate::cli::session::Session;
 
 /// The size limit for input files. The JSON form has two hexadecimal digits for each byte of the
@@ -72,7 +75,11 @@ pub(crate) fn file_name(table: u32, round: u64) -> String {
 
 pub(crate) fn save(view: &ReceiptView, path: &Path) -> anyhow::Result<()> {
     let bytes = view.bytes().context("the node sent a malformed receipt")?;
-    Ok(write_whole(path, &bytes)?)
+    file::replace(path, &bytes, is_receipt)
+}
+
+fn is_receipt(start: &[u8]) -> bool {
+    [MAGIC, MAGIC_2, MAGIC_3, MAGIC_4].iter().any(|magic| start.starts_with(magic))
 }
 
 pub(crate) fn verify(

@@ -1,0 +1,31 @@
+//! Options that name an output file keep a file of another kind.
+
+use std::fs;
+
+use crate::cli::blocking::{answer, command};
+use crate::cli::text;
+
+#[test]
+fn outputs_replace_only_their_own_kind_without_a_copy() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
+    let card = answer(&at("node"), &["key", "card"]);
+    let card = card.split_whitespace().max_by_key(|word| word.len()).unwrap();
+    for (line, name) in [
+        ("bugreport --out report", "report"),
+        ("hand simulate pass-line --hands 10 --svg chart", "chart"),
+        (&format!("network new --validator {card} --out network"), "network"),
+        ("export-page .", "main.js"),
+        ("man --out .", "bitcraps-table-open.1"),
+    ] {
+        fs::write(at(name), "an hour of work").unwrap();
+        for warnings in [1, 0] {
+            let mut command = command(&at("node"), &Vec::from_iter(line.split(' ')));
+            let output = command.current_dir(&directory).output().unwrap();
+            let said = text(&output.stderr);
+            assert!(output.status.success(), "{line}: {said}");
+            assert_eq!(said.matches(".bak").count(), warnings, "{line}: {said}");
+        }
+        assert_eq!(fs::read_to_string(at(&format!("{name}.bak"))).unwrap(), "an hour of work");
+    }
+}
