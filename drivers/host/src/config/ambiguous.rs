@@ -25,6 +25,9 @@ pub(super) fn setting(Chosen { name, value, source, .. }: &Chosen) -> Option<Str
     let warning = match *name {
         "log" => log_filter(value)?,
         "session_timeout" => ambiguity::lifetime(value)?,
+        "backup_every" if word.parse().is_ok_and(|seconds: u64| seconds < 60) => {
+            read_as(value, "seconds", &format!("write {word}m for minutes"))
+        }
         "via" if is_keyword && word != OFF => {
             let advice = "write off for none, or public for the public relays";
             read_as(value, "the host name of a gateway", advice)

@@ -306,7 +306,7 @@ settings! {
          [default: archive]"
     );
 
-    /// The destination of hourly backups, if any: a directory or `s3://BUCKET/PREFIX`.
+    /// The destination of backups, if any: a directory or `s3://BUCKET/PREFIX`.
     backup: Option<String> = optional(|text| {
         if is_on(&light) && !paths::is_off(text) {
             return Err("is not supported: a light node has nothing to back up");
@@ -317,6 +317,16 @@ settings! {
         "Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a \
          day. Backups are retained for 30 days. `off` also forgets the last target [env: \
          BITCRAPS_BACKUP=]"
+    );
+
+    /// The interval between incremental backups to `backup`; at most an hour, on which alerts rely.
+    backup_every: Duration = text("1h", |text| {
+        let every = parse::seconds(text).filter(|every| every.as_secs() <= 60 * 60);
+        every.ok_or("is not a duration of up to an hour, such as 5m")
+    }),
+    Flag::new("TIME").help(
+        "Time between incremental backups to --backup, up to 1h. With 5m, they are as recent as a \
+         hosted game's local ones [env: BITCRAPS_BACKUP_EVERY=] [default: 1h]"
     );
 
     /// The log filter, in `tracing_subscriber::EnvFilter` syntax.

@@ -235,6 +235,22 @@ pub fn remembered(data_dir: &DataDir) -> Option<String> {
     (!place.is_empty() && !place.contains(char::is_control)).then(|| place.to_owned())
 }
 
+/// Returns whether the game in `data_dir` has a [`remembered`] target, or has turned it off.
+#[doc(hidden)]
+pub fn is_decided(data_dir: &DataDir) -> bool {
+    data_dir.directory().join(BACKUP_TARGET).exists()
+}
+
+/// Records that a game which never had a target wants none.
+#[doc(hidden)]
+pub fn decline(data_dir: &DataDir) {
+    if !is_decided(data_dir)
+        && let Err(error) = data_dir.write(BACKUP_TARGET, b"")
+    {
+        tracing::warn!(%error, "cannot record that backups are off; check the file");
+    }
+}
+
 /// Forgets where the backups of `data_dir` went, and returns that target. The backups stay.
 pub fn forget(data_dir: &DataDir) -> Result<Option<String>, DataDirError> {
     let record = data_dir.read(FILE).ok().flatten().and_then(|text| Record::decode(&text));

@@ -62,6 +62,13 @@ impl Schedule {
         is_due: false,
     };
 
+    /// Sets the interval between incremental backups.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn every(self, every: Duration) -> Self {
+        Self { every, ..self }
+    }
+
     /// Makes a backup due at every run.
     #[doc(hidden)]
     #[deprecated(since = "0.5.0", note = "use `backup::create` for a backup on demand")]

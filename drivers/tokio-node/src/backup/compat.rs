@@ -3,13 +3,13 @@
 use bitcraps_host::Handle;
 
 use super::jobs::Job;
-use super::{Source, Target};
+use super::{EVERY, Source, Target};
 
 /// Runs the backup schedule for `target` until the future is dropped.
 #[doc(hidden)]
 #[deprecated(since = "0.5.0", note = "a `Running` node makes its configured backups")]
 pub async fn keep_making(source: Source, target: Box<dyn Target>) {
-    Job::configured(source, target).run(None).await;
+    Job::configured(source, target, EVERY).run(None).await;
 }
 
 /// Makes a hosted game's local backups, and reports to the health checks of its node.

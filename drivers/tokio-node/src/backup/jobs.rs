@@ -13,12 +13,16 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Backup, Source, Target, chain_of, unix_seconds};
 use crate::task::blocking;
 
-const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
+/// A failed backup is retried after this multiple of the time that it took, so that a disk that
+/// returns is used soon, and a large backup that never fits does not keep the node busy.
+const RETRY_FACTOR: u32 = 20;
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(5);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
 /// The interval at which the node's stage is read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for which a backup waits for the block that caused it.
@@ -79,15 +83,17 @@ struct Stage {
 }
 
 impl Backups {
-    /// Starts the backups to `configured`, and to `game-backups` if the directory has a game.
+    /// Starts the backups to `configured` at the interval `every`, and to `game-backups` if the
+    /// directory has a game.
     pub(crate) fn start(
         handle: &Handle,
         source: Source,
         configured: Option<Box<dyn Target>>,
+        every: Duration,
     ) -> Self {
         let backups = Self { source, handle: handle.clone(), jobs: Mutex::default() };
         if let Some(target) = configured {
-            backups.add(Job::configured(backups.source.clone(), target));
+            backups.add(Job::configured(backups.source.clone(), target, every));
         }
         if is_game(&DataDir::new(&backups.source.data_dir)) && !handle.status().light {
             backups.add_game();
@@ -144,8 +150,8 @@ impl FinalBackup {
 }
 
 impl Job {
-    pub(super) fn configured(source: Source, target: Box<dyn Target>) -> Self {
-        Self::new(CONFIGURED, source, target, Schedule::NODE)
+    pub(super) fn configured(source: Source, target: Box<dyn Target>, every: Duration) -> Self {
+        Self::new(CONFIGURED, source, target, Schedule::NODE.every(every))
     }
 
     pub(super) fn game(source: Source) -> Self {
@@ -190,12 +196,16 @@ impl Job {
                 |backup: &Backup| metrics.iter().for_each(|node| node.note_backup(backup.created));
             schedule.run(source.subject(), &*target, unix_seconds(), latest)
         };
+        let began = Instant::now();
         let (wait, failure) = match blocking(work).await {
             Ok(Run { wait, problem: None, .. }) => (wait, None),
             Ok(Run { wait, problem: Some(problem), .. }) => {
-                (wait.min(RETRY_DELAY), Some((problem, PROBLEM_HINT)))
+                (wait.min(MAX_RETRY_DELAY), Some((problem, PROBLEM_HINT)))
             }
-            Err(error) => (RETRY_DELAY, Some((sentence(chain_of(&error)), FAILURE_HINT))),
+            Err(error) => {
+                let wait = (began.elapsed() * RETRY_FACTOR).clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
+                (wait, Some((sentence(chain_of(&error)), FAILURE_HINT)))
+            }
         };
         match (node, failure) {
             (Some(node), None) => node.services().works(name),

@@ -205,7 +205,7 @@ impl Running {
         let node = NodeThread::watch(host);
         let target_watch = watch_target(config, &handle).await;
         let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
-        let backups = Backups::start(&handle, source, target);
+        let backups = Backups::start(&handle, source, target, config.backup_every.value);
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {
             monitor.has_started(&handle);

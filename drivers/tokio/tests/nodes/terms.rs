@@ -7,6 +7,7 @@ use std::time::Duration;
 use bitcraps_host::api::{
     GameView, GroupInvitationRequest, GroupRenewal, GroupTerms, HostLinkRequest, OperationRequest,
 };
+use bitcraps_host::backup::{self, Directory};
 use bitcraps_host::clock::unix_ms;
 use bitcraps_tokio::data_dir::DataDir;
 use proptest::collection::vec;
@@ -18,7 +19,7 @@ use tempfile::TempDir;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 
-use crate::cli::{answer, fails, json};
+use crate::cli::{answer, fails, json, run, text};
 use crate::cluster::{free_place, until};
 use crate::http::{JSON, exchange};
 use crate::night::{Terminal, roll};
@@ -53,6 +54,23 @@ impl Hosting {
     async fn restart(&mut self, flags: &str) {
         self.stop().await;
         self.resume(flags).await;
+    }
+
+    async fn quit(&mut self) {
+        self.terminal.types("quit").await;
+        assert!(self.terminal.process.wait().await.unwrap().success());
+    }
+
+    async fn resume_exactly(&mut self, options: &[String]) {
+        let mut arguments = vec!["host", "--json"];
+        arguments.extend(options.iter().map(String::as_str));
+        self.terminal = Terminal::start(self.directory.path(), "host", &arguments);
+        self.terminal.prints("\"hosting\"").await;
+    }
+
+    async fn is_told_to_back_up(&self) -> bool {
+        let output = run(&self.terminal.home, &["doctor"]).await;
+        text(&output.stdout).contains("warn   second disk")
     }
 
     async fn runs(&self, line: &str) -> String {
@@ -387,4 +405,77 @@ async fn approval_survives_a_restore_and_unseats_strangers() {
     let game = host.game().await;
     assert!(game.invitation.unwrap().needs_approval && game.removed.is_empty());
     assert_eq!(host.terminal.client.table(1).await.unwrap().seats, []);
+}
+
+/// Returns the options of the `host` command in a printed line.
+fn advised(line: &str) -> Vec<String> {
+    shlex::split(line.split_once(" host ").unwrap().1).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn printed_command_brings_back_the_last_nights_rules() {
+    let mut host = Hosting::start("--rules crapless --min 5").await;
+    let rules =
+        async |host: &Hosting| json(&host.terminal.home, &["table", "show"]).await["rules"].clone();
+    let before = rules(&host).await;
+    host.runs("game last-hand").await;
+    host.terminal.prints("table has closed").await;
+    host.restart("").await;
+    assert_ne!(rules(&host).await, before);
+    let options = advised(&host.terminal.prints("To bring them back").await);
+    host.quit().await;
+    host.resume_exactly(&options).await;
+    assert_eq!(rules(&host).await, before);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn host_with_guests_is_told_to_back_up_and_the_second_disk_keeps_up() {
+    let mut host = Hosting::start("--bots 1 --lobby").await;
+    let has_bot = |game: GameView| game.overall.players.iter().any(|it| it.player != game.host);
+    until("the bot has joined", async || has_bot(host.game().await).then_some(())).await;
+    assert!(!host.is_told_to_back_up().await);
+    let ben = host.guest("ben").await;
+    ben.prints("your name is").await;
+    host.terminal.catches_up_with(&ben).await;
+    drop(ben);
+    assert!(host.is_told_to_back_up().await);
+    host.quit().await;
+    assert!(host.is_told_to_back_up().await);
+    let mut options = advised(&host.terminal.prints("From now on").await);
+    assert_eq!(options[4..].join(" "), "--bots 1 --lobby --backup FOLDER --backup-every 5m");
+    host.resume("--backup off").await;
+    assert!(!host.is_told_to_back_up().await);
+    host.stop().await;
+
+    let disk = host.directory.path().join("disk").display().to_string();
+    options.splice(8.., [&disk, "--backup-every", "1s"].map(String::from));
+    host.resume_exactly(&options).await;
+    // The backup of the start may have the first payment, but not the second.
+    for _ in 0..2 {
+        host.runs("game rebuy ben 5").await;
+        let paid = host.terminal.client.status().await.unwrap().height;
+        until("the disk has the payment", async || {
+            let backups = backup::list(&Directory::new(disk.as_ref())).unwrap().backups;
+            backups.iter().any(|backup| backup.newest.0 >= paid).then_some(())
+        })
+        .await;
+    }
+}
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backups_resume_when_their_disk_returns() {
+    let place = tempfile::tempdir().unwrap();
+    let [link, disk, away] = ["link", "disk", "away"].map(|name| place.path().join(name));
+    fs::create_dir(&disk).unwrap();
+    std::os::unix::fs::symlink(&disk, &link).unwrap();
+    let host = Hosting::start(&format!("--backup {} --backup-every 1s", link.display())).await;
+    for (from, to, should_fail) in [(&disk, &away, true), (&away, &disk, false)] {
+        fs::rename(from, to).unwrap();
+        until("the status follows the disk", async || {
+            let life = host.terminal.client.condition().await.unwrap().life?;
+            (life.reasons.iter().any(|it| it.part == "backup") == should_fail).then_some(())
+        })
+        .await;
+    }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, ensure};
 use bitcraps_host::api::OperationRequest;
 use bitcraps_host::runtime::old_branch;
+use bitcraps_host::{Identity, files};
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
@@ -89,6 +90,13 @@ async fn supervise(home: DataDir, mut seat: Seat) {
             return;
         }
     }
+}
+
+/// Returns the public keys of all bots that the game in `home` has had.
+pub(super) fn keys(home: &DataDir) -> Vec<String> {
+    let bots = files::entries(&home.directory().join(DIRECTORY)).unwrap_or_default();
+    let identities = bots.iter().filter_map(|bot| Identity::outside(bot).ok()?);
+    identities.map(|identity| identity.address.peer.to_string()).collect()
 }
 
 /// Creates a bot's directory if necessary, and returns it with the bot's key.

@@ -3,7 +3,7 @@
 
 pub(super) mod advice;
 mod announce;
-mod backups;
+pub(super) mod backups;
 mod bots;
 mod console;
 pub(super) mod director;
@@ -151,7 +151,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
         }
     };
     let accepts_loss = host.accept_lost_journal || is_restored;
-    let stop = async |running: &Running| stop::report(session, running).await;
+    let stop = async |running: &Running| stop::report(&config, session, running).await;
     node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, stop).await
 }
 

@@ -1,6 +1,6 @@
 //! `standings`: buy-ins, chips and net winnings of a game, as text, JSON or CSV.
 
-mod stored;
+pub(super) mod stored;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -6,10 +6,12 @@ use std::time::Duration;
 use bitcraps_host::api::night::STOPPED;
 use bitcraps_host::api::{GameView, RankView};
 use bitcraps_host::runtime::Handle;
+use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::runtime::Running;
 use serde_json::json;
 use tokio::time::sleep;
 
+use super::backups;
 use super::director::say;
 use super::standings::{self, Period};
 use crate::cli::output::aside;
@@ -19,9 +21,12 @@ use crate::cli::session::Session;
 /// The time that the notice gets to reach the players before their links close.
 const DELIVERY_TIME: Duration = Duration::from_millis(400);
 
-pub(super) async fn report(session: &Session, running: &Running) {
+pub(super) async fn report(config: &Settings, session: &Session, running: &Running) {
     running.night().stop();
     let Ok(game) = session.client.game(&running.address().peer.to_string()).await else { return };
+    if let Some(reminder) = backups::reminder(config, &game) {
+        aside(&format!("warning: {reminder}"));
+    }
     // The caller allows little time.
     tokio::join!(tell_players(running.handle(), &game), print_standings(session, &game));
 }

@@ -13,7 +13,7 @@ use crate::cli::host::game::find::default_host;
 
 /// Returns the game that [`find::game`](crate::cli::host::game::find::game) would, as of the last
 /// stored block. Returns `None` if the journal has no game.
-pub(super) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Option<GameView>> {
+pub(crate) fn game(data_dir: &DataDir, host: Option<&str>) -> anyhow::Result<Option<GameView>> {
     if !data_dir.has_genesis() {
         return Ok(None);
     }

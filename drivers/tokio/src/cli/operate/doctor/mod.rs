@@ -16,8 +16,8 @@ use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settin
 use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::exit::No;
-use crate::cli::host::advice;
 use crate::cli::host::game::page;
+use crate::cli::host::{advice, backups};
 use crate::cli::output::Output;
 use crate::cli::variables;
 
@@ -76,6 +76,9 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     }
     checks.append(&mut start.checks);
     checks.extend(machine::checks(&config, &data_dir, role, condition.as_ref().ok()));
+    if let Some(reminder) = backups::diagnose(&config, condition.is_ok().then_some(&client)).await {
+        checks.push(CheckView::passed("second disk", &format!("warning: {reminder}")));
+    }
     checks.push(address::addresses(&config));
     match condition {
         Ok(condition) => {
