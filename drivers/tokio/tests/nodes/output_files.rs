@@ -13,7 +13,7 @@ fn outputs_replace_only_their_own_kind_without_a_copy() {
     let card = card.split_whitespace().max_by_key(|word| word.len()).unwrap();
     for (line, name) in [
         ("bugreport --out report", "report"),
-        ("hand simulate pass-line --hands 10 --svg chart", "chart"),
+        ("hand simulate knockout --hands 10 --svg chart", "chart"),
         (&format!("network new --validator {card} --out network"), "network"),
         ("export-page .", "main.js"),
         ("man --out .", "bitcraps-table-open.1"),
