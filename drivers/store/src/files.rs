@@ -1,6 +1,8 @@
 //! Atomic, durable writes of owner-only files. Files and subdirectories that root creates here
 //! belong to the owner of their parent directory.
 
+pub mod crash;
+
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -54,7 +56,10 @@ pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     builder.create(directory)?;
     #[cfg(windows)]
     directory.ancestors().take(changed.len()).for_each(windows::make_private);
-    changed.into_iter().try_for_each(sync_directory)
+    for parent in changed {
+        sync_directory(parent)?;
+    }
+    Ok(())
 }
 
 /// Like [`create_private_directory`], inside an existing data directory. If root creates them, the
@@ -193,21 +198,21 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(windows)]
     return windows::rename(from.as_ref(), to.as_ref());
     #[cfg(not(windows))]
-    fs::rename(from, to)
+    crash::record_change(|| fs::rename(&from, &to))
 }
 
 /// Like [`fs::remove_file`]. On Windows it waits briefly for other programs to close the file.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(test)]
     quota::change()?;
-    retry_while_in_use(|| fs::remove_file(&path))
+    crash::record_change(|| retry_while_in_use(|| fs::remove_file(&path)))
 }
 
 /// Like [`fs::remove_dir_all`]. On Windows it waits briefly for other programs to close the files.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(test)]
     quota::change()?;
-    retry_while_in_use(|| fs::remove_dir_all(&path))
+    crash::record_change(|| retry_while_in_use(|| fs::remove_dir_all(&path)))
 }
 
 /// Runs `operation`. On Windows, repeats it for a moment while another program's handle blocks it.
@@ -248,6 +253,7 @@ pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Makes created, renamed and removed files in `directory` durable.
+#[track_caller]
 pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
     let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
     #[cfg(windows)]
@@ -260,13 +266,15 @@ pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
     }
 }
 
+#[track_caller]
 pub(crate) fn sync(file: &File) -> io::Result<()> {
-    or_fallback(file.sync_all(), || plain_sync(file))
+    crash::record_sync(file, || or_fallback(file.sync_all(), || plain_sync(file)))
 }
 
 /// Like `sync`, but skips metadata such as the modification time (`fdatasync`).
+#[track_caller]
 pub fn sync_data(file: &File) -> io::Result<()> {
-    or_fallback(file.sync_data(), || plain_sync(file))
+    crash::record_sync(file, || or_fallback(file.sync_data(), || plain_sync(file)))
 }
 
 /// On Apple platforms the standard library flushes the disk's cache (`F_FULLFSYNC`). Network file

@@ -35,6 +35,8 @@ const MAX_CONNECTIONS: &str = "MAX_CONNECTIONS";
 /// Read where a passphrase is needed, and never stored in a configuration.
 const PASSPHRASE: &str = "PASSPHRASE";
 const PASSPHRASE_FILE: &str = "PASSPHRASE_FILE";
+/// Read by the store, in tests of power cuts.
+const DISK_TRACE: &str = "DISK_TRACE";
 
 /// The loaded settings and any warnings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -290,7 +292,7 @@ impl Environment {
                 self.names.remove("data_dir");
             }
             CONFIG => self.config = Some(value.into()),
-            PASSPHRASE | PASSPHRASE_FILE => {}
+            PASSPHRASE | PASSPHRASE_FILE | DISK_TRACE => {}
             MOBILE_MODE => {
                 let profile = |is_on| Some(if is_on { "mobile" } else { "desktop" });
                 self.put_switch(name, &value, "profile", profile);

@@ -68,6 +68,7 @@ impl SegmentFile {
 
     /// Syncs the data written since the last sync. If that one failed, its data is not retried:
     /// Linux marks the pages that it could not write as clean.
+    #[track_caller]
     pub(super) fn sync(&self) -> io::Result<()> {
         #[cfg(test)]
         super::cache::synced(&self.path)?;
