@@ -28,6 +28,7 @@ use super::measure::Shared;
 use super::play::{
     Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
 };
+use super::power::Disks;
 use super::proxy::{Proxies, Separation};
 use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
@@ -68,6 +69,9 @@ pub(super) async fn run(
     let proxies = relay_all(&mut cluster).await?;
     let mut rng_seed = [0; 32];
     rng_seed[..8].copy_from_slice(&seed.to_le_bytes());
+    let cuts_power = arguments.chaos.contains(&Fault::Power);
+    let victims = if cuts_power { cluster.validators() } else { 0 };
+    let disks = Disks::trace(&cluster.data_dirs()[..victims])?;
     let started = cluster.start(&measurements).await;
     let tracker = ProgressTracker::default();
     let mut chaos = Chaos {
@@ -76,6 +80,7 @@ pub(super) async fn run(
         arguments,
         cluster,
         proxies,
+        disks,
         output,
         measurements,
         agreement: Agreement::default(),
@@ -110,6 +115,7 @@ struct Chaos {
     arguments: Dev,
     cluster: Cluster,
     proxies: Proxies,
+    disks: Disks,
     output: Output,
     measurements: Shared,
     agreement: Agreement,
@@ -325,9 +331,9 @@ impl Chaos {
             Fault::Power => {
                 for victim in victims {
                     self.cluster.kill(*victim).await?;
-                    let directory = journal::directory(&self.cluster.data_dirs()[*victim]);
-                    let lost = journal::cut_power(&directory, |most| self.rng.below(most))?;
-                    self.verdict.lost_bytes += lost;
+                    let directory = &self.cluster.data_dirs()[*victim];
+                    self.verdict.lost_bytes +=
+                        self.disks.cut_power(directory, self.rng.bytes32())?;
                 }
                 counts.power += 1;
             }

@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
+use bitcraps_host::files::crash::{self, Trace};
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::runtime::Running;
@@ -20,7 +21,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name of a child process's log file in its data directory.
-const LOG_NAME: &str = "log";
+pub(super) const LOG_NAME: &str = "log";
 
 /// Disables peer exchange and LAN discovery, which would let nodes bypass the proxies.
 const OFF: &str = "off";
@@ -116,6 +117,7 @@ async fn process(
             command.env_remove(name);
         }
     }
+    command.envs(Trace::exists(directory).then_some((crash::VARIABLE, directory)));
     command.arg("node").arg("--data-dir").arg(directory);
     if let Some(web) = web {
         command.args(["--web", &web]);

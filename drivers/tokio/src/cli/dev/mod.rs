@@ -8,6 +8,7 @@ mod humans;
 mod measure;
 mod members;
 mod play;
+mod power;
 mod proxy;
 mod report;
 mod screen;
