@@ -62,7 +62,7 @@ impl<'a> Subject<'a> {
         Ok(is_usable.then_some(latest))
     }
 
-    /// Backs up the readable blocks after `base`, or all of them, and adds the backup to `catalog`.
+    /// Backs up the readable, durable blocks after `base`, or all of them, and adds the backup to `catalog`.
     pub fn create(
         &self,
         catalog: &mut Catalog<'_>,
@@ -127,7 +127,9 @@ fn write(
     let header = Header { origin, created, after: base.height, salt: random_salt()? };
     let mut writer = Writer::begin(target.begin(&header)?, header, keypair)?;
     writer.item(GENESIS, genesis)?;
-    let mut records = Salvage::after(base, Scanner::open(journal, origin)?);
+    // After a power cut, a backup with a block that was not durable would be ahead of the journal.
+    let end = journal::durable_end(journal, origin)?;
+    let mut records = Salvage::after(base, Scanner::open(journal, origin)?.before(end));
     for record in records.by_ref() {
         writer.item(RECORD, &record.bytes)?;
     }

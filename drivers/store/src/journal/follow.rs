@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::event::{Label, Position, Record};
 
-use super::format::{Entry, Found, HEADER_BYTES, Reader};
+use super::format::{Entry, Found, Reader};
 use super::{JournalError, checkpoints, segment_path, segments};
 
 /// Reads a journal's records in order, and resumes when more are appended.
@@ -70,9 +70,9 @@ impl Follower {
                     return Ok(Some((position, record)));
                 }
                 Found::Entry(Entry::Mark { .. }) => {}
-                // The node replaces an empty segment when it moves to a newer format.
+                // The node replaces a segment without records, for a newer format or a checkpoint.
                 Found::End
-                    if offset == HEADER_BYTES as u64
+                    if self.next == reader.header.first
                         && Reader::open(&reader.path)
                             .is_ok_and(|new| new.header != reader.header) =>
                 {

@@ -23,8 +23,8 @@ use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::wire::{Hash, Hasher, limits};
 use bytes::Bytes;
 
-use super::JournalError;
 use super::dedup::{self, Dedup};
+use super::{JournalError, segment_path};
 use crate::files;
 
 const MAGIC: [u8; 8] = *b"BITCRAPS";
@@ -268,12 +268,14 @@ pub(super) struct Reader {
     pub(super) offset: u64,
     /// The raw bytes of the last entry read.
     pub(super) stored: Bytes,
+    /// The position after the record that was read last, unless a seek has followed.
+    after_record: Option<Position>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
     Entry(Entry),
-    /// The end of the file, after a complete entry.
+    /// The end of the file, after a complete entry or a torn mark that closes the segment.
     End,
     /// Bytes that are not an entry.
     Damage,
@@ -290,18 +292,40 @@ impl Reader {
         }
         let header = Header::decode(path, &header)?;
         let (path, key) = (path.to_owned(), header.key());
-        Ok(Self { path, header, key, file, offset: HEADER_BYTES as u64, stored: Bytes::new() })
+        let offset = HEADER_BYTES as u64;
+        Ok(Self { path, header, key, file, offset, stored: Bytes::new(), after_record: None })
     }
 
     pub(super) fn seek(&mut self, offset: u64) -> Result<(), JournalError> {
         self.file.seek(SeekFrom::Start(offset)).map_err(self.io())?;
+        self.after_record = self.after_record.filter(|_| offset == self.offset);
         self.offset = offset;
         Ok(())
     }
 
     /// Reads the entry at `offset` and, if it is intact, moves past it.
     pub(super) fn next(&mut self) -> Result<Found, JournalError> {
-        self.read().map_err(self.io())
+        let found = self.read().map_err(self.io())?;
+        if found == Found::Damage && self.is_at_torn_mark().map_err(self.io())? {
+            return Ok(Found::End);
+        }
+        Ok(found)
+    }
+
+    /// Returns whether the rest is the segment's last mark, cut short or with zeros. Releases up to
+    /// 0.6.0 did not sync it. No record is missing if the next segment starts with the next position.
+    fn is_at_torn_mark(&self) -> io::Result<bool> {
+        let Some((next, directory)) = self.after_record.zip(self.path.parent()) else {
+            return Ok(false);
+        };
+        let rest = self.file.get_ref().metadata()?.len().saturating_sub(self.offset);
+        if rest > ENTRY_BYTES as u64 || !segment_path(directory, next).try_exists()? {
+            return Ok(false);
+        }
+        let (mut found, mut mark) = (vec![0; rest as usize], Vec::new());
+        files::read_at(self.file.get_ref(), self.offset, &mut found)?;
+        encode_mark(&self.key, next, &mut mark);
+        Ok(found.iter().zip(mark).all(|(found, written)| *found == 0 || *found == written))
     }
 
     fn read(&mut self) -> io::Result<Found> {
@@ -338,6 +362,7 @@ impl Reader {
             Kind::Whole => Label::Whole(height),
             Kind::Mark => return Ok(Found::Entry(Entry::Mark { position })),
         };
+        self.after_record = position.0.checked_add(1).map(Position);
         let record = Record { label, bytes: payload };
         Ok(Found::Entry(Entry::Record { position, record }))
     }

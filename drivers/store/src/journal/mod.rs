@@ -15,6 +15,7 @@ mod check;
 mod checkpoints;
 mod dedup;
 mod disk;
+mod durable;
 mod follow;
 mod format;
 mod in_place;
@@ -45,6 +46,7 @@ pub use background::Background;
 pub use check::{Findings, check};
 use dedup::Dedup;
 use disk::SegmentFile;
+pub(crate) use durable::durable_end;
 #[doc(hidden)]
 pub use follow::Follower;
 pub use format::Origin;
@@ -292,8 +294,7 @@ pub fn prepare_for(directory: &Path, peer: PeerId) -> io::Result<()> {
 
 fn write_marker(directory: &Path, text: &str) -> io::Result<()> {
     files::create_subdirectory(directory)?;
-    files::create_whole(&directory.join(UNUSED), text.as_bytes())?;
-    files::sync_directory(directory.parent().unwrap_or(Path::new(".")))
+    files::create_whole(&directory.join(UNUSED), text.as_bytes())
 }
 
 /// Returns whether an empty journal was prepared at `directory` for the key of `peer`.
@@ -310,11 +311,7 @@ pub fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
 
 /// Undoes [`prepare`], so that a missing journal is treated as lost.
 pub(crate) fn unprepare(directory: &Path) -> io::Result<()> {
-    match files::remove_file(directory.join(UNUSED)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(error),
-        Ok(()) => files::sync_directory(directory),
-    }
+    files::ignore_missing(files::remove_file(directory.join(UNUSED)))
 }
 
 /// Returns whether there are no segments at `directory`.
@@ -361,8 +358,6 @@ impl Journal {
             self.header.version < format::WITH_EPOCHS && journal::needs_epochs(record);
         let is_base = matches!(record.label, Label::Base { .. });
         if is_first_of_epochs || is_base && self.length > format::HEADER_BYTES as u64 {
-            // Recovery accepts a torn record only in the last segment, so this one must be durable
-            // before its successor exists.
             self.sync()?;
             if is_first_of_epochs {
                 self.header.version = format::WITH_EPOCHS;
@@ -528,7 +523,11 @@ impl Journal {
         Ok(())
     }
 
+    /// Continues in a new segment. All records must be durable.
     fn begin_segment(&mut self) -> Result<(), JournalError> {
+        // The last mark is not durable yet. Releases up to 0.6.0 take a torn one for damage once the
+        // segment has a successor.
+        self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))?;
         let header = Header {
             version: self.header.version.max(format::VERSION),
             first: self.next,

@@ -19,6 +19,8 @@ pub(crate) struct Scanner {
     /// The unread segments, in reverse order.
     waiting: Vec<Position>,
     reader: Option<Reader>,
+    /// The first position that is not read.
+    end: Position,
     failure: Option<JournalError>,
 }
 
@@ -27,7 +29,8 @@ impl Scanner {
     pub(crate) fn open(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
         let mut waiting = segments(directory).map_err(JournalError::io(directory, "read"))?;
         waiting.reverse();
-        Ok(Self { directory: directory.to_owned(), origin, waiting, reader: None, failure: None })
+        let (directory, end) = (directory.to_owned(), Position(u64::MAX));
+        Ok(Self { directory, origin, waiting, reader: None, end, failure: None })
     }
 
     /// Skips the segments that hold only blocks below `height`.
@@ -41,10 +44,10 @@ impl Scanner {
         self
     }
 
-    /// Ends before the segment that starts at `end`.
-    pub(super) fn before(mut self, end: Position) -> Self {
+    /// Ends before the record at `end`.
+    pub(crate) fn before(mut self, end: Position) -> Self {
         self.waiting.retain(|first| *first < end);
-        self
+        Self { end, ..self }
     }
 
     /// Returns a second scanner at the start of the current segment.
@@ -52,7 +55,7 @@ impl Scanner {
         let mut waiting = self.waiting.clone();
         waiting.extend(self.reader.as_ref().map(|reader| reader.header.first));
         let directory = self.directory.clone();
-        Self { directory, origin: self.origin, waiting, reader: None, failure: None }
+        Self { directory, origin: self.origin, waiting, reader: None, end: self.end, failure: None }
     }
 
     pub(crate) fn finish(self) -> Result<(), JournalError> {
@@ -74,6 +77,9 @@ impl Scanner {
                 continue;
             };
             match reader.next()? {
+                Found::Entry(Entry::Record { position, .. }) if position >= self.end => {
+                    self.reader = None;
+                }
                 Found::Entry(Entry::Record { record, .. }) => return Ok(Some(record)),
                 Found::Entry(Entry::Mark { .. }) => {}
                 Found::Damage if reader.skip_damage()? => {}
@@ -102,7 +108,10 @@ pub(crate) fn origin(directory: &Path) -> Result<Option<Origin>, JournalError> {
 }
 
 /// Opens a segment, unless its header is damaged or the node has just pruned it.
-fn open_segment(directory: &Path, first: Position) -> Result<Option<Reader>, JournalError> {
+pub(super) fn open_segment(
+    directory: &Path,
+    first: Position,
+) -> Result<Option<Reader>, JournalError> {
     match Reader::open(&segment_path(directory, first)) {
         Err(JournalError::BadHeader { .. }) => Ok(None),
         Err(error) if error.system() == Some(io::ErrorKind::NotFound) => Ok(None),

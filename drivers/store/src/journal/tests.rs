@@ -755,6 +755,73 @@ fn checkpoint_counts_only_with_its_own_snapshot() {
     }
 }
 
+/// Returns a journal whose first segment ends with `tail` in place of its last `lost` bytes.
+fn with_closed_segment_ending(lost: usize, tail: &[u8]) -> (Vec<Record>, TempDir) {
+    let batches = [vec![block(1, b"one")], vec![checkpoint(1, true), block(2, b"two")]];
+    let mut files = read_all(journal_with(&batches).0.path());
+    let first = &mut files[0].1;
+    first.truncate(first.len() - lost);
+    first.extend(tail);
+    (batches.concat(), with_files(&files))
+}
+
+#[test]
+fn every_reader_accepts_the_torn_mark_that_earlier_releases_left() {
+    const MARK: usize = format::ENTRY_BYTES;
+    for (lost, zeros) in [(MARK, MARK), (MARK, 5), (MARK, 0), (10, 10), (10, 0)] {
+        let (records, directory) = with_closed_segment_ending(lost, &vec![0; zeros]);
+        let directory = directory.path();
+        assert!(check(directory, |_| {}).unwrap().damage.is_none());
+        assert_eq!(Scanner::open(directory, ORIGIN).unwrap().collect::<Vec<_>>(), records);
+        let mut follower = Follower::new(directory, Position(0));
+        let followed = std::iter::from_fn(|| Some(follower.next().unwrap()?.1));
+        assert_eq!(followed.collect::<Vec<_>>(), records);
+        let (found, mut journal) = recover(directory).unwrap();
+        assert_eq!(found, records);
+        assert_eq!(load(&mut journal, 2).unwrap().unwrap(), b"two"[..]);
+    }
+}
+
+#[test]
+fn more_than_a_torn_mark_is_damage() {
+    const MARK: usize = format::ENTRY_BYTES;
+    for (lost, zeros) in [(MARK + 1, MARK + 1), (MARK, MARK + 1), (2 * MARK + 3, MARK)] {
+        let (_, directory) = with_closed_segment_ending(lost, &vec![0; zeros]);
+        assert!(matches!(recover(directory.path()), Err(JournalError::Damaged { .. })), "{lost}");
+    }
+}
+
+#[test]
+fn last_mark_is_durable_before_the_next_segment_exists() {
+    let (directory, _) = journal_with(&[vec![block(1, b"one")], vec![checkpoint(1, true)]]);
+    let closed = segments_in(directory.path()).remove(0);
+    cache::cut_power();
+    assert_eq!(segments_in(directory.path())[0], closed);
+}
+
+#[test]
+fn records_of_a_failed_sync_count_as_durable_only_after_a_rewrite() {
+    let (directory, mut journal) = journal_with(&[vec![block(1, b"one")]]);
+    journal.append(journal.next(), &block(2, b"two")).unwrap();
+    cache::fail_next_sync();
+    journal.sync().unwrap_err();
+    cache::fail_next_sync();
+    assert_eq!(durable_end(directory.path(), ORIGIN).unwrap(), Position(1));
+    assert_eq!(durable_end(directory.path(), ORIGIN).unwrap(), Position(2));
+    cache::cut_power();
+    assert_eq!(recover(directory.path()).unwrap().0, [block(1, b"one"), block(2, b"two")]);
+}
+
+#[test]
+fn follower_reopens_a_replaced_segment_that_had_only_a_mark() {
+    let (directory, _) = journal_with(&[]);
+    let (_, mut journal) = recover(directory.path()).unwrap();
+    let mut follower = Follower::new(directory.path(), Position(0));
+    assert_eq!(follower.next().unwrap(), None);
+    write(&mut journal, &[vec![checkpoint(1, true)]]);
+    assert_eq!(follower.next().unwrap(), Some((Position(0), checkpoint(1, true))));
+}
+
 #[test]
 fn follower_reopens_an_empty_segment_that_was_replaced() {
     let (directory, mut journal) = journal_with(&[]);
