@@ -1,5 +1,7 @@
 //! Atomic, durable writes of owner-only files. Files and subdirectories that root creates here
 //! belong to the owner of their parent directory.
+//!
+//! Renames and removals are durable when they return, so a power cut cannot reorder them.
 
 pub mod crash;
 
@@ -186,33 +188,38 @@ pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
     file.write_all(bytes)?;
     sync(&file)?;
     drop(file);
-    rename(&unfinished, path)?;
-    sync_directory(path.parent().unwrap_or(Path::new(".")))
+    rename(&unfinished, path)
 }
 
-/// Like [`fs::rename`]. On Windows it waits briefly for programs such as virus scanners, and fails
-/// if this process has either path open, or a file below it.
+/// A durable [`fs::rename`]. On Windows it waits briefly for programs such as virus scanners, and
+/// fails if this process has either path open, or a file below it.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(test)]
     quota::change()?;
+    let (from, to) = (from.as_ref(), to.as_ref());
     #[cfg(windows)]
-    return windows::rename(from.as_ref(), to.as_ref());
+    windows::rename(from, to)?;
     #[cfg(not(windows))]
-    crash::record_change(|| fs::rename(&from, &to))
+    crash::record_change(|| fs::rename(from, to))?;
+    sync_name(to)?;
+    // A file system without a journal of its own could otherwise keep both names.
+    if from.parent() == to.parent() { Ok(()) } else { sync_name(from) }
 }
 
-/// Like [`fs::remove_file`]. On Windows it waits briefly for other programs to close the file.
+/// A durable [`fs::remove_file`]. On Windows it waits briefly for other programs to close the file.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(test)]
     quota::change()?;
-    crash::record_change(|| retry_while_in_use(|| fs::remove_file(&path)))
+    crash::record_change(|| retry_while_in_use(|| fs::remove_file(&path)))?;
+    sync_name(path.as_ref())
 }
 
-/// Like [`fs::remove_dir_all`]. On Windows it waits briefly for other programs to close the files.
+/// A durable [`fs::remove_dir_all`]. On Windows it waits briefly for other programs to close files.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     #[cfg(test)]
     quota::change()?;
-    crash::record_change(|| retry_while_in_use(|| fs::remove_dir_all(&path)))
+    crash::record_change(|| retry_while_in_use(|| fs::remove_dir_all(&path)))?;
+    sync_name(path.as_ref())
 }
 
 /// Runs `operation`. On Windows, repeats it for a moment while another program's handle blocks it.
@@ -249,6 +256,16 @@ pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
             mount::check_links(directory).map(|()| Vec::new())
         }
         entries => entries?.map(|entry| Ok(entry?.path())).collect(),
+    }
+}
+
+/// Makes it durable that `path` exists, or that it does not. Syncing a new file does not do that.
+#[track_caller]
+pub fn sync_name(path: &Path) -> io::Result<()> {
+    match sync_directory(path.parent().unwrap_or(Path::new("."))) {
+        // A directory that can be written but not read cannot be synced.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+        synced => synced,
     }
 }
 

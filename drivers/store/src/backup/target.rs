@@ -243,7 +243,7 @@ impl Unfinished for PartialFile<'_> {
         drop(file);
         files::rename(&path.path, directory.join(name))?;
         path.is_finished = true;
-        files::sync_directory(directory)
+        Ok(())
     }
 }
 

@@ -40,9 +40,7 @@ pub(super) fn move_out(directory: &Path, aside: &Path) -> io::Result<()> {
             files::remove_file(path)?;
         } else {
             files::rename(path, kept(path))?;
-            files::sync_directory(aside)?;
         }
-        files::sync_directory(directory)?;
     }
     Ok(())
 }
@@ -54,7 +52,6 @@ pub(super) fn move_in(staging: &Path, directory: &Path) -> io::Result<()> {
     let segments = segments(staging)?.into_iter().map(|first| segment_path(staging, first));
     for path in std::iter::once(watermark).chain(segments) {
         files::rename(&path, directory.join(path.file_name().unwrap_or_default()))?;
-        files::sync_directory(directory)?;
     }
     Ok(())
 }

@@ -193,8 +193,6 @@ impl Recovery {
         // The watermark of a lost journal would make the new one look truncated.
         watermark::forget(&self.directory).map_err(creating())?;
         let disk = create_segment(&self.directory, &header)?;
-        files::sync_directory(self.directory.parent().unwrap_or(Path::new(".")))
-            .map_err(creating())?;
         let oldest = self.oldest;
         let journal = self.into_journal(header, disk, HEADER_BYTES as u64)?;
         journal.clean_up(oldest)?;
@@ -343,6 +341,8 @@ impl Journal {
             }
         }
         self.remove_before(oldest)?;
-        files::sync_directory(&self.directory).map_err(removing())
+        // A killed process may not have synced the name of a new segment, or of the whole journal.
+        files::sync_directory(&self.directory).map_err(removing())?;
+        files::sync_name(&self.directory).map_err(removing())
     }
 }

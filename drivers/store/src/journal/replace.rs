@@ -102,8 +102,7 @@ impl Replacement {
         set_aside(&directory, aside)?;
         let moved = match in_place::is_needed(&directory) {
             true => in_place::move_in(&staging.0, &directory),
-            false => files::rename(&staging.0, &directory)
-                .and_then(|()| files::sync_directory(parent(&directory))),
+            false => files::rename(&staging.0, &directory),
         };
         moved.map_err(JournalError::io(&directory, "create"))
     }
@@ -178,9 +177,7 @@ pub(super) fn set_aside(directory: &Path, aside: Option<&Path>) -> Result<(), Jo
         (None, true) => unmark(),
         (None, false) => unmark().and_then(|()| files::ignore_missing(fs::remove_dir(directory))),
     };
-    moved
-        .and_then(|()| files::sync_directory(workspace(directory)))
-        .map_err(JournalError::io(directory, "replace"))
+    moved.map_err(JournalError::io(directory, "replace"))
 }
 
 /// Returns the first unused name of `journal.replaced-1`, `-2`, … for the journal at `directory`.
@@ -203,9 +200,7 @@ pub fn move_aside(directory: &Path, siblings: &[&str], aside: &Path) -> io::Resu
     }
     let aside = parent.join(aside.file_name().unwrap_or_default());
     files::create_subdirectory(&aside)?;
-    siblings.iter().try_for_each(|name| files::rename(parent.join(name), aside.join(name)))?;
-    files::sync_directory(&aside)?;
-    files::sync_directory(parent)
+    siblings.iter().try_for_each(|name| files::rename(parent.join(name), aside.join(name)))
 }
 
 /// Fails if [`move_aside`] would. It changes nothing.
