@@ -1,6 +1,8 @@
 //! Backup, repair and restore with the journals of a real validator.
 
 mod copies;
+#[cfg(unix)]
+mod crashes;
 pub(super) mod flaw;
 mod machine;
 mod model;
