@@ -15,7 +15,7 @@ use crate::cli::blocking::{answer, command, json, json_of};
 use crate::cluster::{block_until, free_place};
 use crate::process::Process;
 
-/// The variable that unlocks the sealed identity of 0.4.0.
+/// The variable that unlocks the sealed identity of 0.4.0, and the export of 0.6.0.
 const PASSPHRASE: [(&str, &str); 1] = [("BITCRAPS_PASSPHRASE", "four walls of the old cellar")];
 const BANK: i64 = 1_000;
 
@@ -38,7 +38,7 @@ const CELLAR_FOUNDER: &str = "b72384d22cbc6e5594cd8e5977e3569ae8bb858b8f823a6de2
 const CELLAR_GUEST: &str = "9d19f29c3fd0af05a168ad0252cfe08c6354a3cee4b42086f77eb6d8ac48bdc8";
 const PORCH_BOT: &str = "craps1g4gwu5n3illo56ooxltrmgherf2pfxfoztoiojsql2f44x4tcbyozaadcrg4gfa";
 
-const RELEASES: [Release; 5] = [
+const RELEASES: [Release; 6] = [
     Release {
         version: "0.1.0",
         nodes: &["anna", "bert", "cora"],
@@ -76,6 +76,13 @@ const RELEASES: [Release; 5] = [
         balances: &[("omar", 428), ("lena", 400)],
         backup_root: "0f2627ff9f1c15eee07d279615bc912e804829389854f90e42327b9967d3b5ec",
         backup_balances: &[("omar", 428), ("bot-1", 400)],
+    },
+    Release {
+        version: "0.6.0",
+        nodes: &["anna"],
+        balances: &[("bert", 667)],
+        backup_root: "f3b75a6791c5333a64baecdf79c2836400047e32a3d068c36813c6bcca952f73",
+        backup_balances: &[("bert", 667)],
     },
 ];
 
@@ -189,6 +196,33 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
         assert_eq!(hosting["short_code"]["code"], "HWAW-3TCE");
         assert_ne!(json(&data_dir, &["status"])["private"], Value::Null);
         assert_balances(&data_dir, RELEASES[4].balances);
+    }
+}
+
+/// Since 0.6.0, an export can be encrypted, and a night's record has latecomers and received chips.
+#[test]
+fn released_places_and_settings_return_from_a_backup_and_an_encrypted_export() {
+    let directory = unpack("0.6.0");
+    let [original, restored, imported] =
+        ["anna", "restored", "imported"].map(|name| directory.path().join(name));
+    let mut restore = command(&restored, &["game", "restore", "--target"]);
+    json_of(restore.arg(directory.path().join("backups")));
+    let file = format!("{}/tests/released/0.6.0.game", env!("CARGO_MANIFEST_DIR"));
+    json_of(command(&imported, &["game", "import", &file]).envs(PASSPHRASE));
+
+    for data_dir in [&original, &restored, &imported] {
+        println!("{}", data_dir.display());
+        let nights = json(data_dir, &["standings", "--nights"]);
+        let rows = nights["nights"][0]["tonight"]["players"].as_array().unwrap().iter();
+        let rows = rows.map(|row| json!([row["player"]["called"], row["received"], row["place"]]));
+        assert_eq!(
+            rows.collect::<Vec<_>>(),
+            [json!(["eve", 0, null]), json!(["bert", 70, 1]), json!(["anna", 0, null])]
+        );
+        for name in ["network-keys", "group-link", "remove-dealers"] {
+            let read = |data_dir: &Path| std::fs::read(data_dir.join(name)).unwrap();
+            assert_eq!(read(data_dir), read(&original), "{name}");
+        }
     }
 }
 
