@@ -39,6 +39,7 @@ Options:
   --history archive|full|light
                          How many blocks to keep [default: archive]
   --light                Run as a light node, which verifies proofs and stores no blocks
+  --isolated             Connect to nobody, not even to stored peers; for testing a backup
   --log FILTER           Log filter for standard error, such as `debug`
   --log-format text|json|logfmt
                          Log format [default: text]
@@ -102,8 +103,8 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invo
                 read.accept_lost_journal = true;
                 continue;
             }
-            Arg::Long("light") => {
-                read.flags.layer.set("light", "on".into());
+            Arg::Long(name @ ("light" | "isolated")) => {
+                read.flags.layer.set(name, "on".into());
                 continue;
             }
             Arg::Long(name) => name.to_owned(),

@@ -79,7 +79,7 @@ fn run() -> anyhow::Result<()> {
     let passphrase = passphrase(&data_dir)?;
     // Before `serve` installs its handlers, so that a signal ends the wait.
     smol::block_on(wait_for_addresses(
-        &[config.listen.value],
+        &[config.for_start().listen.value],
         config.listen_wait.value,
         Timer::after,
     ))

@@ -86,7 +86,7 @@ impl Running {
         passphrase: Option<&Passphrase>,
         accept_lost_journal: bool,
     ) -> Result<Self, RunError> {
-        let began = Instant::now();
+        let (began, config) = (Instant::now(), &config.for_start());
         let mut launched = Launched::start(config, passphrase, accept_lost_journal, || {})?;
         let handle = launched.host.handle();
         let transports = Transports::start(executor, config, &launched, &handle)?;

@@ -16,7 +16,7 @@ const OMITTED: [&[&str]; 4] = [
     // They belong to the caller.
     &["data-dir", "config", "json", "log", "log-format"],
     // They are meant for one start.
-    &["accept-lost-journal", "new-link", "new-night", "no-approve", "private", "found"],
+    &["accept-lost-journal", "new-link", "new-night", "no-approve", "private", "found", "isolated"],
     // They are remembered in other files.
     &["backup", "via", "via-roots", "remove-dealers"],
     // No game starts with them.

@@ -88,7 +88,7 @@ fn to_file(config: &Settings) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 36] = [
+    let settings: [(&str, Value); 37] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("listen_wait", or(config.listen_wait.value.map(|it| it.as_secs()), OFF)),
@@ -108,6 +108,7 @@ fn to_file(config: &Settings) -> String {
         ("backup_every", format!("{}s", config.backup_every.value.as_secs()).into()),
         ("history", name(&config.history.value)),
         ("light", config.light.value.into()),
+        ("isolated", config.isolated.value.into()),
         ("lan", config.lan.value.into()),
         ("bluetooth", config.bluetooth.value.into()),
         ("adapters", list(&config.adapters.value)),

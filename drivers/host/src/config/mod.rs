@@ -120,6 +120,31 @@ impl Settings {
         check::choose(data_dir, &[(Source::Flag, layer)]).0.expect("the defaults are valid")
     }
 
+    /// Returns the settings for a start: if `isolated` is on, without those that reach other nodes
+    /// or their backups. These count as defaults, so that the data directory forgets nothing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_start(&self) -> Self {
+        fn off<T: Default>() -> Sourced<T> {
+            Sourced { value: T::default(), source: Source::Default }
+        }
+        if !self.isolated.value {
+            return self.clone();
+        }
+        Self {
+            listen: off(),
+            peers: off(),
+            via: off(),
+            advertise: off(),
+            found: off(),
+            web: off(),
+            lan: off(),
+            bluetooth: off(),
+            backup: off(),
+            ..self.clone()
+        }
+    }
+
     /// Returns the mesh connection policy that the settings describe.
     pub fn mesh_policy(&self) -> mesh::Config {
         let access =

@@ -100,6 +100,15 @@ settings! {
          tables from other nodes [env: BITCRAPS_LIGHT=on]"
     );
 
+    /// Whether the node stays alone, so that a copy cannot disturb its original. A start then
+    /// ignores the settings of all transports, the stored peers and gateways, and `backup`.
+    isolated: bool = text(OFF, parse::switch),
+    Flag::switch().help(
+        "Keep this node alone, such as a restored copy in a test: no links to peers, gateways or \
+         pages, no discovery, and no backups to --backup. Overrides those settings, and is not \
+         remembered [env: BITCRAPS_ISOLATED=on]"
+    );
+
     /// The TCP listen address for peers, if any.
     listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off),
     Flag::new("IP:PORT").help(

@@ -84,6 +84,9 @@ impl Launched {
         let options = Options { accept_lost_journal, ..options(config, &genesis, identity) };
         has_keys();
         let host = Host::launch(options, config)?;
+        if config.isolated.value {
+            host.handle().isolate();
+        }
         log_notices(&host.handle(), address);
         let (auditor, waiting) = Auditor::new();
         Ok(Self {

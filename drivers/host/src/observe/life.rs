@@ -39,6 +39,11 @@ impl Handle {
             let (name, next) = (service.name.to_owned(), trouble.next.to_owned());
             Some(ReasonView::new(name, trouble.reason, next, Some(trouble.since_ms)))
         });
-        checks.chain(parts).collect()
+        let isolation = self.is_isolated().then(|| {
+            let reason = "this node is isolated from all peers and pages";
+            let next = "to connect it, restart it without --isolated";
+            ReasonView::new("isolation".into(), reason.into(), next.into(), None)
+        });
+        isolation.into_iter().chain(checks).chain(parts).collect()
     }
 }

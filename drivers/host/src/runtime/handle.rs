@@ -23,7 +23,7 @@ use crate::runtime::links::Links;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::services::Services;
 use crate::runtime::status::{HaltCell, StatusCell};
-use crate::sys::sync::{Arc, StdArc};
+use crate::sys::sync::{Arc, StdArc, lock};
 
 /// The maximum number of blocks in a page. Reading them blocks the node's thread for a few
 /// milliseconds.
@@ -192,6 +192,17 @@ impl Handle {
     #[doc(hidden)]
     pub fn mute_diagnostics(&self) {
         self.diagnosis().mute();
+    }
+
+    /// Makes the node refuse all new links and dial nobody, whichever transports are attached.
+    #[doc(hidden)]
+    pub fn isolate(&self) {
+        *lock(&self.inbox.is_isolated) = true;
+        tracing::warn!("this node is isolated; to connect it, restart it without --isolated");
+    }
+
+    pub(crate) fn is_isolated(&self) -> bool {
+        *lock(&self.inbox.is_isolated)
     }
 
     pub(crate) fn diagnosis(&self) -> &Diagnosis {

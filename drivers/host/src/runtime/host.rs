@@ -321,6 +321,7 @@ mod tests {
     use super::*;
     use crate::runtime::LinkSink;
     use crate::runtime::endpoint::endpoint_of;
+    use crate::sys::sync::StdArc;
 
     /// A network whose only validator is `identity`.
     fn network_of(identity: &Identity) -> Genesis {
@@ -364,6 +365,21 @@ mod tests {
         fn send(&mut self, _frame: Bytes) {}
 
         fn close(&mut self, _reason: CloseReason) {}
+    }
+
+    #[test]
+    fn isolated_node_drops_the_dialers_and_links_of_any_transport() {
+        let directory = tempfile::tempdir().unwrap();
+        let host = start(directory.path(), &Identity::generate(0).unwrap());
+        host.handle().isolate();
+        let links = host.handle().links();
+        let held = StdArc::new(());
+        let (by_dialer, by_link) = (held.clone(), held.clone());
+        links.dialer(77, move |_| drop(by_dialer.clone()));
+        let (kind, direction, at) = (LinkKind::Stream, Direction::Inbound, endpoint_of("a:1"));
+        let on_credit = move || drop(by_link.clone());
+        let _link = links.open(kind, 65_536, direction, at, Box::new(NullSink), on_credit);
+        assert_eq!(StdArc::strong_count(&held), 1);
     }
 
     #[test]

@@ -39,8 +39,8 @@ impl Links {
     }
 
     /// Registers a new link. `on_credit` is called on the node's thread when a frame that
-    /// [`LinkInbound::try_receive`] returned may be retried. If the host has stopped or has too
-    /// many links, the sink is dropped immediately.
+    /// [`LinkInbound::try_receive`] returned may be retried. If the host has stopped, is isolated
+    /// or has too many links, the sink is dropped immediately.
     pub fn open(
         &self,
         kind: LinkKind,
@@ -51,13 +51,18 @@ impl Links {
         on_credit: impl Fn() + Send + Sync + 'static,
     ) -> LinkInbound {
         let up = |link| LinkUp { link, kind, mtu, direction, endpoint, sink };
-        let link = self.inbox.open_link(StdArc::new(on_credit), up);
+        let is_isolated = *lock(&self.inbox.is_isolated);
+        let link =
+            if is_isolated { None } else { self.inbox.open_link(StdArc::new(on_credit), up) };
         LinkInbound(LinkOutbound { link, inbox: self.inbox.clone() })
     }
 
     /// Registers how to dial endpoints of `transport`. `dial` is called on the node's thread, must
     /// not block, and must lead to [`open`](Self::open) or [`dial_failed`](Self::dial_failed).
     pub fn dialer(&self, transport: u8, dial: impl FnMut(Endpoint) + Send + 'static) {
+        if *lock(&self.inbox.is_isolated) {
+            return;
+        }
         let dial: Dialer = Box::new(dial);
         // Fails only if the host has stopped or is overloaded; it then does not dial.
         drop(self.inbox.request(Input::Dialer(transport, dial)));

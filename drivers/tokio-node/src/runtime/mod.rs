@@ -156,7 +156,7 @@ impl Running {
         passphrase: Option<Passphrase>,
         accept_lost_journal: bool,
     ) -> Result<Self, RunError> {
-        let began = Instant::now();
+        let (began, config) = (Instant::now(), &config.for_start());
         check_start(config, config.role(), passphrase.as_ref(), Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         if let Some(monitor) = monitor.as_ref().filter(|_| !config.found.value.is_empty()) {
@@ -230,7 +230,7 @@ impl Running {
         ticket: &Ticket,
         identity: Identity,
     ) -> Result<Self, RunError> {
-        let began = Instant::now();
+        let (began, config) = (Instant::now(), &config.for_start());
         check_start(config, Role::Relay, None, Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         let data_dir = DataDir::new(&config.data_dir.value);
@@ -244,6 +244,9 @@ impl Running {
         };
         let host = Host::start_relay(data_dir.directory(), options).map_err(LaunchError::from)?;
         let handle = host.handle();
+        if config.isolated.value {
+            handle.isolate();
+        }
         // A relay writes no audit log.
         let (auditor, _) = Auditor::new();
         let services =

@@ -28,6 +28,7 @@ pub fn check_start(
     passphrase: Option<&Passphrase>,
     purpose: Purpose,
 ) -> Report<RunError> {
+    let config = &config.for_start();
     let mut report = Report::check(config, role, passphrase, purpose);
     let data_dir = &config.data_dir.value;
     let api = socket(data_dir).and_then(|()| api::check_tcp(data_dir, config.api.value));

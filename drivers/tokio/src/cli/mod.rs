@@ -171,6 +171,13 @@ async fn wait_to_listen(command: &Command, config: &Settings) -> Result<(), RunE
 }
 
 async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow::Result<()> {
+    if config.isolated.value && matches!(command, Command::Join(_) | Command::Relay(_)) {
+        let source = &config.isolated.source;
+        let text = format!("`join` and `relay` need other nodes: remove `isolated` ({source})");
+        return Err(exit::Usage(text).into());
+    }
+    let is_start = matches!(command, Command::Host(_) | Command::Node(_));
+    let config = if is_start { config.for_start() } else { config };
     wait_to_listen(&command, &config).await?;
     let data_dir = DataDir::new(&config.data_dir.value);
     let session = Session { client: Client::new(data_dir.directory()), output };

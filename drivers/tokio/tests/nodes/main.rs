@@ -40,6 +40,7 @@ mod history;
 mod hostile;
 mod http;
 mod idempotency;
+mod isolated;
 mod joining;
 mod keepsakes;
 mod kill;

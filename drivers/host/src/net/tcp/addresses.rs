@@ -55,6 +55,9 @@ impl Addresses {
         let given = given_peers(config);
         peers.retain(|peer| !given.contains(peer));
         peers.extend_from_slice(&config.peers.value);
+        if config.isolated.value {
+            peers.clear();
+        }
         peers.sort();
         peers.dedup();
         let iroh_peers = peers.iter().filter_map(|peer| peer.parse().ok()).collect();

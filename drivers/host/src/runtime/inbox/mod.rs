@@ -151,6 +151,8 @@ pub(crate) struct Shared {
     pub(crate) page_links: Mutex<BTreeSet<LinkId>>,
     pub(crate) services: Services,
     pub(crate) phase: Phase,
+    /// Whether the node refuses every link.
+    pub(crate) is_isolated: Mutex<bool>,
 }
 
 #[derive(Default)]

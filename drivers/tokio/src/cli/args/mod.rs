@@ -353,7 +353,8 @@ mod tests {
             let mut expected = RawSettings::default();
             // The data directory and the configuration file are not part of a layer.
             if expected.set(&setting.name, "on".into()) {
-                let value = if setting.name == "light" { "" } else { "=on" };
+                let is_switch = matches!(&*setting.name, "light" | "isolated");
+                let value = if is_switch { "" } else { "=on" };
                 let flag = format!("--{}{value}", setting.name.replace('_', "-"));
                 let cli = Cli::try_parse_from(["bitcraps", "node", &flag]).unwrap();
                 assert_eq!(cli.flags().layer, expected, "{flag}");

@@ -28,7 +28,8 @@ const DIRECTORY: &str = "bots";
 const REBUY_DIVISOR: u64 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);
-pub(super) const NO_LISTENER: &str = "bots need a node that listens; omit --listen off";
+pub(super) const NO_LISTENER: &str =
+    "bots need a node that listens; omit --listen off and --isolated";
 
 /// The bots that a night needs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

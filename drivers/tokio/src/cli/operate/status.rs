@@ -113,7 +113,10 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
                 || (part == "bluetooth" && condition.bluetooth.is_some())
         };
         for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_reported(&it.part)) {
-            text.push_str(&format!("{part} is failing: {reason}; {next}\n"));
+            if part != "isolation" {
+                text.push_str(&format!("{part} is failing: "));
+            }
+            text.push_str(&format!("{reason}; {next}\n"));
         }
         text.extend(warnings.iter().map(|warning| format!("warning: {warning}\n")));
         text

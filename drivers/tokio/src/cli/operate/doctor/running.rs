@@ -26,7 +26,11 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     let reasons = condition.life.iter().flat_map(|life| &life.reasons);
     for reason in reasons.filter(|reason| !["node", "blocks"].contains(&reason.part.as_str())) {
         let state = reason.reason.clone();
-        checks.push(CheckView::failed(&reason.part, state, reason.since_ms, &reason.next));
+        checks.push(match reason.part.as_str() {
+            // The operator has asked for it.
+            "isolation" => check("isolation", Ok(format!("{state}; {}", reason.next))),
+            part => CheckView::failed(part, state, reason.since_ms, &reason.next),
+        });
     }
     // A light node talks only to its own peers, and a relay does not know the validators.
     if condition.status.validators > 0 && !condition.status.light {

@@ -47,7 +47,7 @@ pub(super) async fn checks(
         Ok(addresses) if !is_alone => addresses.tcp(None).peers,
         Ok(_) | Err(_) => config.peers.value.clone(),
     };
-    if !peers.is_empty() {
+    if !peers.is_empty() && !config.isolated.value {
         checks.push(check("peers", reach(&peers).await));
     }
     checks.push(check("node", verdict(role, start)));
