@@ -168,7 +168,8 @@ impl Host {
         let node = Loop::new((machine, faults), kept, clock, inbox, outputs, data_dir, lock)
             .map_err(StartError::Thread)?;
         let builder = thread::Builder::new().name("bitcraps-node".to_owned());
-        let thread = builder.spawn(move || node.run()).map_err(StartError::Thread)?;
+        let thread =
+            builder.spawn(move || node.run(opened.journal_lost)).map_err(StartError::Thread)?;
         Ok(Self { handle, opened, thread: Some(thread) })
     }
 

@@ -3,6 +3,7 @@
 
 mod contacts;
 mod diagnosis;
+mod displacement;
 pub(crate) mod endpoint;
 mod faults;
 mod gateways;

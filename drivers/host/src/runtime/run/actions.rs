@@ -9,7 +9,7 @@ use bitcraps_store::journal::Background;
 use super::Loop;
 use crate::runtime::endpoint::lasting_address;
 use crate::runtime::host::{Exit, FailureKind};
-use crate::runtime::{contacts, old_branch};
+use crate::runtime::{contacts, displacement, old_branch};
 
 impl Loop {
     pub(super) fn perform(&mut self) -> Result<(), Exit> {
@@ -88,6 +88,10 @@ impl Loop {
     }
 
     fn dial(&mut self, endpoint: Endpoint) {
+        if self.displacement.as_ref().is_some_and(|it| it.is_paused(self.clock.now(), &endpoint)) {
+            self.shared.contacts.fails(&endpoint, displacement::REASON);
+            return self.completions.push(Event::DialFailed { endpoint });
+        }
         match self.dialers.get_mut(&endpoint.transport) {
             Some(dial) => dial(endpoint),
             None => self.completions.push(Event::DialFailed { endpoint }),
@@ -98,13 +102,27 @@ impl Loop {
     pub(super) fn note_end(&mut self, link: LinkId, closed: Option<CloseReason>) {
         let Some(endpoint) = self.opening.remove(&link) else { return };
         match contacts::refusal(closed) {
-            Some(reason) => self.shared.contacts.fails(&endpoint, reason),
+            Some(reason) => {
+                self.shared.contacts.fails(&endpoint, reason);
+                self.note_unreachable(&endpoint);
+            }
             None => self.shared.contacts.reaches(&endpoint),
+        }
+    }
+
+    pub(super) fn note_unreachable(&mut self, endpoint: &Endpoint) {
+        if let Some(displacement) = &mut self.displacement {
+            displacement.unreachable(endpoint);
         }
     }
 
     /// Records that a link's handshake has completed.
     fn note_peer(&mut self, peer: PeerId, link: LinkId) {
+        if let Some(displacement) = &mut self.displacement {
+            // Radio links are often short for other reasons.
+            let dialled = self.opening.get(&link).filter(|it| lasting_address(it).is_some());
+            displacement.connected(self.clock.now(), peer, dialled);
+        }
         let Some(endpoint) = self.opening.remove(&link) else {
             return self.metrics.counted.inbound_connected();
         };
@@ -124,6 +142,9 @@ impl Loop {
     fn notify(&mut self, notice: Notice) -> Result<(), Exit> {
         if let Notice::PeerUp { peer, link } = notice {
             self.note_peer(peer, link);
+        }
+        if let (Notice::PeerDown { peer }, Some(displacement)) = (&notice, &mut self.displacement) {
+            displacement.disconnected(self.clock.now(), *peer);
         }
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
             self.faults.mark_changed();

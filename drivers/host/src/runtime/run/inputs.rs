@@ -67,10 +67,13 @@ impl Loop {
                 self.recorder.synced(self.clock.now(), *position, took);
                 true
             }
+            Event::DialFailed { endpoint } => {
+                self.note_unreachable(endpoint);
+                true
+            }
             Event::LinkUp { .. }
             | Event::Loaded { .. }
             | Event::WallClock { .. }
-            | Event::DialFailed { .. }
             | Event::Discovered { .. }
             | Event::Reachable { .. }
             | Event::SnapshotWanted

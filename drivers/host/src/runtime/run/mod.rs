@@ -23,6 +23,7 @@ use bitcraps_store::lock::Lock;
 
 use crate::runtime::contacts;
 use crate::runtime::diagnosis::{DiskCalls, Recorder, Watchdog};
+use crate::runtime::displacement::Displacement;
 use crate::runtime::faults::Faults;
 use crate::runtime::host::Exit;
 use crate::runtime::inbox::{
@@ -93,6 +94,8 @@ pub(crate) struct Loop {
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
     /// Outbound links whose handshake is incomplete.
     opening: BTreeMap<LinkId, Endpoint>,
+    /// Only a restored node has one.
+    displacement: Option<Displacement>,
     held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
     observers: Vec<Observer>,
@@ -152,6 +155,7 @@ impl Loop {
             is_tick_postponed: false,
             sinks: BTreeMap::new(),
             opening: BTreeMap::new(),
+            displacement: None,
             held: HeldFrames::default(),
             dialers: BTreeMap::new(),
             observers: Vec::new(),
@@ -164,7 +168,9 @@ impl Loop {
         })
     }
 
-    pub(crate) fn run(mut self) -> Exit {
+    /// Runs the node. If it `is_restored`, its original may be running too.
+    pub(crate) fn run(mut self, is_restored: bool) -> Exit {
+        self.displacement = is_restored.then(Displacement::default);
         let Err(exit) = self.turn_until_exit();
         self.shared.phase.set_exited(match &exit {
             Exit::Stopped => None,
