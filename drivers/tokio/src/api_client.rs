@@ -9,14 +9,15 @@ use std::time::Duration;
 
 use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
-    AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
-    ErrorBody, EventLine, EventView, GroupInvitationRequest, GroupInvitationView, HeaderView,
-    HealthView, HistoryCursor, HistoryPageView, HistoryQuery, HistoryView, HostLinkRequest,
-    HostLinkView, IdempotencyKey, InvitationRequest, InvitationView, InvitationWithCode,
-    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView,
-    OddsView, OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RequestError,
-    RotationRequest, RotationView, SOCKET_NAME, SnapshotView, StatusView, SupplyView, TableSummary,
-    TableView, TransactionRequest, TransactionState, TransactionView,
+    AccountView, BlocksView, ChangeRequest, ChangesView, ChatLine, ChatLines, ChatRequest,
+    ChatView, ConditionView, ErrorBody, EventLine, EventView, GroupInvitationRequest,
+    GroupInvitationView, HeaderView, HealthView, HistoryCursor, HistoryPageView, HistoryQuery,
+    HistoryView, HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
+    InvitationWithCode, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView,
+    NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView, PlayedView, PlayerView,
+    ReceiptView, RequestError, RotationRequest, RotationView, SOCKET_NAME, SnapshotView,
+    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
+    TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, Cause, Code, DiagnosticView, GameSummary, GameView, GroupRenewal, HostedSummary,
@@ -87,6 +88,7 @@ pub struct Events {
     lines: Lines,
     last_id: Option<String>,
     last_cause: Option<Cause>,
+    last_is_notice: bool,
 }
 
 /// A response that is streamed line by line.
@@ -266,6 +268,16 @@ impl Client {
         table: Option<u32>,
         peer: Option<&str>,
     ) -> Result<LinesView, ClientError> {
+        let lines = self.chat_lines(table, peer).await?.lines;
+        Ok(LinesView { lines: lines.into_iter().map(|it| it.line).collect() })
+    }
+
+    /// Like [`lines_of`](Self::lines_of), with a mark on the host's notices.
+    pub async fn chat_lines(
+        &self,
+        table: Option<u32>,
+        peer: Option<&str>,
+    ) -> Result<ChatLines, ClientError> {
         let room = match (table, peer) {
             (Some(table), _) => format!("tables/{table}"),
             (None, peer) => format!("peers/{}", segment(peer.unwrap_or_default())),
@@ -397,13 +409,18 @@ impl Client {
 
     /// Subscribes to events. Every later event is either delivered or reported as missed.
     pub async fn events(&self) -> Result<Events, ClientError> {
-        Ok(Events { lines: self.lines("/v1/events").await?, last_id: None, last_cause: None })
+        Ok(Events {
+            lines: self.lines("/v1/events").await?,
+            last_id: None,
+            last_cause: None,
+            last_is_notice: false,
+        })
     }
 
     /// Resumes the event stream after `id` (see [`Events::last_id`]), even across a node restart.
     pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
         let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
-        Ok(Events { lines, last_id: Some(id.to_owned()), last_cause: None })
+        Ok(Events { lines, last_id: Some(id.to_owned()), last_cause: None, last_is_notice: false })
     }
 
     async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
@@ -491,12 +508,19 @@ impl Events {
             serde_json::from_slice(&line).map_err(broken)?;
         self.last_id = event_id.or_else(|| self.last_id.take());
         self.last_cause = cause;
+        self.last_is_notice = matches!(event, EventView::Said { .. })
+            && serde_json::from_slice::<ChatLine>(&line).map_err(broken)?.notice;
         Ok(Some(event))
     }
 
     /// Returns the cause of the last event, if that was a failure or a halt.
     pub fn last_cause(&self) -> Option<&Cause> {
         self.last_cause.as_ref()
+    }
+
+    /// Returns whether the last event was a chat message that is a [notice](ChatLine::notice).
+    pub fn last_is_notice(&self) -> bool {
+        self.last_is_notice
     }
 
     /// Returns the id of the last event for [`Client::events_after`], or `None` before the first.

@@ -7,12 +7,14 @@ use std::str::FromStr;
 use std::task::{Context, Poll, Waker};
 
 use bitcraps_api::event;
+use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::Bytes;
 use serde::Serialize;
 
 use super::answer::json;
+use super::notices::tagged_table;
 use super::{Cause, EventView, RequestError};
 use crate::sys::sync::{Mutex, lock};
 
@@ -124,6 +126,8 @@ pub(super) struct Event {
     pub(super) is_chat: bool,
     /// The player whose label readers add to the event.
     pub(super) player: Option<PeerId>,
+    /// The table of a chat line that is a notice if `player` owns the table.
+    pub(super) tagged_table: Option<TableId>,
 }
 
 pub(super) enum Polled {
@@ -184,7 +188,8 @@ impl Events {
             Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => *peer,
             _ => None,
         };
-        buffer.events.push_back(Event { json, before, after, is_chat, player });
+        let tagged_table = tagged_table(notice);
+        buffer.events.push_back(Event { json, before, after, is_chat, player, tagged_table });
         while buffer.events.len() > EVENTS || buffer.bytes > BYTES {
             let Some(oldest) = buffer.events.pop_front() else { break };
             buffer.bytes -= oldest.json.len();

@@ -33,6 +33,7 @@ mod labels;
 mod light;
 mod monitor;
 mod night_link;
+mod notices;
 mod odds_memory;
 #[cfg(test)]
 mod openapi;
@@ -105,6 +106,9 @@ pub use monitor::monitor;
 pub use night_link::{NIGHT_PATH, NightRequest, NightSettings};
 #[doc(hidden)]
 pub use night_link::{NightLink, NightState, PendingNightRequest, UNNAMED_HOST, bank_name};
+#[doc(hidden)]
+pub use notices::has_notice_tag;
+pub use notices::{ChatLine, ChatLines};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
 #[doc(hidden)]
 pub use radio_offer::RadioOffer;

@@ -18,9 +18,9 @@ use serde_json::{Map, Value, json};
 use super::route::{BODY_BYTES, OPENAPI, WAIT};
 use super::stream::{Missed, Snapshot};
 use super::{
-    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView,
-    ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
-    HistoryView, InvitationRequest, InvitationView, LifeView, LinesView, NewKeyView, OddsView,
+    AccountView, ApiRequest, BlocksView, ChangeRequest, ChangesView, ChatLines, ChatRequest,
+    ChatView, ConditionView, ErrorBody, EventLine, HISTORY_ENTRIES, HISTORY_LAST, HeaderView,
+    HealthView, HistoryView, InvitationRequest, InvitationView, LifeView, NewKeyView, OddsView,
     PAGE_BLOCKS, PlayedView, PlayerView, ReceiptView, RotationView, SnapshotView,
     TransactionRequest, TransactionView, rotation,
 };
@@ -248,14 +248,14 @@ fn describe_chat(api: &mut Description) {
         .returns::<ChatView>(200, "The message was accepted.");
     api.get("/v1/tables/{table}/chat", "getTableChat", "Get a table's recent messages")
         .table()
-        .returns::<LinesView>(200, "The messages.");
+        .returns::<ChatLines>(200, "The messages.");
     api.get(
         "/v1/peers/{peer}/chat",
         "getPeerChat",
         "Get the recent messages exchanged with a peer",
     )
     .account("path", "peer", "The peer.")
-    .returns::<LinesView>(200, "The messages.");
+    .returns::<ChatLines>(200, "The messages.");
 }
 
 fn describe_membership(api: &mut Description) {
@@ -310,6 +310,9 @@ impl Description {
         house::add_rules(&mut schemas);
         describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
+        // The event stream appends this key.
+        let notice = schemas["LineView"]["properties"]["notice"].clone();
+        schemas["SaidEvent"]["allOf"][1]["properties"]["notice"] = notice;
         let mut paths = json!(api.paths);
         examples::add(&mut paths);
         let license = env!("CARGO_PKG_LICENSE");

@@ -38,6 +38,7 @@ use super::hub::{Hub, Timeout};
 use super::invite::Inviter;
 use super::labels::Labeller;
 use super::night_link::NightLink;
+use super::notices::TableOwners;
 use super::odds_memory::OddsMemory;
 use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, OPENAPI, no_path};
@@ -67,6 +68,7 @@ pub struct Service {
     renewals: Renewals,
     timekeeper: StdArc<Mutex<Timekeeper>>,
     labeller: Labeller,
+    owners: TableOwners,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
     application: StdArc<Mutex<Application>>,
@@ -96,6 +98,7 @@ impl Service {
             renewals: Renewals::new(data_dir),
             timekeeper: Timekeeper::start(&handle, data_dir),
             labeller: Labeller::new(handle.clone()),
+            owners: TableOwners::start(&handle),
             handle,
             hub,
             inviter: Inviter::new(data_dir, hints),
@@ -373,7 +376,8 @@ impl Service {
                 Answer::of(&ChatView { id: id.to_string() })
             }
             ApiRequest::Lines(room) => {
-                Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
+                let lines = ask::query(handle, move |node| super::lines(node, room)).await?;
+                Answer::of(&self.owners.mark(room, lines).await)
             }
             ApiRequest::Invite => self.invite(parse_spending(body)?, key, timeout).await?,
             ApiRequest::InviteGroup => {
@@ -456,7 +460,7 @@ impl Service {
             }
             ApiRequest::Lines(room) => {
                 let lines = move |node: &LightNode| shown(node.lines(room));
-                Answer::of(&ask::query_light(handle, lines).await?)
+                Answer::of(&self.owners.mark(room, ask::query_light(handle, lines).await?).await)
             }
             ApiRequest::Hands(_) => return Err(light::refuses("export hands")),
             ApiRequest::Blocks(_) => return Err(light::refuses("show blocks")),
@@ -483,7 +487,7 @@ impl Service {
         let (events, history) = (self.hub.events(), self.handle.history());
         let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
-        stream.label_with(self.labeller.clone());
+        stream.annotate(self.labeller.clone(), self.owners.clone());
         if wants_snapshot {
             let (snapshot, at) = self.snapshot().await?;
             stream.begin_with(&snapshot, at);

@@ -14,6 +14,7 @@ use super::answer::json;
 use super::blocking::spawn_blocking;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::labels::Labeller;
+use super::notices::TableOwners;
 use super::{CauseCode, Code, RequestError, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
@@ -41,6 +42,7 @@ pub struct EventStream {
     server_sent: bool,
     hears_chat: bool,
     labeller: Option<Labeller>,
+    owners: Option<TableOwners>,
 }
 
 /// A gap in the event stream.
@@ -92,12 +94,14 @@ impl EventStream {
             server_sent: false,
             hears_chat,
             labeller: None,
+            owners: None,
         }
     }
 
-    /// Adds a `label` to the events that are about a player.
-    pub(super) fn label_with(&mut self, labeller: Labeller) {
+    /// Adds a `label` to the events that are about a player, and marks the host's notices.
+    pub(super) fn annotate(&mut self, labeller: Labeller, owners: TableOwners) {
         self.labeller = Some(labeller);
+        self.owners = self.hears_chat.then_some(owners);
     }
 
     /// Creates the stream that `follow` requests. With `history`, it replays missed blocks. Also
@@ -183,6 +187,12 @@ impl EventStream {
                         && let Some(fields) = event.json.strip_suffix(b"}")
                     {
                         event.json = [fields, b",\"label\":", &json(&label), b"}"].concat().into();
+                    }
+                    if let (Some(owners), Some(table)) = (&self.owners, event.tagged_table)
+                        && owners.of(table).await.is_some_and(|it| Some(it) == event.player)
+                        && let Some(fields) = event.json.strip_suffix(b"}")
+                    {
+                        event.json = [fields, b",\"notice\":true}"].concat().into();
                     }
                     self.next += 1;
                     // After a crash, the node may finalize a block again that was already emitted.

@@ -12,7 +12,7 @@ use tokio::process::Child;
 use tokio::time::timeout;
 
 /// Starts a light node and waits until it is ready. Also returns its last output.
-async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {
+pub(crate) async fn light(data_dir: &Path, genesis: &Path, peers: &str) -> (Child, String) {
     let mut command = command(data_dir, &["node", "--light", "--log", "warn", "--peers", peers]);
     command.arg("--genesis").arg(genesis);
     let (child, mut said) = spawn_ready(command).await;

@@ -54,7 +54,7 @@ impl Service {
         let stream = EventStream::new(events, follow, None, hears_chat);
         let mut stream = stream
             .map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream);
-        stream.label_with(self.labeller.clone());
+        stream.annotate(self.labeller.clone(), self.owners.clone());
         stream
     }
 
