@@ -410,6 +410,17 @@ impl ResultView {
     }
 }
 
+/// Adds the reason and the fix to the error of a history that is paused.
+pub(super) fn name_outage(handle: &Handle, mut error: RequestError) -> RequestError {
+    if error.code == Code::Busy
+        && error.cause.is(CauseCode::STORAGE_ERROR)
+        && let Some(outage) = handle.history().and_then(|history| history.outage())
+    {
+        error.message = format!("history is paused: {}; {}", outage.reason, outage.next);
+    }
+    error
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -253,7 +253,7 @@ impl Service {
             if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
                 error.cause = halt.cause.into();
             }
-            error.into()
+            super::history::name_outage(&self.handle, error).into()
         })
     }
 

@@ -20,8 +20,8 @@ pub struct Services {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
-    /// The name: `peers`, `api`, `web`, `proxy`, `lan`, `bluetooth`, `backup`, `backup-target`,
-    /// `audit`, `plugins` or `memory`.
+    /// The name: `peers`, `api`, `monitor`, `web`, `proxy`, `lan`, `bluetooth`, `backup`,
+    /// `game-backup`, `backup-target`, `history`, `state-files`, `audit`, `plugins` or `memory`.
     pub name: &'static str,
     /// The current failure, if any.
     pub trouble: Option<Trouble>,

@@ -21,12 +21,26 @@ pub(super) struct Backend {
     /// A second handle of the same file.
     file: File,
     unsynced_bytes: AtomicUsize,
+    /// Lets a test fill the disk.
+    #[cfg(test)]
+    is_full: std::sync::Arc<std::sync::atomic::AtomicBool>,
 }
 
 impl Backend {
     pub(super) fn new(file: File) -> io::Result<Self> {
         let inner = FileBackend::new(file.try_clone()?);
-        Ok(Self { inner, file, unsynced_bytes: AtomicUsize::new(0) })
+        Ok(Self {
+            inner,
+            file,
+            unsynced_bytes: AtomicUsize::new(0),
+            #[cfg(test)]
+            is_full: std::sync::Arc::default(),
+        })
+    }
+
+    #[cfg(test)]
+    pub(super) fn full_while(self, is_full: std::sync::Arc<std::sync::atomic::AtomicBool>) -> Self {
+        Self { is_full, ..self }
     }
 }
 
@@ -49,6 +63,10 @@ impl StorageBackend for Backend {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        #[cfg(test)]
+        if self.is_full.load(Ordering::SeqCst) {
+            return Err(io::Error::from(io::ErrorKind::StorageFull).into());
+        }
         self.inner.write(offset, data)?;
         let unsynced = self.unsynced_bytes.fetch_add(data.len(), Ordering::Relaxed) + data.len();
         if unsynced >= MAX_UNSYNCED_BYTES { self.sync_data() } else { Ok(()) }

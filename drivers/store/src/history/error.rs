@@ -33,7 +33,11 @@ impl HistoryError {
             Self::Store(redb::Error::Io(error)) => {
                 matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
             }
-            Self::Store(redb::Error::DatabaseAlreadyOpen | redb::Error::DatabaseClosed) => false,
+            Self::Store(
+                redb::Error::DatabaseAlreadyOpen
+                | redb::Error::DatabaseClosed
+                | redb::Error::PreviousIo,
+            ) => false,
             Self::Store(_) | Self::Damaged(_) => true,
             Self::Closed | Self::Journal(_) | Self::Reading(_) => false,
         }

@@ -35,15 +35,13 @@ pub(super) struct Indexing<'a> {
     history: &'a History,
     incoming: &'a Receiver<Waiter>,
     waiting: Vec<Waiter>,
-    /// Whether a rebuild is under way. If that fails too, another would not help.
+    /// Whether a rebuild is under way. If that fails too, the next one waits.
     pub(super) is_rebuilding: bool,
-    /// Whether the journal has not been read since the last [`pause`](Self::pause).
-    is_paused: bool,
 }
 
 impl<'a> Indexing<'a> {
     pub(super) const fn new(history: &'a History, incoming: &'a Receiver<Waiter>) -> Self {
-        Self { history, incoming, waiting: Vec::new(), is_rebuilding: false, is_paused: false }
+        Self { history, incoming, waiting: Vec::new(), is_rebuilding: false }
     }
 
     /// Indexes the journal until the node stops or an error occurs.
@@ -69,7 +67,7 @@ impl<'a> Indexing<'a> {
                 })?;
             }
             self.is_rebuilding &= !is_all;
-            self.is_paused = false;
+            self.history.set_outage(None);
             if facts != before {
                 is_durable = durable;
                 if durable {
@@ -86,15 +84,19 @@ impl<'a> Indexing<'a> {
         if is_durable { Ok(()) } else { store.write(|| true, &mut cache, |_| Ok(())) }
     }
 
-    /// Waits before the next attempt after an `error` that can pass, and logs the first of a series.
-    /// Returns `false` if the node is stopping.
-    pub(super) fn pause(&mut self, error: &HistoryError) -> bool {
-        if !std::mem::replace(&mut self.is_paused, true) {
-            tracing::warn!(%error, "history is paused until files can be opened; raise `ulimit -n`");
+    /// Waits for `delay` after an error. Returns `false` if the node is stopping.
+    pub(super) fn pause(&mut self, delay: Duration) -> bool {
+        let until = Instant::now() + delay;
+        while !self.is_stopped() {
+            match self.history.store.facts() {
+                Ok(facts) => self.wake_waiters(facts),
+                // Their reads fail at once.
+                Err(_) => self.waiting.clear(),
+            }
+            let Some(left) = until.checked_duration_since(Instant::now()) else { return true };
+            self.wait(left);
         }
-        self.wake_waiters(self.history.store.facts().ok().flatten());
-        self.wait(IDLE_POLL);
-        !self.is_stopped()
+        false
     }
 
     /// Wakes the requests whose block is within `facts`, or whose time is up.

@@ -4,7 +4,8 @@
 //! their effects (`books`) in batches (`buffer`) to a database in the data directory (`store`), so
 //! indexing never delays the node's thread or a vote. A damaged database is rebuilt from the
 //! blocks, as far back as the journal has them. The effect of missing blocks is recorded as one sum
-//! per account, so that an account's entries always add up to its balance.
+//! per account, so that an account's entries always add up to its balance. After any other error,
+//! the database is reopened with a backoff (`outage`).
 
 mod activity;
 mod backend;
@@ -16,6 +17,7 @@ mod error;
 mod indexing;
 mod last;
 mod nights;
+mod outage;
 mod pages;
 mod past;
 mod play;
@@ -26,9 +28,9 @@ mod store;
 mod tests;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -46,6 +48,8 @@ pub use error::HistoryError;
 use indexing::Indexing;
 pub use last::{LastFinal, final_hash, last_final};
 pub use nights::night_starts;
+#[doc(hidden)]
+pub use outage::Outage;
 pub use pages::{Page, Scope};
 pub use past::{Past, PastItem};
 pub use play::Played;
@@ -58,7 +62,7 @@ use store::{CHECKPOINTS, Store};
 /// below the client's timeout.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The maximum number of rebuilds in one run. More point to a failing disk or a bug.
+/// The maximum number of immediate rebuilds in one run. More point to a failing disk or a bug.
 const MAX_REBUILDS: u32 = 16;
 
 /// The history of one node.
@@ -68,6 +72,7 @@ pub struct History {
     genesis: Genesis,
     is_stopped: AtomicBool,
     waiters: Sender<Waiter>,
+    outage: Mutex<Option<Outage>>,
 }
 
 /// A request to be woken once the block at `height` is indexed.
@@ -93,6 +98,7 @@ impl Indexer {
             genesis,
             is_stopped: AtomicBool::new(false),
             waiters,
+            outage: Mutex::default(),
         });
         let shared = history.clone();
         let thread = thread::Builder::new().name("bitcraps-history".to_owned());
@@ -154,7 +160,7 @@ impl History {
     /// Has the block at `height` indexed soon, without waiting for it.
     pub fn request(&self, height: u64) {
         let (reply, _) = oneshot::channel();
-        // Fails only if indexing has failed, which reads report.
+        // Fails only if indexing has stopped, which reads report.
         let _ =
             self.waiters.send(Waiter { height, until: Instant::now() + CATCH_UP_TIMEOUT, reply });
     }
@@ -164,32 +170,47 @@ impl History {
         self.store.facts()
     }
 
+    /// Returns why indexing is paused, if it is.
+    #[doc(hidden)]
+    pub fn outage(&self) -> Option<Outage> {
+        self.outage.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Records an outage or its end, and logs the start of one.
+    fn set_outage(&self, outage: Option<Outage>) {
+        if let (None, Some(Outage { reason, next, .. })) = (self.outage(), &outage) {
+            tracing::warn!(error = reason, "history is paused; {next}");
+        }
+        *self.outage.lock().unwrap_or_else(PoisonError::into_inner) = outage;
+    }
+
     /// Indexes the journal until the node stops.
     fn run(&self, incoming: &Receiver<Waiter>) {
         lower_thread_priority();
         let mut indexing = Indexing::new(self, incoming);
         let mut opened = self.store.open();
         while let Err(error) = opened.and_then(|()| indexing.follow()) {
-            if error.is_out_of_files() {
-                if !indexing.pause(&error) {
+            let may_rebuild = !indexing.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS;
+            if !(error.is_damage() && may_rebuild) {
+                let outage = Outage::of(&error, self.outage().as_ref());
+                let delay = outage.delay;
+                self.set_outage(Some(outage));
+                // After an I/O error, redb refuses all work until it is reopened.
+                if !error.is_out_of_files() {
+                    self.store.close();
+                }
+                if !indexing.pause(delay) {
                     break;
                 }
-                opened = if self.store.is_open() { Ok(()) } else { self.store.open() };
-                continue;
             }
-            if error.is_damage() && !indexing.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS
-            {
+            opened = if error.is_damage() {
                 indexing.is_rebuilding = true;
-                opened = self.store.replace(&error);
-                continue;
-            }
-            let next = if error.is_io(std::io::ErrorKind::PermissionDenied) {
-                "fix the owner and permissions of `history.redb` and its directory"
+                self.store.replace(&error)
+            } else if self.store.is_open() {
+                Ok(())
             } else {
-                "check the disk. Moving `history.redb` away rebuilds it, without pruned blocks"
+                self.store.open()
             };
-            tracing::error!(%error, "history is unavailable until the next start; {next}");
-            break;
         }
         self.store.close();
     }

@@ -90,6 +90,9 @@ pub(super) struct Store {
     /// Whether a read has met damage since the file was opened.
     is_damaged: AtomicBool,
     rebuilds: AtomicU32,
+    /// Lets a test fill the disk.
+    #[cfg(test)]
+    pub(super) is_full: std::sync::Arc<AtomicBool>,
 }
 
 impl Store {
@@ -101,6 +104,8 @@ impl Store {
             database: RwLock::new(None),
             is_damaged: AtomicBool::new(false),
             rebuilds: AtomicU32::new(0),
+            #[cfg(test)]
+            is_full: std::sync::Arc::default(),
         }
     }
 
@@ -149,10 +154,12 @@ impl Store {
         // Created here, so that only the owner can read it.
         let file = crate::files::private().read(true).write(true).create(true).open(&self.path)?;
         let bytes = file.metadata()?.len();
+        let backend = Backend::new(file)?;
+        #[cfg(test)]
+        let backend = backend.full_while(self.is_full.clone());
         let database = contained(|| {
-            let mut database = Database::builder()
-                .set_cache_size(CACHE_BYTES)
-                .create_with_backend(Backend::new(file)?)?;
+            let mut database =
+                Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(backend)?;
             if (1..=MAX_VERIFIED_BYTES).contains(&bytes) {
                 // A repair returns to an earlier commit, from which indexing continues.
                 database.check_integrity()?;

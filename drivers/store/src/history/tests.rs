@@ -677,3 +677,56 @@ fn damage_that_a_query_meets_is_rebuilt_each_time() {
     }
     fixture.adds_up(&history);
 }
+
+#[test]
+fn history_resumes_after_a_full_disk_without_a_rebuild() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    let keeper = fixture.keep();
+    let history = keeper.history();
+    fixture.adds_up(&history);
+    history.store.is_full.store(true, Ordering::SeqCst);
+    // A durable commit fails at once, and leaves redb refusing every other user.
+    let commit = || history.store.write(|| true, &mut buffer::RowCache::default(), |_| Ok(()));
+    assert_eq!([commit(), commit()].map(|it| it.unwrap_err().is_damage()), [false; 2]);
+    fixture.play(2);
+    let height = fixture.node.header().height.0;
+    let wait_until = |next: Option<&str>| {
+        let end = Instant::now() + Duration::from_secs(60);
+        while history.outage().map(|it| it.next) != next {
+            assert!(Instant::now() < end, "{:?}", history.outage());
+            history.wait_for(height);
+        }
+    };
+    wait_until(Some("free some disk space, and it resumes by itself"));
+
+    history.store.is_full.store(false, Ordering::SeqCst);
+    wait_until(None);
+    fixture.adds_up(&history);
+    assert_eq!(history.store.rebuilds(), 0, "a pruned node would lose its older history");
+}
+
+#[test]
+fn file_that_a_power_cut_left_empty_torn_or_zeroed_is_rebuilt() {
+    let mut fixture = HistoryFixture::new();
+    fixture.open_table();
+    fixture.play(1);
+    let path = fixture.directory.path().join(store::FILE);
+    let keeper = fixture.keep();
+    fixture.adds_up(&keeper.history());
+    // Windows does not let us read the open file.
+    let in_use = fs::read(&path).ok();
+    drop(keeper);
+    for intact in in_use.into_iter().chain([fs::read(&path).unwrap()]) {
+        let length = intact.len();
+        for at in [0, 9, 64, 512, PAGE_BYTES, length / 2, length - 1] {
+            let (head, tail) = intact.split_at(at);
+            let zeros = vec![0; length];
+            for parts in [[head, &[]], [head, &zeros[at..]], [&zeros[..at], tail]] {
+                println!("byte {at} of {length}");
+                fs::write(&path, parts.concat()).unwrap();
+                fixture.adds_up(&fixture.keep().history());
+            }
+        }
+    }
+}

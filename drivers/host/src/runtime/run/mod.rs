@@ -108,7 +108,7 @@ pub(crate) struct Loop {
     /// The link of the frame that is being handled, and when the frame arrived.
     arrived: Option<(LinkId, Instant)>,
     /// Reads the journal on a thread of its own, which ends before the lock is released.
-    _history: Option<Indexer>,
+    history: Option<Indexer>,
     _lock: Lock,
 }
 
@@ -163,7 +163,7 @@ impl Loop {
             submit_replies: BTreeMap::new(),
             completions: Vec::new(),
             arrived: None,
-            _history: history,
+            history,
             _lock: lock,
         })
     }
@@ -340,10 +340,19 @@ impl Loop {
             self.shared.contacts.see(&contacts::Roster::of(&status, &standing));
             self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
             self.measure(now);
+            self.check_history();
             self.remember_validators();
             self.prioritize_links();
         }
         Ok(())
+    }
+
+    fn check_history(&self) {
+        let Some(indexer) = &self.history else { return };
+        match indexer.history().outage() {
+            Some(outage) => self.shared.services.fails("history", outage.reason, outage.next),
+            None => self.shared.services.works("history"),
+        }
     }
 
     fn remember_validators(&mut self) {
