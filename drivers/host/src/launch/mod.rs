@@ -101,7 +101,7 @@ impl Launched {
         })
     }
 
-    /// Starts the audit log. If that fails, the node continues without one.
+    /// Starts the audit log. If that fails, the node continues, and retries it.
     ///
     /// # Errors
     ///
@@ -121,14 +121,14 @@ impl Launched {
         };
         let (keypair, network) = (self.keypair.clone(), self.genesis.network());
         let Some(waiting) = self.waiting.take() else { return Ok(()) };
-        let events = (&self.auditor, waiting);
-        let data_dir = self.home.directory();
-        if let Err(error) = audit::start(data_dir, keypair, network, handle, events, first) {
-            if config.security.value.requires_audit() {
+        let mut writer = audit::Writer::new(self.home.directory(), keypair, network, first);
+        match writer.flush() {
+            Err(error) if config.security.value.requires_audit() => {
                 return Err(audit_error(config, &error));
             }
-            handle.services().fails("audit", error.to_string(), audit::AUDIT_ADVICE);
+            flushed => audit::report(&flushed, &handle.links()),
         }
+        audit::spawn(writer, handle, (&self.auditor, waiting));
         Ok(())
     }
 }

@@ -11,7 +11,6 @@ use bitcraps_store::{access, files};
 use super::line::{self, Entry};
 use super::verify::Reader;
 use super::{AuditError, DIRECTORY, Event, LINE_BYTES, failed, log_files};
-use crate::sys::clock::unix_ms;
 
 /// The file size at which the log is rotated.
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
@@ -51,13 +50,15 @@ impl Log {
         Ok(Self { directory, keypair, network, path, file, bytes, file_bytes, number, previous })
     }
 
-    pub(super) fn append(&mut self, event: Event) -> Result<(), AuditError> {
+    pub(super) fn append(&mut self, time_ms: u64, event: Event) -> Result<(), AuditError> {
         if self.bytes >= self.file_bytes {
+            // Otherwise a power cut could leave a gap before the new file.
+            self.sync()?;
             self.path = self.directory.join(file_name(self.number));
             self.file = append_to(&self.path)?;
             self.bytes = 0;
         }
-        let entry = Entry { number: self.number, time_ms: unix_ms(), event };
+        let entry = Entry { number: self.number, time_ms, event };
         let mut line = entry.sign(&self.keypair, self.network, &self.previous);
         self.previous = line::hash(&line);
         line.push('\n');

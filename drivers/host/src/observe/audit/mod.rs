@@ -9,12 +9,13 @@ mod event;
 mod line;
 mod log;
 mod verify;
+mod writer;
 
 use std::fs;
 use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, TrySendError};
+use std::sync::mpsc::TrySendError;
 
 use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId};
 
@@ -22,8 +23,8 @@ pub use auditor::{Auditor, Waiting};
 pub use bitcraps_store::data_dir::AUDIT_DIRECTORY as DIRECTORY;
 pub use event::Event;
 pub use line::Entry;
-use log::Log;
 pub use verify::verify;
+pub(crate) use writer::{Writer, report};
 
 use crate::runtime::Handle;
 
@@ -75,7 +76,7 @@ pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
 }
 
 pub(crate) const AUDIT_ADVICE: &str = "check the disk and the permissions of `audit/` in the data \
-    directory, or move a damaged `audit/` away; then restart the node";
+    directory, or move a damaged `audit/` away; a running node retries within a minute";
 
 /// Fails if [`start`] could not continue the log. It changes nothing.
 pub(crate) fn check(data_dir: &Path, peer: PeerId, network: NetworkId) -> Result<(), AuditError> {
@@ -89,11 +90,22 @@ pub fn start(
     keypair: Keypair,
     network: NetworkId,
     handle: &Handle,
-    (auditor, Waiting(receiver)): (&Auditor, Waiting),
+    events: (&Auditor, Waiting),
     first: Event,
 ) -> Result<(), AuditError> {
-    let mut log = Log::open(data_dir, keypair, network)?;
-    log.append(first)?;
+    let mut writer = Writer::new(data_dir, keypair, network, first);
+    writer.flush()?;
+    handle.services().works("audit");
+    spawn(writer, handle, events);
+    Ok(())
+}
+
+/// Starts the writer thread, which also retries a log that could not be opened.
+pub(crate) fn spawn(
+    writer: Writer,
+    handle: &Handle,
+    (auditor, Waiting(receiver)): (&Auditor, Waiting),
+) {
     let sender = auditor.sender.clone();
     let mut missed = 0;
     handle.subscribe(move |notice| {
@@ -109,26 +121,8 @@ pub fn start(
             Err(TrySendError::Disconnected(_)) => ControlFlow::Break(()),
         }
     });
-    handle.services().works("audit");
     let links = handle.links();
-    std::thread::spawn(move || {
-        if let Err(error) = write_all(&mut log, &receiver) {
-            links.services().fails("audit", error.to_string(), AUDIT_ADVICE);
-        }
-    });
-    Ok(())
-}
-
-/// Writes events until the channel closes. An error stops only the log, not the node.
-fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> {
-    while let Ok(event) = events.recv() {
-        let mut written = log.append(event);
-        while let (Ok(()), Ok(event)) = (&written, events.try_recv()) {
-            written = log.append(event);
-        }
-        written.and_then(|()| log.sync())?;
-    }
-    Ok(())
+    std::thread::spawn(move || writer.run(&receiver, &links));
 }
 
 /// The files of the log, oldest first.
@@ -164,7 +158,7 @@ mod tests {
         let mut log = Log::open(data_dir, keypair(), NETWORK).unwrap();
         log.file_bytes = 700;
         for height in 0..count {
-            log.append(event(height)).unwrap();
+            log.append(1_800_000_000_000, event(height)).unwrap();
         }
     }
 
