@@ -30,6 +30,8 @@ pub fn apply_on_start(data_dir: &DataDir) -> Result<(), DataDirError> {
 pub(super) struct Application {
     data_dir: DataDir,
     phase: Phase,
+    /// Whether the last write of `phase` has failed.
+    is_unsaved: bool,
     /// The last transaction sent for the application.
     sent: Option<TransactionId>,
     /// The reason why the node refused to send the last transaction.
@@ -51,7 +53,14 @@ pub(super) enum Phase {
 
 impl Application {
     pub(super) fn load(data_dir: DataDir) -> Self {
-        Self { phase: Phase::read(&data_dir), data_dir, sent: None, refusal: None, outcome: None }
+        Self {
+            phase: Phase::read(&data_dir),
+            is_unsaved: false,
+            data_dir,
+            sent: None,
+            refusal: None,
+            outcome: None,
+        }
     }
 
     /// Returns whether the operator's request stands.
@@ -68,8 +77,9 @@ impl Application {
         Ok(())
     }
 
-    /// Sends the application's next transaction, if any. Does not block.
+    /// Sends the application's next transaction, if any. Blocks only to repeat a failed write.
     pub(super) fn advance(this: &StdArc<Mutex<Self>>, handle: &Handle) {
+        lock(this).retry_write();
         let Some(card) = handle.card().filter(|_| lock(this).phase != Phase::Idle) else { return };
         let (this, submitter) = (this.clone(), handle.clone());
         handle.query(move |node| {
@@ -134,7 +144,12 @@ impl Application {
         self.phase = phase;
         if let Err(error) = phase.write(&self.data_dir) {
             tracing::warn!(%error, "cannot store the application to validate; check the disk");
+            self.is_unsaved = true;
         }
+    }
+
+    fn retry_write(&mut self) {
+        self.is_unsaved = self.is_unsaved && self.phase.write(&self.data_dir).is_err();
     }
 
     /// Returns the progress of the application, or the outcome of the last one.

@@ -10,6 +10,7 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use crate::runtime::machine::Machine;
+use crate::runtime::pending_writes::PendingWrites;
 use crate::runtime::state_file::StateFile;
 use crate::sys::clock::unix_ms;
 
@@ -43,18 +44,18 @@ impl Faults {
     }
 
     /// Writes pending changes, at most once a minute.
-    pub(crate) fn write_if_due(&mut self, machine: &Machine, now: Time) {
+    pub(crate) fn write_if_due(&mut self, machine: &Machine, now: Time, writes: &PendingWrites) {
         if self.has_changed && self.file.is_due(now) {
             self.stage(machine);
-            self.file.write_if_due(now);
+            self.file.write_if_due(now, writes);
         }
     }
 
     /// Writes pending changes.
-    pub(crate) fn write(&mut self, machine: &Machine) {
+    pub(crate) fn write(&mut self, machine: &Machine, writes: &PendingWrites) {
         if self.has_changed {
             self.stage(machine);
-            self.file.write();
+            self.file.write(writes);
         }
     }
 

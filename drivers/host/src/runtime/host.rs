@@ -154,13 +154,11 @@ impl Host {
         data_dir: DataDir,
         lock: Lock,
     ) -> Result<Self, StartError> {
-        if let Err(error) = machine.role().remember(&data_dir) {
-            tracing::warn!(%error, "cannot store the node's role for the next start; check the disk");
-        }
+        let (inbox, role, files) = (Inbox::new(), machine.role(), data_dir.clone());
+        inbox.shared().writes.replace("the node's role", move || role.remember(&files));
         old_branch::clear(data_dir.directory());
         let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
-        let inbox = Inbox::new();
         inbox.shared().contacts.start();
         let history = kept.as_ref().map(|(_, keeper)| keeper.history());
         let handle = Handle::new(inbox.shared(), status.clone()).with_history(history);

@@ -12,6 +12,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::data_dir::DataDir;
 
 use crate::runtime::endpoint::lasting_address;
+use crate::runtime::pending_writes::PendingWrites;
 
 const FILE: &str = "known-validators";
 /// The maximum number of stored validators; the rest are discovered through them.
@@ -49,7 +50,11 @@ impl KnownValidators {
     }
 
     /// Stores the current validators' announcements. One that is offline keeps its last addresses.
-    pub(crate) fn update(&mut self, validators: BTreeMap<PeerId, Vec<Endpoint>>) {
+    pub(crate) fn update(
+        &mut self,
+        validators: BTreeMap<PeerId, Vec<Endpoint>>,
+        writes: &PendingWrites,
+    ) {
         let known = validators.into_iter().filter_map(|(peer, endpoints)| {
             let new: Vec<String> =
                 endpoints.iter().filter_map(lasting_address).take(MAX_ADDRESSES).collect();
@@ -60,12 +65,8 @@ impl KnownValidators {
             return;
         }
         let lines = addresses.iter().map(|(peer, at)| format!("{peer} {}\n", at.join(" ")));
-        if let Err(error) = self.data_dir.write(FILE, lines.collect::<String>().as_bytes()) {
-            tracing::warn!(
-                %error,
-                "cannot store the validators' addresses for the next start; check the disk"
-            );
-        }
+        let (data_dir, text) = (self.data_dir.clone(), lines.collect::<String>());
+        writes.replace("the validators' addresses", move || data_dir.write(FILE, text.as_bytes()));
         self.addresses = addresses;
     }
 }
@@ -81,7 +82,8 @@ mod tests {
         let data_dir = DataDir::new(home.path());
         let after = |key: u8, announced: &[&str]| {
             let endpoints = announced.iter().map(|it| endpoint_of(it)).collect();
-            KnownValidators::load(&data_dir).update([(PeerId([key; 32]), endpoints)].into());
+            KnownValidators::load(&data_dir)
+                .update([(PeerId([key; 32]), endpoints)].into(), &PendingWrites::default());
             KnownValidators::load(&data_dir).addresses().collect::<Vec<_>>().join(",")
         };
         assert_eq!(after(1, &["a.example:1", "x:1\ny z:2"]), "a.example:1");
@@ -97,7 +99,7 @@ mod tests {
         let data_dir = DataDir::new(home.path());
         let iroh = IrohEndpoint { key: RelayKey([10; 32]), gateway: "a.example".parse().unwrap() };
         let announced = [(PeerId([1; 32]), vec![iroh.to_endpoint()])];
-        KnownValidators::load(&data_dir).update(announced.into());
+        KnownValidators::load(&data_dir).update(announced.into(), &PendingWrites::default());
         let stored = KnownValidators::load(&data_dir);
         assert_eq!(stored.link_keys().collect::<Vec<_>>(), [iroh.key]);
         assert_eq!(stored.addresses().collect::<Vec<_>>(), [iroh.to_endpoint().to_string()]);

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use crate::runtime::gateways::{Gateways, Route};
 use crate::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Shared};
 use crate::runtime::listeners::Listeners;
+use crate::runtime::pending_writes::PendingWrites;
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, StdArc, lock};
 
@@ -99,6 +100,10 @@ impl Links {
     /// Returns the registry in which a transport reports its health.
     pub fn services(&self) -> &Services {
         &self.inbox.services
+    }
+
+    pub(crate) fn writes(&self) -> &PendingWrites {
+        &self.inbox.writes
     }
 
     /// Returns the registry in which the iroh transport reports its state.

@@ -21,6 +21,7 @@ mod metrics;
 mod models;
 #[doc(hidden)]
 pub mod old_branch;
+mod pending_writes;
 mod run;
 mod services;
 mod state_file;

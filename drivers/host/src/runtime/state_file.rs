@@ -1,14 +1,17 @@
 //! Small files that carry state across restarts: a light node's latest header, and peer penalties.
-//! A node can start without them, so errors are only logged.
+//! A node can start without them, so errors do not stop it.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bitcraps_protocol::time::Time;
+use bitcraps_store::data_dir::DataDirError;
 use bitcraps_store::files::create_whole;
 use bitcraps_store::role::HEADER_FILE;
 use bytes::Bytes;
+
+use crate::runtime::pending_writes::PendingWrites;
 
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -57,19 +60,21 @@ impl StateFile {
     }
 
     /// Writes the pending content if the write interval has elapsed.
-    pub(crate) fn write_if_due(&mut self, now: Time) {
+    pub(crate) fn write_if_due(&mut self, now: Time, writes: &PendingWrites) {
         if self.unwritten.is_some() && self.is_due(now) {
             self.write_at = now + WRITE_INTERVAL;
-            self.write();
+            self.write(writes);
         }
     }
 
     /// Writes the pending content.
-    pub(crate) fn write(&mut self) {
+    pub(crate) fn write(&mut self, writes: &PendingWrites) {
         let Some(bytes) = self.unwritten.take() else { return };
-        if let Err(error) = create_whole(&self.path, &bytes) {
-            tracing::warn!(%error, "cannot write {}; check the disk", self.what);
-        }
+        let path = self.path.clone();
+        writes.replace(self.what, move || {
+            create_whole(&path, &bytes)
+                .map_err(|source| DataDirError::Io { path: path.clone(), source })
+        });
     }
 }
 
@@ -81,18 +86,19 @@ mod tests {
     fn state_file_writes_are_throttled_and_round_trip() {
         let directory = tempfile::tempdir().unwrap();
         let mut file = StateFile::of_headers(directory.path());
+        let writes = PendingWrites::default();
         let at = |seconds| Time::ZERO + Duration::from_secs(seconds);
         assert_eq!(file.read(), None);
         file.set(Bytes::from_static(b"1"));
-        file.write_if_due(at(0));
+        file.write_if_due(at(0), &writes);
         file.set(Bytes::from_static(b"2"));
         file.set(Bytes::from_static(b"3"));
-        file.write_if_due(at(59));
+        file.write_if_due(at(59), &writes);
         assert_eq!(file.read().unwrap(), "1");
-        file.write_if_due(at(60));
+        file.write_if_due(at(60), &writes);
         assert_eq!(file.read().unwrap(), "3");
         file.set(Bytes::from_static(b"4"));
-        file.write();
+        file.write(&writes);
         assert_eq!(StateFile::of_headers(directory.path()).read().unwrap(), "4");
     }
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::cli::blocking::{command, json, run};
 use crate::cli::{BITCRAPS, text};
+use crate::cluster::block_until;
 use crate::process::Process;
 use crate::support::dealt_validator;
 
@@ -53,6 +54,36 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
     assert!(status["height"].as_u64().unwrap() >= height && height > 0, "{status}");
     assert!(run(&data_dir, &["transfer", &to, "1"]).status.success());
     drop(node);
+}
+
+#[test]
+fn services_name_a_disk_error_and_recover_without_a_restart() {
+    let directory = tempfile::tempdir().unwrap();
+    let data_dir = dealt_validator(directory.path());
+    let obstacles = ["audit/00000000000000000000.log", "history.redb", "role"];
+    for name in obstacles {
+        std::fs::create_dir_all(data_dir.join(name).join("in the way")).unwrap();
+    }
+    let _node = start(&data_dir, None, None);
+    let services = ["audit", "history", "state-files"];
+    let failing = || {
+        let status = text(&run(&data_dir, &["status"]).stdout);
+        services.map(|name| status.contains(&format!("{name} is failing")))
+    };
+    block_until("all of them fail", || (failing() == [true; 3]).then_some(()));
+    let said = text(&run(&data_dir, &["history"]).stderr);
+    assert!(said.contains("history is paused") && said.contains("os error"), "{said}");
+    let said = text(&run(&data_dir, &["doctor"]).stdout);
+    assert!(said.contains("`history.redb`, and it resumes by itself"), "{said}");
+
+    for name in obstacles {
+        std::fs::rename(data_dir.join(name), directory.path().join(name.replace('/', "-")))
+            .unwrap();
+    }
+    block_until("all of them work", || (failing() == [false; 3]).then_some(()));
+    assert!(json(&data_dir, &["history"])["account"].is_object());
+    assert_eq!(json(&data_dir, &["audit", "verify"])["events"]["started"], 1);
+    assert!(data_dir.join("role").is_file());
 }
 
 #[test]

@@ -94,8 +94,12 @@ impl Service {
         };
         let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
         self.expect_final(id, timeout).await?;
-        if is_first_attempt && let Err(error) = terms.store(data_dir) {
-            tracing::warn!(%error, "cannot store the link's terms for renewals; check the disk");
+        if is_first_attempt {
+            let data_dir = data_dir.clone();
+            self.handle
+                .links()
+                .writes()
+                .replace("the link's terms", move || terms.store(&data_dir));
         }
         Ok(())
     }

@@ -105,10 +105,8 @@ impl Addresses {
     /// next run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
         self.remembered.iter().for_each(|peer| links.remembered(endpoint_of(peer)));
-        if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
-            && let Err(error) = data_dir.remember_port(listens.port())
-        {
-            tracing::warn!(%error, "cannot store the port for the next start; check the disk");
+        if let Some((data_dir, listens)) = self.port_store.clone().zip(listens) {
+            links.writes().replace("the port", move || data_dir.remember_port(listens.port()));
         }
         for address in self.own(listens) {
             match address.parse::<SocketAddr>() {

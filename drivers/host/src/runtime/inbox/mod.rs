@@ -25,6 +25,7 @@ use crate::runtime::gateways::Gateways;
 use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
 use crate::runtime::listeners::Listeners;
+use crate::runtime::pending_writes::PendingWrites;
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
 pub(crate) use held::HeldFrames;
@@ -150,6 +151,7 @@ pub(crate) struct Shared {
     /// The open links that are WebSockets of pages.
     pub(crate) page_links: Mutex<BTreeSet<LinkId>>,
     pub(crate) services: Services,
+    pub(crate) writes: PendingWrites,
     pub(crate) phase: Phase,
     /// Whether the node refuses every link.
     pub(crate) is_isolated: Mutex<bool>,

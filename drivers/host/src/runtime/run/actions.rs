@@ -69,14 +69,8 @@ impl Loop {
             }
             Action::KeepKeys(keys) => {
                 let _call = self.disk.begin();
-                // Not fatal: a peer supplies the keys after the next start.
-                if let Err(error) = self.data_dir.keep_keys(&keys) {
-                    tracing::warn!(
-                        %error,
-                        "cannot store the new network key; check the disk. After a restart it is \
-                         fetched from a peer"
-                    );
-                }
+                let data_dir = self.data_dir.clone();
+                self.shared.writes.replace("the network key", move || data_dir.keep_keys(&keys));
             }
             Action::Notify(notice) => return self.notify(notice),
         }
@@ -129,13 +123,9 @@ impl Loop {
         self.shared.contacts.reaches(&endpoint);
         self.shared.contacts.owns(peer, &endpoint);
         let _call = self.disk.begin();
-        if let Some(address) = lasting_address(&endpoint)
-            && let Err(error) = self.data_dir.remember_peer(&address)
-        {
-            tracing::warn!(
-                %error,
-                "cannot store a peer's address for the next start; check the disk"
-            );
+        if let Some(address) = lasting_address(&endpoint) {
+            let data_dir = self.data_dir.clone();
+            self.shared.writes.add("a peer's address", move || data_dir.remember_peer(&address));
         }
     }
 

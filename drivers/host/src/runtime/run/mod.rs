@@ -58,6 +58,9 @@ const STATUS_LINES: usize = 4;
 /// The interval for measuring memory, journal size and free disk space.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The interval at which the failed writes of state files are repeated.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
 /// Everything that the node's thread owns.
 pub(crate) struct Loop {
     machine: Machine,
@@ -82,6 +85,7 @@ pub(crate) struct Loop {
     disk: DiskCalls,
     _watchdog: Watchdog,
     measure_at: Time,
+    retry_at: Time,
     supply_check: SupplyCheck,
     lost_blocks: LostBlocks,
     /// When to publish the status, if it may have changed.
@@ -147,6 +151,7 @@ impl Loop {
             status,
             metrics,
             measure_at: now,
+            retry_at: now,
             supply_check: SupplyCheck::default(),
             lost_blocks: LostBlocks::default(),
             publish_at: None,
@@ -178,9 +183,10 @@ impl Loop {
         });
         let status = self.diagnose(self.clock.now());
         self.status.publish_now(status, self.machine.standing());
-        self.header_file.write();
+        self.header_file.write(&self.shared.writes);
         self.remember_validators();
-        self.faults.write(&self.machine);
+        self.faults.write(&self.machine, &self.shared.writes);
+        self.shared.writes.retry(&self.shared.services);
         if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())
             && let Err(error) = journal.finish()
         {
@@ -252,8 +258,12 @@ impl Loop {
 
     fn write_state_files(&mut self, now: Time) {
         let _call = self.disk.begin();
-        self.header_file.write_if_due(now);
-        self.faults.write_if_due(&self.machine, now);
+        self.header_file.write_if_due(now, &self.shared.writes);
+        self.faults.write_if_due(&self.machine, now, &self.shared.writes);
+        if self.retry_at <= now {
+            self.retry_at = now + RETRY_INTERVAL;
+            self.shared.writes.retry(&self.shared.services);
+        }
     }
 
     /// A turn for the ticks that the previous one had no time for. Inputs get the next turn.
@@ -365,7 +375,7 @@ impl Loop {
         let keys = iroh.map(|endpoint| endpoint.key).chain(self.known_validators.link_keys());
         self.shared.gateways.set_validators(keys.collect());
         let _call = self.disk.begin();
-        self.known_validators.update(announced);
+        self.known_validators.update(announced, &self.shared.writes);
     }
 
     fn prioritize_links(&mut self) {
