@@ -3,7 +3,7 @@
 //! that it works when this node is gone.
 
 use std::collections::BTreeSet;
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::endpoint::is_endpoint;
@@ -193,8 +193,31 @@ fn make_voucher(bits: u8, chips: u64) -> io::Result<Voucher> {
     Ok(Voucher { seed, proof, amount: Chips(chips) })
 }
 
-fn record(path: &Path, invitation: &RoutedTicket) -> io::Result<()> {
-    let mut file = files::private().append(true).create(true).open(path)?;
-    writeln!(file, "{invitation}")?;
+fn record(path: &Path, invitation: &impl std::fmt::Display) -> io::Result<()> {
+    let mut file = files::private().read(true).append(true).create(true).open(path)?;
+    let mut last = *b"\n";
+    if file.metadata()?.len() > 0 {
+        file.seek(SeekFrom::End(-1))?;
+        file.read_exact(&mut last)?;
+    }
+    // A failed write may have left a partial line.
+    let separator = if last == *b"\n" { "" } else { "\n" };
+    file.write_all(format!("{separator}{invitation}\n").as_bytes())?;
     files::sync_data(&file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn partial_line_does_not_spoil_the_next_ticket() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("invitations");
+        std::fs::write(&path, "tick").unwrap();
+        for ticket in ["ticket1", "ticket2"] {
+            record(&path, &ticket).unwrap();
+        }
+        assert_eq!(std::fs::read_to_string(path).unwrap(), "tick\nticket1\nticket2\n");
+    }
 }

@@ -1,7 +1,7 @@
 //! Access control for the API over TCP: a bearer token from a file that only the node's owner can
 //! read, and checks of `Host` and `Origin` against DNS rebinding and cross-site requests.
 
-use std::io::{self, Write as _};
+use std::io;
 use std::net::IpAddr;
 use std::path::Path;
 
@@ -18,27 +18,21 @@ const TOKEN_BYTES: usize = 32;
 
 /// Reads the token from `path`, creating the file if it does not exist.
 pub(super) fn token(path: &Path) -> io::Result<String> {
-    match bitcraps_host::files::private().write(true).create_new(true).open(path) {
-        Ok(mut file) => {
-            let mut secret = [0; TOKEN_BYTES];
-            getrandom::fill(&mut secret).map_err(io::Error::other)?;
-            let token = HEXLOWER.encode(&secret);
-            file.write_all(token.as_bytes())?;
-            Ok(token)
-        }
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-            let token = user_file::read_text(path, 1024).map_err(|error| error.cause)?;
-            let token = token.trim();
-            if token.len() < 2 * TOKEN_BYTES {
-                let path = path.display();
-                return Err(io::Error::other(format!(
-                    "{path} contains no valid token; delete it and restart to generate a new one"
-                )));
-            }
-            Ok(token.to_owned())
-        }
-        Err(error) => Err(error),
+    if path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+        let mut secret = [0; TOKEN_BYTES];
+        getrandom::fill(&mut secret).map_err(io::Error::other)?;
+        // A partial token would prevent every later start.
+        bitcraps_host::files::create_whole(path, HEXLOWER.encode(&secret).as_bytes())?;
     }
+    let token = user_file::read_text(path, 1024).map_err(|error| error.cause)?;
+    let token = token.trim();
+    if token.len() < 2 * TOKEN_BYTES {
+        let path = path.display();
+        return Err(io::Error::other(format!(
+            "{path} contains no valid token; delete it and restart to generate a new one"
+        )));
+    }
+    Ok(token.to_owned())
 }
 
 /// Checks a request's `Host`, `Origin` and `Authorization` headers.
