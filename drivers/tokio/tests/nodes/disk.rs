@@ -87,6 +87,24 @@ fn services_name_a_disk_error_and_recover_without_a_restart() {
 }
 
 #[test]
+fn bot_joins_once_it_can_write_its_files() {
+    let directory = tempfile::tempdir().unwrap();
+    let (data_dir, log) = (directory.path().join("host"), directory.path().join("log"));
+    json(&data_dir, &["key", "card"]);
+    std::fs::write(data_dir.join("bots"), "in the way").unwrap();
+    let mut host = command(&data_dir, &["host", "--bots", "1", "--lan", "off"]);
+    host.args(["--listen", "127.0.0.1:0", "--web", "127.0.0.1:0"]).stdout(Stdio::null());
+    let _host = Process::spawn(host.stderr(std::fs::File::create(&log).unwrap()));
+    block_until("the bot pauses", || {
+        std::fs::read_to_string(&log).unwrap().contains("bot-1 pauses until").then_some(())
+    });
+    std::fs::remove_file(data_dir.join("bots")).unwrap();
+    block_until("the bot joins", || {
+        run(&data_dir, &["balance", "bot-1"]).status.success().then_some(())
+    });
+}
+
+#[test]
 fn corrupt_journal_is_refused_checked_and_repaired() {
     let directory = tempfile::tempdir().unwrap();
     let data_dir = dealt_validator(directory.path());

@@ -39,6 +39,10 @@ impl Humans {
         self.lock().bots = Some(bots);
     }
 
+    pub(crate) fn add_bot(&self, key: String) {
+        self.lock().bots.get_or_insert_default().insert(key);
+    }
+
     pub(super) fn set_extra_time(&self, time: Duration) {
         self.lock().extra_time = time;
     }

@@ -1,13 +1,13 @@
 //! The bots of `host --bots`. Each has its own node and key, and is an ordinary member of the game.
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow, ensure};
-use bitcraps_host::api::OperationRequest;
+use bitcraps_host::api::{CauseCode, OperationRequest};
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::{Identity, files};
-use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::Running;
@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use super::night::execute;
 use crate::cli::dev::{self, Humans, Wait};
-use crate::cli::exit::{Stopped, sentence};
+use crate::cli::exit::{Stopped, cause, sentence};
 use crate::cli::operate::key::load_or_create;
 use crate::cli::operate::reset::reset;
 use crate::cli::output::aside;
@@ -27,6 +27,9 @@ const DIRECTORY: &str = "bots";
 /// A bot with less than this fraction of a buy-in gets a re-buy when it joins a table.
 const REBUY_DIVISOR: u64 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The bounds of the delay before a restart after a disk error, which doubles.
+const FIRST_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(30);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const NO_LISTENER: &str =
     "bots need a node that listens; omit --listen off and --isolated";
@@ -73,19 +76,18 @@ async fn supervise(home: DataDir, mut seat: Seat) {
     let mut requested = std::mem::replace(&mut seat.wanted, known.subscribe());
     let mut bots = JoinSet::new();
     let mut started = 0;
+    seat.humans.set_bots(seat.humans.bots());
     loop {
         let wanted = *requested.borrow_and_update();
         let numbers = started + 1..=wanted.count;
         started = started.max(wanted.count);
-        let home = home.clone();
-        let prepare = move || numbers.map(|number| (number, prepare(&home, number))).collect();
-        let Ok::<Vec<_>, _>(added) = spawn_blocking(prepare).await else { return };
-        let mut keys = seat.humans.bots();
-        keys.extend(added.iter().flat_map(|(_, it)| it).filter_map(|(_, key)| key.clone()));
-        seat.humans.set_bots(keys);
+        for number in numbers.clone() {
+            // The bot's task repeats this, and reports a failure.
+            drop(introduce(&seat, &home, number).await);
+        }
         known.send_replace(wanted);
-        for (number, prepared) in added {
-            bots.spawn(serve(seat.clone(), number, prepared.map(|(data_dir, _)| data_dir)));
+        for number in numbers {
+            bots.spawn(serve(seat.clone(), home.clone(), number));
         }
         if requested.changed().await.is_err() {
             return;
@@ -100,36 +102,52 @@ pub(super) fn keys(home: &DataDir) -> Vec<String> {
     identities.map(|identity| identity.address.peer.to_string()).collect()
 }
 
+/// Prepares a bot's directory, and tells the others that its key is not a person's.
+async fn introduce(seat: &Seat, home: &DataDir, number: u8) -> anyhow::Result<DataDir> {
+    let home = home.clone();
+    let (data_dir, key) = spawn_blocking(move || prepare(&home, number)).await??;
+    seat.humans.add_bot(key);
+    Ok(data_dir)
+}
+
 /// Creates a bot's directory if necessary, and returns it with the bot's key.
-fn prepare(home: &DataDir, number: u8) -> anyhow::Result<(DataDir, Option<String>)> {
+fn prepare(home: &DataDir, number: u8) -> anyhow::Result<(DataDir, String)> {
     let data_dir = DataDir::new(&home.directory().join(DIRECTORY).join(number.to_string()));
     data_dir.adopt(&home.genesis()?)?;
     let keys = home.keys()?;
     if !keys.keys.is_empty() {
         data_dir.keep_keys(&keys.encode())?;
     }
-    let key = key(&data_dir);
+    let key = load_or_create(&data_dir, None)?.0.address().peer.to_string();
     Ok((data_dir, key))
 }
 
-/// Runs a bot whenever it is wanted, until it fails.
-async fn serve(mut seat: Seat, number: u8, data_dir: anyhow::Result<DataDir>) {
-    let served = async {
-        let data_dir = data_dir?;
-        while seat.wanted.wait_for(|wanted| wanted.count >= number).await.is_ok() {
-            run(&seat, &data_dir, number).await?;
+/// Runs a bot whenever it is wanted, until it fails for another reason than the disk.
+async fn serve(mut seat: Seat, home: DataDir, number: u8) {
+    let (name, mut delay) = (dev::bot_name(number.into()), FIRST_DELAY);
+    while seat.wanted.wait_for(|wanted| wanted.count >= number).await.is_ok() {
+        let started = Instant::now();
+        let played = async { run(&seat, &introduce(&seat, &home, number).await?, number).await };
+        let Err(error) = played.await else { continue };
+        if !is_disk_error(&error) {
+            return aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
         }
-        anyhow::Ok(())
-    };
-    if let Err(error) = served.await {
-        let name = dev::bot_name(number.into());
-        aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
+        if started.elapsed() > MAX_DELAY {
+            delay = FIRST_DELAY;
+        }
+        if delay == FIRST_DELAY {
+            let reason = sentence(&error);
+            aside(&format!("warning: {name} pauses until it can write its files: {reason}"));
+        }
+        sleep(delay).await;
+        delay = MAX_DELAY.min(2 * delay);
     }
 }
 
-/// Returns a bot's public key, which it creates if necessary. The bot's node reports a failure.
-fn key(data_dir: &DataDir) -> Option<String> {
-    Some(load_or_create(data_dir, None).ok()?.0.address().peer.to_string())
+fn is_disk_error(error: &anyhow::Error) -> bool {
+    let cause = cause(error);
+    let is_io = !error.is::<ClientError>() && error.chain().any(|it| it.is::<std::io::Error>());
+    is_io || cause.is(CauseCode::DISK_FULL) || cause.is(CauseCode::STORAGE_ERROR)
 }
 
 async fn run(seat: &Seat, data_dir: &DataDir, number: u8) -> anyhow::Result<()> {
