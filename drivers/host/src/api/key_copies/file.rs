@@ -46,6 +46,13 @@ impl CopyFile {
         file
     }
 
+    /// Reads the file again if that has failed.
+    pub(super) fn recover(&mut self, recipient: &Recipient) {
+        if let Some(data_dir) = self.path.parent().filter(|_| self.error.is_some()) {
+            *self = Self::load(data_dir, recipient);
+        }
+    }
+
     pub(super) fn players(&self) -> impl ExactSizeIterator<Item = PeerId> {
         self.copies.iter().map(|(player, _)| *player)
     }

@@ -124,6 +124,11 @@ impl KeyCopies {
         }
     }
 
+    /// Loads the copies again if their file was unreadable.
+    pub(super) fn recover(&mut self) {
+        self.file.recover(&self.recipient);
+    }
+
     pub(super) fn is_enabled(&self) -> bool {
         !self.off_file.exists()
     }
@@ -186,6 +191,7 @@ impl KeyCopies {
                 "the request is outdated; try again",
             ));
         }
+        self.recover();
         let is_stored = self.file.get(player).is_some();
         if standing == Standing::NoAccount && !is_stored {
             return Err(RequestError::new(

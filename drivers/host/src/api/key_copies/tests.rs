@@ -141,6 +141,11 @@ fn damage_is_reported_and_never_overwritten() {
     assert_eq!(store(copies, EVE, Standing::Account), Err(Code::Failed));
     assert!(copies.problem().is_some());
     assert_eq!(fs::read_to_string(&path).unwrap(), "bitcraps key copies 2\n");
+
+    // Once the file is readable, no restart is needed.
+    fs::write(&path, include_str!("golden-1.txt")).unwrap();
+    store(copies, EVE, Standing::Account).unwrap();
+    assert_eq!((copies.players(), copies.problem()), (vec![peer(MAYA), peer(EVE)], None));
 }
 
 #[test]

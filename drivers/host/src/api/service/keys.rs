@@ -202,6 +202,7 @@ impl Service {
 
     /// `GET /v1/key-copies`
     pub(super) async fn key_copies(&self) -> Result<KeyCopiesView, RequestError> {
+        lock(&self.keys()?.copies).recover();
         let (keys, holders) = (self.keys()?, self.holders().await?);
         let copies = lock(&keys.copies);
         let waiting = holders.iter().filter(|it| copies.is_waiting(it.key, keys.now()));
