@@ -87,6 +87,7 @@ pub(crate) async fn diagnose(config: &Settings, client: Option<&Client>) -> Opti
 /// A start that omits its earlier target has a warning of its own.
 fn has_decided(config: &Settings) -> bool {
     config.backup.value.is_some()
+        || config.isolated.value
         || config.is_backup_off()
         || location::is_decided(&DataDir::new(&config.data_dir.value))
 }

@@ -128,6 +128,9 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             if let Some(warning) = &night.rules_change {
                 aside(warning);
             }
+            if config.isolated.value {
+                aside("warning: nobody can use this link until you restart without --isolated");
+            }
             let stays_awake = sleep_lock.as_ref().is_some_and(SleepLock::is_effective);
             aside(if stays_awake { SLEEP_PREVENTED } else { SLEEP_NOT_PREVENTED });
             has_started.send_replace(true);

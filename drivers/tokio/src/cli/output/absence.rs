@@ -82,8 +82,11 @@ pub(crate) fn advice(view: &ConditionView) -> String {
     let status = &view.status;
     let here = usize::from(status.validators).saturating_sub(view.away.len());
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
-    // Blocks can reach a player from validators that it does not see.
     let mut reasons = view.life.iter().flat_map(|life| &life.reasons);
+    if reasons.clone().any(|reason| reason.part == "isolation") {
+        return String::new();
+    }
+    // Blocks can reach a player from validators that it does not see.
     let is_served = status.validator.is_none() && reasons.all(|reason| reason.part != "blocks");
     if here >= usize::from(status.quorum) || is_served || status.halted.is_some() || is_left_out {
         return String::new();

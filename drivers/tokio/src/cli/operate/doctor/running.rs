@@ -80,8 +80,11 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     if reachable >= usize::from(status.quorum) {
         return Ok(state);
     }
-    // Blocks can reach a player over more hops than it keeps track of.
     let mut reasons = condition.life.iter().flat_map(|life| &life.reasons);
+    if reasons.clone().any(|reason| reason.part == "isolation") {
+        return Err((state, "nothing becomes final while this node is isolated"));
+    }
+    // Blocks can reach a player over more hops than it keeps track of.
     if status.validator.is_none() && reasons.all(|reason| reason.part != "blocks") {
         return Ok(format!("{reachable} of {all} validators are nearby, and blocks are recent"));
     }
