@@ -68,6 +68,11 @@ impl Hosting {
         self.terminal.prints("\"hosting\"").await;
     }
 
+    async fn wait_for_player(&self) {
+        let has_one = |game: GameView| game.tonight.players.iter().any(|it| it.player != game.host);
+        until("a player has joined", async || has_one(self.game().await).then_some(())).await;
+    }
+
     async fn is_told_to_back_up(&self) -> bool {
         let output = run(&self.terminal.home, &["doctor"]).await;
         text(&output.stdout).contains("warn   second disk")
@@ -407,9 +412,9 @@ async fn approval_survives_a_restore_and_unseats_strangers() {
     assert_eq!(host.terminal.client.table(1).await.unwrap().seats, []);
 }
 
-/// Returns the options of the `host` command in a printed line.
+/// Returns the options of the `host` command in a printed line, except one that [`Terminal`] adds.
 fn advised(line: &str) -> Vec<String> {
-    shlex::split(line.split_once(" host ").unwrap().1).unwrap()
+    shlex::split(&line.split_once(" host ").unwrap().1.replace(" --lan off", "")).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -420,7 +425,8 @@ async fn printed_command_brings_back_the_last_nights_rules() {
     let before = rules(&host).await;
     host.runs("game last-hand").await;
     host.terminal.prints("table has closed").await;
-    host.restart("").await;
+    host.restart("--bots 1 --lobby").await;
+    host.wait_for_player().await;
     assert_ne!(rules(&host).await, before);
     let options = advised(&host.terminal.prints("To bring them back").await);
     host.quit().await;
@@ -431,8 +437,7 @@ async fn printed_command_brings_back_the_last_nights_rules() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn host_with_guests_is_told_to_back_up_and_the_second_disk_keeps_up() {
     let mut host = Hosting::start("--bots 1 --lobby").await;
-    let has_bot = |game: GameView| game.overall.players.iter().any(|it| it.player != game.host);
-    until("the bot has joined", async || has_bot(host.game().await).then_some(())).await;
+    host.wait_for_player().await;
     assert!(!host.is_told_to_back_up().await);
     let ben = host.guest("ben").await;
     ben.prints("your name is").await;

@@ -103,6 +103,10 @@ impl Record<'_> {
             let path = host_options::full_path(self.data_dir, &file_of(night));
             house = vec![HostOption::new("rules", &path)];
         }
+        if self.host.bots > 0 {
+            // Bots take part at once, and a night that has begun keeps its rules.
+            house.push(HostOption { flag: "new-night".into(), value: None });
+        }
         let backup = self.host.typed.iter().filter(|option| option.flag == "backup");
         let all = options.iter().filter(|option| !is_house(option)).chain(&house).chain(backup);
         let command = shell::host_command(all.flat_map(|option| option.words(self.data_dir)));
