@@ -47,6 +47,7 @@ pub const TABLE: &[Row] = &[
     Row::network(&["journal.damaged-*", "history.redb.damaged"]),
     Row::directory(&["bitcraps.toml", "s3.toml", "api.token", "events.token", "gateway"]).secret(),
     Row::directory(&["identity.damaged-*", "*.unfinished"]).secret(),
+    Row::directory(&["set-aside-*", "restore-source"]).secret(),
     Row::directory(&["audit", "log", "plugins", "moved"]),
     Row::directory(&["backup-target", "backup-verified", "game-backups.skipped"]),
     Row::directory(&["role", "lock", "lock.pid", "api.sock", "api.new", "api.pipe"]),

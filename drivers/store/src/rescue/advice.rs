@@ -1,17 +1,22 @@
 //! Finds the condition of a stopped game and the kind of its next step, which a
 //! [`Guide`](super::Guide) turns into commands.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
 use super::other_game::OtherGame;
 use super::secrets::Secrets;
-use super::{Effect, Move, Plan, Site, highest_block, is_game, is_loss_accepted};
+use super::{
+    Effect, Move, Plan, Restorer, elsewhere, highest_block, is_game, is_loss_accepted, set_aside,
+};
 use crate::backup::{self, Backup, BackupError, Catalog, Target as _, Unusable};
 use crate::data_dir::DataDir;
 use crate::files;
-use crate::journal::{self, Aside, JournalError, Origin, Recovery, Tip};
+use crate::journal::{self, Aside, JournalError, Origin, Recovery, Scanner, Tip, tips};
 
 /// The largest network in which a validator cannot learn its lost votes from the others.
 const MAX_WITHOUT_RECOVERY: usize = 3;
@@ -70,7 +75,7 @@ pub enum Problem {
 
 /// The kind of the operator's next step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum Remedy {
     /// Start the node.
     Start(Start),
     /// Run `game restore`, with this `--target` if any.
@@ -95,17 +100,17 @@ pub struct Start {
 /// The condition of a stopped game, and the next step.
 #[derive(Debug)]
 pub struct Advice {
-    /// The trouble, if there is any.
-    pub trouble: Option<Problem>,
+    /// The problem, if there is any.
+    pub problem: Option<Problem>,
     /// The next step.
-    pub step: Step,
+    pub remedy: Remedy,
     /// The effect of a restore on the journal, if that is the step and the key is open.
     pub effect: Option<Effect>,
     /// The number of validators, if the key is one of them and starts without its votes.
     pub validators: Option<usize>,
-    /// A higher or more recent backup that does not continue the journal, and its place.
+    /// A higher backup, or a target's latest, that does not continue the journal, and its place.
     pub stray: Option<(String, Backup)>,
-    /// Another game in a target that has nothing of this one.
+    /// Another game in a target, which the operator may have meant.
     pub(super) other_game: Option<OtherGame>,
     /// Whether the journal was restored, and the node cannot make blocks alone.
     pub(super) needs_peers: bool,
@@ -121,11 +126,11 @@ impl Advice {
     /// Returns whether `start` must be refused, because it would abandon blocks that can be restored,
     /// begin again from genesis, or make the game public.
     pub fn refuses(&self, start: Start) -> bool {
-        let Some(trouble) = self.trouble else { return false };
-        let can_restore = matches!(self.step, Step::Restore(_));
+        let Some(problem) = self.problem else { return false };
+        let can_restore = matches!(self.remedy, Remedy::Restore(_));
         // A node among other validators gets its blocks back from them.
         let needs_blocks = start.hosts || self.is_sole;
-        match trouble {
+        match problem {
             Problem::OtherKey | Problem::NoNetwork => false,
             // Without the flag, `host` would wait for its own vote forever.
             Problem::NotRestored | Problem::HidesGame => start.hosts && !start.accepts_loss,
@@ -165,11 +170,11 @@ impl Problem {
     }
 }
 
-impl Site<'_> {
+impl Restorer<'_> {
     /// Examines the data directory and its backups. It changes nothing.
     pub fn advise(&self, key: Key<'_>) -> Result<Advice, Unusable> {
         if let Some(moved) = Move::of(self.data_dir) {
-            return Ok(self.advice(Some(Problem::Moved(moved)), Step::ImportGame));
+            return Ok(self.advice(Some(Problem::Moved(moved)), Remedy::ImportGame));
         }
         let (peer, keypair) = match key {
             Key::Missing => return Ok(self.without_network(None)?),
@@ -191,8 +196,8 @@ impl Site<'_> {
         if let Some(peer) = peer.filter(|peer| is_used || !is_new(*peer)) {
             for target in self.targets() {
                 if !self.own_backups(backup::list(target)?, peer)?.is_empty() {
-                    let step = Step::Restore(self.flag_for(target.place()));
-                    return Ok(self.advice(Some(Problem::NoGenesis), step));
+                    let remedy = Remedy::Restore(self.flag_for(target.place()));
+                    return Ok(self.advice(Some(Problem::NoGenesis), remedy));
                 }
             }
         }
@@ -202,12 +207,12 @@ impl Site<'_> {
         };
         let has_genesis = self.data_dir.has_genesis();
         Ok(match (is_used, peer) {
-            (true, Some(_)) => self.advice(Some(Problem::NoGenesis), Step::FindBackup),
-            (true, None) => self.advice(Some(Problem::NoIdentity), Step::ImportKey),
+            (true, Some(_)) => self.advice(Some(Problem::NoGenesis), Remedy::FindBackup),
+            (true, None) => self.advice(Some(Problem::NoIdentity), Remedy::ImportKey),
             (false, Some(peer)) if !has_genesis && !is_new(peer) => {
-                self.advice(Some(Problem::NotRestored), Step::FindBackup)
+                self.advice(Some(Problem::NotRestored), Remedy::FindBackup)
             }
-            (false, _) if has_others() => self.advice(Some(Problem::OtherKey), Step::ImportKey),
+            (false, _) if has_others() => self.advice(Some(Problem::OtherKey), Remedy::ImportKey),
             (false, _) => {
                 self.advice((!has_genesis).then_some(Problem::NoNetwork), self.plain_start())
             }
@@ -238,31 +243,33 @@ impl Site<'_> {
         }
         let is_founder = genesis.validators.iter().all(|card| card.address.peer == peer);
         let lag = if height == Height(0) { Problem::Empty } else { Problem::Behind };
-        let trouble = Problem::of_journal(self.data_dir, genesis, origin)?;
-        let trouble = trouble.or((height < known).then_some(lag));
+        let problem = Problem::of_journal(self.data_dir, genesis, origin)?;
+        let problem = problem.or((height < known).then_some(lag));
         advice.is_sole = is_founder;
 
-        let restore = match (trouble, keypair) {
+        let restore = match (problem, keypair) {
             (None, _) => None,
-            (Some(trouble), Some(keypair)) => {
-                self.plan(genesis, keypair, &catalogs, trouble, &mut advice)?
+            (Some(problem), Some(keypair)) => {
+                self.plan(genesis, keypair, &catalogs, problem, &mut advice)?
             }
-            (Some(trouble), None) => {
-                (known > Height(0) || trouble == Problem::Damaged).then(|| highest(&catalogs))
+            (Some(problem), None) => {
+                (known > Height(0) || problem == Problem::Damaged).then(|| highest(&catalogs))
             }
         };
         let lacks_keys = keypair.is_some_and(|key| Secrets::lacks_keys(self, &catalogs, key));
-        (advice.trouble, advice.step) = match (trouble, restore) {
+        (advice.problem, advice.remedy) = match (problem, restore) {
             _ if lacks_keys => {
                 let place = self.configured.map(|target| target.place());
                 (Some(Problem::NoKeys), self.restore_from(place, &catalogs))
             }
-            (_, Some(place)) => (trouble, self.restore_from(place, &catalogs)),
-            (Some(Problem::Damaged), None) => (trouble, Step::FindBackup),
+            (_, Some(place)) => (problem, self.restore_from(place, &catalogs)),
+            (Some(Problem::Damaged), None) => (problem, Remedy::FindBackup),
             (Some(Problem::Missing | Problem::Empty), None) if is_founder => {
                 match self.hidden_game(genesis, peer, keypair) {
-                    Some(target) => (Some(Problem::HidesGame), Step::Restore(Some(target.place()))),
-                    None => (trouble, Step::FindBackup),
+                    Some(target) => {
+                        (Some(Problem::HidesGame), Remedy::Restore(Some(target.place())))
+                    }
+                    None => (problem, Remedy::FindBackup),
                 }
             }
             (_, None) => {
@@ -270,12 +277,41 @@ impl Site<'_> {
                 (None, self.start(genesis, origin, &mut advice)?)
             }
         };
-        if is_founder && advice.trouble != Some(Problem::HidesGame) {
-            let mut unused = catalogs.iter().filter(|catalog| catalog.backups.is_empty());
-            advice.other_game =
-                unused.find_map(|it| OtherGame::find(it.target, Some(genesis), peer, keypair));
+        if is_founder && advice.problem != Some(Problem::HidesGame) {
+            let unwanted = elsewhere::abandoned_networks(self.data_dir);
+            advice.other_game = catalogs.iter().find_map(|catalog| {
+                // A game that was founded by mistake has written its backups after the real ones.
+                let first = catalog.backups.first().map(|own| own.created);
+                let wanted = |it: &Backup| {
+                    !unwanted.contains(&it.origin.network)
+                        && first.is_none_or(|first| it.created <= first)
+                };
+                OtherGame::find(catalog.target, Some(genesis), peer, keypair, wanted)
+                    .filter(|_| first.is_none() || set_aside::is_unjoined(self.data_dir))
+            });
         }
         Ok(advice)
+    }
+
+    /// Returns the most recent backup of another branch in the targets that the operator has named,
+    /// however old it is. Unlike [`advise`](Self::advise), it may read the whole journal.
+    pub(super) fn other_branch(
+        &self,
+        origin: Origin,
+    ) -> Result<Option<(String, Backup)>, BackupError> {
+        let mut by_height = BTreeMap::<_, Vec<_>>::new();
+        for target in self.configured.into_iter().chain(self.found.iter().map(|it| it as _)) {
+            for backup in Catalog::open(target, origin, self.now)?.backups {
+                by_height.entry(backup.newest).or_default().push((target.place(), backup));
+            }
+        }
+        let Some(lowest) = by_height.keys().next().copied() else { return Ok(None) };
+        let directory = journal::directory(self.data_dir.directory());
+        let strays = tips(Scanner::open(&directory, origin)?.near(lowest)).flat_map(|tip| {
+            let backups = by_height.remove(&tip.height).into_iter().flatten();
+            backups.filter(move |(_, backup)| backup.contradicts(tip))
+        });
+        Ok(strays.max_by_key(|(_, backup)| (backup.created, backup.newest)))
     }
 
     /// Plans a restore. Returns `None` if it gains nothing, and otherwise the place of its backups.
@@ -284,7 +320,7 @@ impl Site<'_> {
         genesis: &Genesis,
         keypair: &Keypair,
         catalogs: &[Catalog<'_>],
-        trouble: Problem,
+        problem: Problem,
         advice: &mut Advice,
     ) -> Result<Option<Option<String>>, Unusable> {
         let targets: Vec<_> = catalogs.iter().map(|catalog| catalog.target).collect();
@@ -295,19 +331,19 @@ impl Site<'_> {
                 Ok(Some(advice.effect.insert(effect).place.clone()))
             }
             // The operator can still choose this journal, and the restore reports the error.
-            Err(_) if trouble == Problem::Behind => Ok(Some(highest(catalogs))),
+            Err(_) if problem == Problem::Behind => Ok(Some(highest(catalogs))),
             Err(error) => Err(error),
         }
     }
 
     /// Returns the step that restores the backups in `place`.
-    fn restore_from(&self, place: Option<String>, reachable: &[Catalog<'_>]) -> Step {
+    fn restore_from(&self, place: Option<String>, reachable: &[Catalog<'_>]) -> Remedy {
         let is_reachable = |place| reachable.iter().any(|catalog| catalog.target.place() == place);
         if self.configured.is_some_and(|target| !is_reachable(target.place())) {
             // The flag replaces the setting.
-            return Step::Restore(Some(self.local.place()));
+            return Remedy::Restore(Some(self.local.place()));
         }
-        Step::Restore(place.and_then(|place| self.flag_for(place)))
+        Remedy::Restore(place.and_then(|place| self.flag_for(place)))
     }
 
     /// Returns `place` unless `game restore` reads it without being told to.
@@ -315,13 +351,13 @@ impl Site<'_> {
         (place != self.local.place()).then_some(place)
     }
 
-    /// Returns the step that starts a journal without trouble.
+    /// Returns the step that starts a journal without problem.
     fn start(
         &self,
         genesis: &Genesis,
         origin: Origin,
         advice: &mut Advice,
-    ) -> Result<Step, JournalError> {
+    ) -> Result<Remedy, JournalError> {
         let Some(node) = self.node_without_votes(genesis, origin)? else {
             return Ok(self.plain_start());
         };
@@ -331,17 +367,17 @@ impl Site<'_> {
         advice.needs_peers = advice.validators != Some(1);
         let is_waiting = advice.validators.is_some_and(|count| count <= MAX_WITHOUT_RECOVERY);
         let accepts_loss = is_waiting && !(hosts && is_loss_accepted(self.data_dir));
-        Ok(Step::Start(Start { hosts, accepts_loss }))
+        Ok(Remedy::Start(Start { hosts, accepts_loss }))
     }
 
-    fn plain_start(&self) -> Step {
-        Step::Start(Start { hosts: is_game(self.data_dir), accepts_loss: false })
+    fn plain_start(&self) -> Remedy {
+        Remedy::Start(Start { hosts: is_game(self.data_dir), accepts_loss: false })
     }
 
-    pub(super) fn advice(&self, trouble: Option<Problem>, step: Step) -> Advice {
+    pub(super) fn advice(&self, problem: Option<Problem>, remedy: Remedy) -> Advice {
         Advice {
-            trouble,
-            step,
+            problem,
+            remedy,
             effect: None,
             validators: None,
             stray: None,
@@ -368,8 +404,11 @@ fn stray(
     height: Height,
 ) -> Result<Option<(String, Backup)>, JournalError> {
     let placed = |catalog: &Catalog<'_>, backup: &Backup| (catalog.target.place(), backup.clone());
-    let latest = catalogs.iter().filter_map(|it| Some(placed(it, it.latest()?)));
-    if let Some((place, latest)) = latest.max_by_key(|(_, backup)| backup.created) {
+    let mut latest: Vec<_> =
+        catalogs.iter().filter_map(|it| Some(placed(it, it.latest()?))).collect();
+    latest.sort_by_key(|(_, backup)| Reverse(backup.created));
+    // Each target counts, because a host may use two disks in turn.
+    for (place, latest) in latest {
         let own = Tip::find(&journal::directory(data_dir.directory()), origin, latest.newest)?;
         if own.is_some_and(|own| latest.contradicts(own)) {
             return Ok(Some((place, latest)));

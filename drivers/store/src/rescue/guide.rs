@@ -1,35 +1,27 @@
 //! The next step for the operator of a stopped node, with complete commands. Every command prints it
 //! from [`Guide::next`], so that none contradicts another.
-//!
-//! A command ends its line, after a colon. The lines of a step are alternatives, the best first,
-//! unless one begins with "Then". Words in capitals stand for values that only the operator knows.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
 
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::identity::PeerId;
 
 use super::advice::Advice;
-use super::other_game::OtherGame;
+use super::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use super::words::{Shell, grouped};
-use super::{Key, Move, Problem, Site, Start, Step, highest_block, is_game, markers};
-use crate::Identity;
+use super::{
+    ExistingKey, Key, Message, Move, Problem, Remedy, Restorer, Start, highest_block, is_game,
+    markers, set_aside, stored_addresses,
+};
 use crate::backup::location::remembered;
-use crate::backup::{self, Target, Unusable};
-use crate::data_dir::{DataDir, PRACTICE, layout};
+use crate::backup::{Backup, Target, Unusable};
+use crate::data_dir::{DataDir, layout};
 use crate::journal::{self, Origin};
+use crate::{Identity, host_options};
 
 /// The advice for a sole validator's first start after a restore.
 pub const ASK_FRIENDS: &str = "If friends play on their own nodes, ask them to start these now: for \
     20 seconds, the game takes back any later blocks that they have.";
-
-/// The files in which a node finds the addresses of others.
-const ADDRESS_FILES: [&str; 3] = ["peers", "known-peers", "known-validators"];
-
-/// The suffix of a data directory that the advice proposes beside an occupied one.
-const SIBLING: &str = "-restored";
 
 /// A data directory, with the settings of the command that examines it.
 #[derive(Clone, Debug)]
@@ -38,8 +30,10 @@ pub struct Guide<'a> {
     pub data_dir: &'a DataDir,
     /// The target of `--backup`, or of that setting.
     pub backup: Option<&'a dyn Target>,
-    /// The command's flags that a printed start repeats, with their values.
-    pub flags: Vec<(&'static str, String)>,
+    /// The value of `--backup`, or `off` from any setting, which a printed start repeats.
+    pub backup_flag: Option<String>,
+    /// The value of `--peers`, which a printed start repeats.
+    pub peers_flag: Option<String>,
     /// The whole command, quoted and without `--accept-lost-journal`, if it is `host`.
     pub typed_host: Option<String>,
     /// Whether the settings name peers.
@@ -54,24 +48,31 @@ pub struct Guide<'a> {
 #[derive(Debug)]
 pub struct Notice {
     /// The facts that do not change the next step.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Message>,
     /// The reason not to start, if there is one.
-    pub trouble: Option<Problem>,
-    /// Its description.
-    pub problem: Option<String>,
-    /// The next step.
-    pub step: String,
+    pub diagnosis: Option<Diagnosis>,
+    /// The next step, with its alternatives.
+    pub steps: Message,
+}
+
+/// A reason not to start.
+#[derive(Clone, Debug)]
+pub struct Diagnosis {
+    /// Its kind.
+    pub problem: Problem,
+    /// Its description, with the effect of a restore.
+    pub description: Message,
 }
 
 impl Guide<'_> {
     /// Chooses the next step from the data directory and its backups. It changes nothing.
     pub fn next(&self, key: Key<'_>) -> Result<Notice, Unusable> {
-        Ok(self.notice(&self.site().advise(key)?, None))
+        Ok(self.notice(&self.restorer().advise(key)?, None))
     }
 
     /// Returns whether the directory has a game, or may be waiting for one. Other nodes get their
     /// blocks back from the network. Unlike [`next`](Self::next), it is quick.
-    pub fn is_concerned(&self) -> bool {
+    pub fn may_have_game(&self) -> bool {
         let data_dir = self.data_dir;
         let directory = journal::directory(data_dir.directory());
         let founder_has_lost_all = || {
@@ -93,345 +94,279 @@ impl Guide<'_> {
     }
 
     /// Returns the warnings that also apply while the node runs. It does not read the journal.
-    pub fn reminders(&self) -> Vec<String> {
+    pub fn reminders(&self) -> Vec<Message> {
         let skipped = markers::skipped_target(self.data_dir).map(|it| self.skipped_backups(&it));
-        self.privacy_doubt().into_iter().chain(skipped).collect()
+        let warnings = self.unknown_privacy_warning().into_iter().chain(skipped);
+        warnings.chain(self.sibling_warnings()).collect()
     }
 
     /// Returns the step for a forgotten passphrase.
-    pub fn locked_out(&self) -> String {
-        let command = self.shell.command("key import --replace");
-        format!("If the passphrase is forgotten, use the recovery phrase: {command}")
+    pub fn locked_out(&self) -> Message {
+        self.shell.step(Purpose::ReplacePassphrase, Command::ImportKey(ExistingKey::Replace))
     }
 
     /// Returns the step for an identity file that is damaged.
-    pub fn damaged_identity(&self) -> String {
-        let command = self.shell.command("key import --replace");
-        format!("Without a copy, replace it from the recovery phrase with: {command}")
+    pub fn damaged_identity(&self) -> Message {
+        self.shell.step(Purpose::ReplaceIdentity, Command::ImportKey(ExistingKey::Replace))
     }
 
     /// Returns the warning of a `backup create` without a target, if the game has had one.
-    pub fn omitted_backup(&self) -> Option<String> {
+    pub fn omitted_backup(&self) -> Option<Message> {
         let place = self.omitted_target(None)?;
-        Some(format!(
-            "this backup stays in the data directory.\nTo write one to {} too: {}{}",
-            line(&place),
-            self.shell.command("backup create"),
-            self.shell.flag("--target", Some(&place))
-        ))
+        let step =
+            self.shell.step(Purpose::AlsoBackUp(place.clone()), Command::CreateBackup(place));
+        Some(Message::from("this backup stays in the data directory.").and(step))
     }
 
     /// Returns the steps that bring the game back from `place` after the loss of its directory.
     pub fn after_loss(&self, place: &str) -> String {
-        format!(
-            "After a loss, enter the phrase with: {}\nThen restore the game with: {}",
-            self.shell.command("key import"),
-            self.restore_command(Some(&markers::full_place(place)))
-        )
+        self.steps_after_loss(place).to_string()
     }
 
-    pub(super) fn site(&self) -> Site<'_> {
-        Site::new(self.data_dir, self.backup, self.now)
+    pub(super) fn steps_after_loss(&self, place: &str) -> Message {
+        let source = Argument::Target(markers::full_place(place));
+        self.shell
+            .step(Purpose::ImportKeyAfterLoss, Command::ImportKey(ExistingKey::Keep))
+            .and(self.shell.restore_step(Purpose::ThenRestore, source))
     }
 
-    /// Puts `advice` into words. `source` is the place from which this command has restored.
+    /// Returns the step that restores the game from `place`.
+    pub fn restore_from(&self, place: &str) -> Message {
+        self.shell.restore_step(Purpose::Restore, Argument::Target(place.into()))
+    }
+
+    pub(super) fn restorer(&self) -> Restorer<'_> {
+        Restorer::new(self.data_dir, self.backup, self.now)
+    }
+
+    /// Turns `advice` into steps. `source` is the place from which this command has restored.
     pub(super) fn notice(&self, advice: &Advice, source: Option<&str>) -> Notice {
-        let problem = advice.trouble.map(|trouble| match (trouble, &advice.step, &advice.effect) {
+        let describe = |problem| match (problem, &advice.remedy, &advice.effect) {
             (Problem::NoNetwork | Problem::NotRestored, ..) => {
-                format!("the data directory {} {trouble}.", self.home())
+                format!("the data directory {} {problem}.", self.home()).into()
             }
-            (_, Step::FindBackup, _) => format!("{trouble}, and no usable backup was found."),
+            (_, Remedy::FindBackup, _) => {
+                format!("{problem}, and no usable backup was found.").into()
+            }
             (_, _, Some(effect)) => {
-                format!("{trouble}. A restore returns {}", self.shell.effect(effect))
+                self.shell.effect(&format!("{problem}. A restore returns"), effect)
             }
-            (_, _, None) => format!("{trouble}."),
-        });
+            (_, _, None) => format!("{problem}.").into(),
+        };
+        let diagnosis =
+            advice.problem.map(|problem| Diagnosis { problem, description: describe(problem) });
         let mut warnings = self.findings(advice);
         warnings.extend(self.reminders());
-        Notice { warnings, trouble: advice.trouble, problem, step: self.step(advice, source) }
+        Notice { warnings, diagnosis, steps: self.steps(advice, source) }
     }
 
     /// Returns the warnings about the backups.
-    pub(super) fn findings(&self, advice: &Advice) -> Vec<String> {
+    pub(super) fn findings(&self, advice: &Advice) -> Vec<Message> {
         let unreachable = advice.unreachable.iter();
         let unreachable =
             unreachable.map(|error| format!("cannot compare the game with its backups: {error}"));
-        let stray = advice.stray.iter().map(|(place, backup)| {
-            format!(
-                "a backup up to block {} is damaged, or of another branch of this game. See what \
-                 switching to it would lose with: {} --dry-run",
-                grouped(backup.newest.0),
-                self.shell.switch_command(place, &backup.name)
-            )
-        });
+        let stray = advice.stray.iter().map(|(place, backup)| self.stray_warning(place, backup));
         let other = advice.other_game.iter().map(|other| self.other_game(other));
-        unreachable.chain(stray).chain(other).collect()
+        unreachable.map(Message::from).chain(stray).chain(other).collect()
     }
 
-    fn step(&self, advice: &Advice, source: Option<&str>) -> String {
-        let command = |arguments| self.shell.command(arguments);
-        match (&advice.step, advice.trouble) {
-            (Step::Start(_), Some(Problem::NoNetwork)) => format!(
-                "  to play with bots: {}\n  to join friends: {}\n  to set up several validators: \
-                 {}\n  to restore a game from its backups: {}",
-                match self.shell.data_dir {
-                    Some(_) => command("host --bots 3 --open"),
-                    None => command(PRACTICE),
-                },
-                command("join TICKET"),
-                command("network new --help"),
-                self.import_command(),
-            ),
-            (Step::Start(start), _) => self.start_step(advice, *start, source),
-            (Step::Restore(place), _) => {
-                format!("Restore it with: {}", self.restore_command(place.as_deref()))
+    pub(super) fn stray_warning(&self, place: &str, backup: &Backup) -> Message {
+        let switch = |dry_run| Command::RestoreBackup {
+            place: place.into(),
+            name: backup.name.clone(),
+            replace: true,
+            dry_run,
+        };
+        let text = format!(
+            "{} has blocks that the game lacks: a backup up to block {} is damaged, or of another \
+             branch of this game. Two branches cannot be combined.",
+            line(place),
+            grouped(backup.newest.0),
+        );
+        Message::from(text)
+            .and(self.shell.step(Purpose::PreviewOtherBranch, switch(true)))
+            .and(self.shell.step(Purpose::SwitchBranch, switch(false)))
+    }
+
+    fn steps(&self, advice: &Advice, source: Option<&str>) -> Message {
+        let step = |purpose, command| self.shell.step(purpose, command);
+        match (&advice.remedy, advice.problem) {
+            (Remedy::Start(_), Some(Problem::NoNetwork)) => {
+                step(Purpose::PlayWithBots, Command::Practice)
+                    .and(step(Purpose::JoinFriends, Command::Join))
+                    .and(step(Purpose::SetUpValidators, Command::NewNetwork))
+                    .and(self.import_step(Purpose::RestoreAnyGame))
             }
-            (Step::FindBackup, trouble) => self.search_step(trouble),
-            (Step::ImportKey, Some(Problem::OtherKey)) => {
-                let listing = self.backup.and_then(|target| backup::list(target).ok());
-                let peer = listing.and_then(|listing| Some(listing.backups.last()?.origin.peer));
-                self.restore_elsewhere(&self.known_target().unwrap_or_default(), peer, None)
+            (Remedy::Start(start), _) => self.start_steps(advice, *start, source),
+            (Remedy::Restore(Some(place)), _) => self.restore_from(place),
+            (Remedy::Restore(None), _) => self.shell.restore_step(Purpose::Restore, Argument::None),
+            (Remedy::FindBackup, problem) => self.search_steps(problem),
+            (Remedy::ImportKey, Some(Problem::OtherKey)) => self.restore_other_key(),
+            (Remedy::ImportKey, _) => {
+                step(Purpose::ImportKey, Command::ImportKey(ExistingKey::Keep))
             }
-            (Step::ImportKey, _) => {
-                format!("Restore it from its recovery phrase with: {}", command("key import"))
+            (Remedy::ImportGame, Some(Problem::Moved(Move::Exported))) => {
+                step(Purpose::MoveBack, Command::ImportGame)
+                    .and(self.take_back_steps(Purpose::TakeBackExport, source))
             }
-            (Step::ImportGame, Some(Problem::Moved(Move::Exported))) => format!(
-                "To move it back, export it there, and import that new file with: {}\nIf that \
-                 computer is lost, or will never run the game, {}",
-                command("game import FILE"),
-                self.take_back_step(source)
-            ),
-            (Step::ImportGame, _) if Move::can_take_back(self.data_dir) => format!(
-                "Repeat it with the same file: {}\nIf that file is lost or outdated, and no other \
-                 computer will run the game, {}",
-                command("game import FILE"),
-                self.take_back_step(source)
-            ),
-            (Step::ImportGame, _) => {
-                format!("Repeat it with the same file: {}", command("game import FILE"))
+            (Remedy::ImportGame, _) => {
+                let take_back = || self.take_back_steps(Purpose::TakeBackImport, source);
+                step(Purpose::RepeatImport, Command::ImportGame)
+                    .and(Move::can_take_back(self.data_dir).then(take_back))
             }
         }
     }
 
     /// Returns the way to end a move without an exported file.
-    fn take_back_step(&self, source: Option<&str>) -> String {
-        let command = self.shell.command("game restore --take-back");
-        let target = match source.or(self.known_target().as_deref()) {
-            None => format!(
-                " --target DIR\nIf it made no backups, give up any nights played there with: {command}"
-            ),
-            place => self.shell.flag("--target", place),
-        };
-        format!("take it back with: {command}{target}")
+    fn take_back_steps(&self, purpose: Purpose, source: Option<&str>) -> Message {
+        match source.map(str::to_owned).or_else(|| self.known_target()) {
+            Some(place) => self.take_back_step(purpose, Argument::Target(place)),
+            None => self
+                .take_back_step(purpose, Argument::AnyTarget)
+                .and(self.take_back_step(Purpose::GiveUpLaterNights, Argument::None)),
+        }
     }
 
-    fn start_step(&self, advice: &Advice, start: Start, source: Option<&str>) -> String {
-        let mut lines = Vec::new();
-        match advice.validators {
-            Some(1) => lines.push(ASK_FRIENDS.to_owned()),
-            Some(_) if start.accepts_loss => lines.push(
+    pub(super) fn take_back_step(&self, purpose: Purpose, source: Argument) -> Message {
+        self.shell.step(purpose, Command::RestoreGame(source, RestoreMode::TakeBack))
+    }
+
+    fn start_steps(&self, advice: &Advice, start: Start, source: Option<&str>) -> Message {
+        let mut steps = Message::from(advice.validators.map(|count| match count {
+            1 => ASK_FRIENDS,
+            _ if start.accepts_loss => {
                 "Make sure that the other validators are online, and that this key runs nowhere \
                  else."
-                    .into(),
-            ),
-            Some(_) => lines.push(
-                "This validator votes once its peers have reported how far it had voted.".into(),
-            ),
-            None => {}
-        }
+            }
+            _ => "This validator votes once its peers have reported how far it had voted.",
+        }));
         if let Some(place) = self.omitted_target(source).filter(|it| markers::is_absent(it)) {
-            lines.push(format!("Connect the disk with {} first.", line(&place)));
+            steps.push(format!("Connect the disk with {} first.", line(&place)));
         }
         let mut command = self.start_command(start, source);
-        if advice.needs_peers && !self.knows_peers() {
-            lines.push(
+        let has_peers = self.has_peers || command.peers.is_some();
+        if advice.needs_peers && !has_peers && stored_addresses(self.data_dir).is_empty() {
+            steps.push(
                 "No other node's address is known. Name one with --peers, unless it is on this \
-                 local network."
-                    .into(),
+                 local network.",
             );
-            command += " --peers HOST:PORT";
+            command.peers = Some("HOST:PORT".into());
         }
-        lines.push(match markers::is_privacy_unknown(self.data_dir) {
-            true => format!("If the game was public, continue with: {command}"),
-            false => format!("Continue with: {command}"),
-        });
+        let purpose = match markers::is_privacy_unknown(self.data_dir) {
+            true => Purpose::ContinueIfPublic,
+            false => Purpose::Continue,
+        };
+        steps.push(self.shell.step(purpose, Command::Start(command)));
         // A `host` in an empty directory founds such a game, also by mistake.
-        if start.hosts && advice.validators.is_none() && self.known_target().is_none() {
-            let command = self.import_command();
-            lines.push(format!("If this is not the game that you want, restore yours: {command}"));
+        if start.hosts
+            && advice.validators.is_none()
+            && (self.known_target().is_none() || set_aside::is_unjoined(self.data_dir))
+        {
+            steps.push(self.import_step(Purpose::LeaveWrongGame));
         }
-        lines.join("\n")
+        steps
     }
 
     /// Returns the ways out if no known backup is usable.
-    fn search_step(&self, trouble: Option<Problem>) -> String {
-        let start = |hosts, accepts_loss| self.start_command(Start { hosts, accepts_loss }, None);
-        let restore = self.shell.command("game restore --target DIR");
+    fn search_steps(&self, problem: Option<Problem>) -> Message {
+        let restore = |purpose, source| self.shell.restore_step(purpose, source);
         let unread = self.known_target().filter(|place| {
             markers::is_absent(place) || markers::is_bucket(place) && self.backup.is_none()
         });
-        let mut lines = Vec::from_iter(unread.map(|place| {
-            let command = self.restore_command(Some(&place));
-            format!("Connect {}, and restore the game with: {command}", line(&place))
-        }));
-        if trouble == Some(Problem::NotRestored) {
-            lines.extend([
-                format!("If it hosted a game, name the folder with its backups: {restore}"),
-                format!("If it played in another's game: {}", self.shell.command("join TICKET")),
-                match &self.typed_host {
-                    Some(host) => {
-                        format!("Otherwise, begin a new game with: {host} --accept-lost-journal")
-                    }
-                    None => format!(
-                        "Otherwise, begin a new game, adding options such as --private: {}",
-                        start(true, true)
-                    ),
-                },
-            ]);
-            return lines.join("\n");
-        }
-        lines.push(format!("If there is a backup elsewhere, name its folder: {restore}"));
-        lines.extend(match trouble {
-            Some(Problem::NoGenesis) => vec![format!(
-                "Otherwise, copy the file `genesis` from a player's node to {}.",
-                self.home()
-            )],
-            Some(Problem::Damaged) => vec![format!(
-                "Otherwise, set the damaged journal aside with: {}",
-                self.shell.command("store repair")
-            )],
-            _ => vec![
-                format!("If other nodes have the blocks, fetch them with: {}", start(false, false)),
-                format!(
-                    "Otherwise, give up any chips and begin again with: {}",
-                    start(false, true)
-                ),
-            ],
-        });
-        lines.join("\n")
-    }
-
-    /// Describes backups that do not belong to this directory, and how to restore them.
-    pub(super) fn other_game(&self, other: &OtherGame) -> String {
-        let whose = match other.has_own_key {
-            true => "another game of this key",
-            false => "another recovery phrase",
+        let connect =
+            unread.map(|it| restore(Purpose::ConnectDisk(it.clone()), Argument::Target(it)));
+        let node = |purpose, accepts_loss| {
+            self.start_step(purpose, Start { hosts: false, accepts_loss }, None)
         };
-        let steps = self.restore_elsewhere(&other.place, Some(other.peer), other.name.as_deref());
-        format!("{} has backups of {whose}.\n{steps}", line(&other.place))
-    }
-
-    fn restore_elsewhere(&self, place: &str, peer: Option<PeerId>, name: Option<&str>) -> String {
-        let sibling = peer.and_then(|peer| self.sibling_with(peer));
-        let shell = sibling.clone().unwrap_or_else(|| self.vacant());
-        let target = shell.flag("--target", Some(place));
-        let restore = match name {
-            Some(name) => format!("backup restore{target} {}", (shell.quote)(name)),
-            None => format!("game restore{target}"),
+        let last_resorts = match problem {
+            Some(Problem::NotRestored) => {
+                let start = Start { hosts: true, accepts_loss: true };
+                let begin = match self.typed_command(start) {
+                    Some(typed) => self.shell.step(Purpose::BeginNewGame, Command::Start(typed)),
+                    None => self.start_step(Purpose::BeginNewGameWithOptions, start, None),
+                };
+                self.shell.step(Purpose::RejoinAsGuest, Command::Join).and(begin)
+            }
+            Some(Problem::NoGenesis) => {
+                let home = self.home();
+                format!("Otherwise, copy the file `genesis` from a player's node to {home}.").into()
+            }
+            Some(Problem::Damaged) => self.shell.step(Purpose::SetJournalAside, Command::Repair),
+            _ => node(Purpose::FetchFromPeers, false).and(node(Purpose::GiveUpChips, true)),
         };
-        if let Some(home) = sibling.and_then(|shell| shell.data_dir) {
-            let is_restored = name.is_some() && DataDir::new(&home).has_genesis();
-            let command = shell.command(if is_restored { "status" } else { &restore });
-            return format!("If that is the game that you want, it has a directory: {command}");
-        }
-        format!(
-            "If that is the game that you want, enter its recovery phrase with: {}\nThen restore it \
-             with: {}",
-            shell.command("key import"),
-            shell.command(&restore)
-        )
+        let purpose = match problem == Some(Problem::NotRestored) {
+            true => Purpose::RestoreHostedGame,
+            false => Purpose::NameOtherSource,
+        };
+        Message::from(connect)
+            .and(restore(purpose, Argument::AnyTarget))
+            .and(restore(Purpose::AskFriend, Argument::Friend))
+            .and(last_resorts)
     }
 
-    /// Returns the notation for a directory that can take a key: this one, or else a new one.
-    pub(super) fn vacant(&self) -> Shell {
-        let home = self.data_dir.directory();
-        if matches!(Identity::outside(home), Ok(None)) {
-            return self.shell.clone();
-        }
-        Shell { data_dir: self.siblings().find(|path| !path.exists()), ..self.shell.clone() }
-    }
-
-    /// Returns the notation for the directory into which earlier advice has imported `peer`. Another
-    /// import would leave two validators with one key.
-    pub(super) fn sibling_with(&self, peer: PeerId) -> Option<Shell> {
-        let path = self.siblings().take_while(|path| path.exists()).find(|it| has_key(it, peer))?;
-        Some(Shell { data_dir: Some(path), ..self.shell.clone() })
-    }
-
-    /// Returns whether earlier advice has led here from a directory of `peer`, whose game the
-    /// operator therefore does not want.
-    pub(super) fn has_left(&self, peer: PeerId) -> bool {
-        let home = self.data_dir.directory();
-        let name = home.file_name().unwrap_or_default().to_string_lossy();
-        name.match_indices(SIBLING)
-            .any(|(end, _)| has_key(&home.with_file_name(&name[..end]), peer))
-    }
-
-    /// Returns the command that imports an unknown key. If a sibling may have it, that is the import
-    /// into this directory, whose refusal names the right one.
-    fn import_command(&self) -> String {
-        match self.siblings().next().is_some_and(|path| path.exists()) {
-            true => self.shell.command("key import"),
-            false => self.vacant().command("key import"),
-        }
-    }
-
-    /// Returns the paths for further data directories beside this one.
-    fn siblings(&self) -> impl Iterator<Item = PathBuf> {
-        let home = self.data_dir.directory();
-        let home = std::path::absolute(home).unwrap_or_else(|_| home.to_owned());
-        (1..u32::MAX).map(move |number| {
-            let mut name = home.file_name().unwrap_or_default().to_owned();
-            name.push(if number == 1 { SIBLING.into() } else { format!("{SIBLING}-{number}") });
-            home.with_file_name(name)
-        })
-    }
-
-    pub(super) fn privacy_doubt(&self) -> Option<String> {
+    pub(super) fn unknown_privacy_warning(&self) -> Option<Message> {
         markers::is_privacy_unknown(self.data_dir).then(|| {
-            format!(
-                "the game was restored from backups without their `.files`, which hold a private \
-                 game's keys, so it runs as a public one.\n{}\nIf it was always public, delete the \
-                 file `{}` in {} to end this warning.",
-                self.privacy_remedies(),
+            let cause = "the game was restored from backups without their `.files`, which hold a \
+                         private game's keys, so it runs as a public one.";
+            Message::from(cause).and(self.privacy_remedies()).and(format!(
+                "If it was always public, delete the file `{}` in {} to end this warning.",
                 layout::PRIVACY_UNKNOWN,
                 self.home()
-            )
+            ))
         })
     }
 
-    pub(super) fn privacy_remedies(&self) -> String {
-        format!(
-            "To get its keys, link and nights back, name the folder with the `.files`: {}\nOr \
-             use any guest's copy of its last private link: {}",
-            self.shell.command("game restore --target DIR"),
-            self.shell.command("game restore --link LINK")
-        )
+    pub(super) fn privacy_remedies(&self) -> Message {
+        self.shell
+            .restore_step(Purpose::FindFiles, Argument::AnyTarget)
+            .and(self.shell.restore_step(Purpose::UsePrivateLink, Argument::Link))
     }
 
-    pub(super) fn skipped_backups(&self, place: &str) -> String {
-        let host = self.typed_host.clone().unwrap_or_else(|| self.shell.command("host"));
-        format!(
-            "the game was started without --backup, so it is no longer backed up to {}.\nTo resume \
-             those backups, start it with: {host}{}\nTo end them, and this warning: {host} --backup \
-             off",
-            line(place),
-            self.shell.flag("--backup", Some(place))
-        )
+    pub(super) fn skipped_backups(&self, place: &str) -> Message {
+        let start = Start { hosts: true, accepts_loss: false };
+        let host = self.typed_command(start).unwrap_or_else(|| self.start_command(start, None));
+        let step = |purpose, backup: &str| {
+            let command = StartCommand { backup: Some(backup.into()), ..host.clone() };
+            self.shell.step(purpose, Command::Start(command))
+        };
+        let cause = format!(
+            "the game was started without --backup, so it is no longer backed up to {}.",
+            line(place)
+        );
+        Message::from(cause)
+            .and(step(Purpose::ResumeBackups, place))
+            .and(step(Purpose::EndBackups, "off"))
     }
 
-    pub(super) fn start_command(&self, start: Start, source: Option<&str>) -> String {
-        let mut command = self.shell.command(if start.hosts { "host" } else { "node" });
-        if start.accepts_loss {
-            command += " --accept-lost-journal";
+    pub(super) fn start_step(
+        &self,
+        purpose: Purpose,
+        start: Start,
+        source: Option<&str>,
+    ) -> Message {
+        self.shell.step(purpose, Command::Start(self.start_command(start, source)))
+    }
+
+    /// Returns a start with the options of the last `host`. This command's own settings win.
+    fn start_command(&self, start: Start, source: Option<&str>) -> StartCommand {
+        let stored = if start.hosts { host_options::read(self.data_dir) } else { Vec::new() };
+        let (peers, others): (Vec<_>, Vec<_>) =
+            stored.into_iter().partition(|it| it.flag == "peers");
+        let peers: Vec<_> = peers.into_iter().filter_map(|option| option.value).collect();
+        let peers = (!self.has_peers && !peers.is_empty()).then(|| peers.join(","));
+        StartCommand {
+            start,
+            typed: None,
+            options: others.iter().flat_map(|option| option.words(self.data_dir)).collect(),
+            backup: self.backup_flag.clone().or_else(|| self.omitted_target(source)),
+            peers: self.peers_flag.clone().or(peers),
         }
-        command += &self.shell.flag("--backup", self.omitted_target(source).as_deref());
-        command.extend(self.flags.iter().map(|(name, value)| self.shell.flag(name, Some(value))));
-        command
     }
 
-    pub(super) fn restore_command(&self, place: Option<&str>) -> String {
-        self.shell.command("game restore") + self.shell.flag("--target", place).as_str()
+    /// Returns this command, if it is `host`.
+    fn typed_command(&self, start: Start) -> Option<StartCommand> {
+        let typed = Some(self.typed_host.clone()?);
+        Some(StartCommand { start, typed, options: Vec::new(), backup: None, peers: None })
     }
 
     /// Returns the target that a start needs as a flag, because no setting names one.
@@ -447,16 +382,11 @@ impl Guide<'_> {
 
     /// Returns whether the command has a target, or `--backup off`.
     pub(super) fn names_backup(&self) -> bool {
-        self.backup.is_some() || self.flags.iter().any(|(name, _)| *name == "--backup")
+        self.backup.is_some() || self.backup_flag.is_some()
     }
 
-    fn known_target(&self) -> Option<String> {
+    pub(super) fn known_target(&self) -> Option<String> {
         self.backup.map(|target| target.place()).or_else(|| remembered(self.data_dir))
-    }
-
-    fn knows_peers(&self) -> bool {
-        let read = |name| self.data_dir.read(name).ok().flatten();
-        self.has_peers || ADDRESS_FILES.into_iter().filter_map(read).any(|it| it.contains(':'))
     }
 
     pub(super) fn home(&self) -> String {
@@ -464,13 +394,20 @@ impl Guide<'_> {
     }
 }
 
-impl fmt::Display for Notice {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.problem.iter().try_for_each(|problem| writeln!(formatter, "{problem}"))?;
-        formatter.write_str(&self.step)
+impl Notice {
+    /// Returns the kind of the reason not to start, if there is one.
+    pub fn problem(&self) -> Option<Problem> {
+        self.diagnosis.as_ref().map(|diagnosis| diagnosis.problem)
+    }
+
+    /// Returns the diagnosis and the steps.
+    pub(super) fn message(&self) -> Message {
+        Message::from(self.diagnosis.clone().map(|it| it.description)).and(self.steps.clone())
     }
 }
 
-fn has_key(home: &Path, peer: PeerId) -> bool {
-    matches!(Identity::outside(home), Ok(Some(key)) if key.address.peer == peer)
+impl fmt::Display for Notice {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.message().fmt(formatter)
+    }
 }

@@ -4,17 +4,23 @@
 //! by the later blocks that are still readable in a damaged journal.
 //!
 //! Commands use a [`Guide`], which chooses the next step for a stopped game and restores it, and a
-//! [`Staging`] directory to move it.
+//! [`Staging`] directory to move it. A [`RestoreSource`] turns whatever the operator has left of a
+//! game into backups. All advice is a [`Message`] of typed steps.
 
 mod advice;
 mod commands;
 mod compat;
+mod elsewhere;
 mod guide;
 mod markers;
 mod moving;
 mod other_game;
+mod restore;
+mod restorer;
 mod secrets;
-mod site;
+mod set_aside;
+mod source;
+mod step;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -28,13 +34,16 @@ use bitcraps_protocol::event::{Label, Record};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::time::BlockTime;
 
-pub use self::advice::{Advice, Key, Problem, Start, Step};
-pub use self::commands::{Refusal, Report, Request};
+pub use self::advice::{Advice, Key, Problem, Remedy, Start};
+pub use self::commands::Refusal;
 #[expect(deprecated, reason = "released paths")]
 pub use self::compat::{Rescue, Trouble, find_genesis};
-pub use self::guide::{ASK_FRIENDS, Guide, Notice};
+pub use self::guide::{ASK_FRIENDS, Diagnosis, Guide, Notice};
 pub use self::moving::{ImportError, Imported, Move, Staging, portable};
-pub use self::site::{Restored, Site, remember_target};
+pub use self::restore::{Report, Request, stored_addresses};
+pub use self::restorer::{Restored, Restorer, remember_target};
+pub use self::source::RestoreSource;
+pub use self::step::{ExistingKey, Message};
 pub use self::words::{Shell, grouped};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target, Unusable, claimed_height};
 use crate::data_dir::DataDir;

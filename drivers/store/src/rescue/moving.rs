@@ -12,7 +12,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
-use super::{Plan, Site, highest_block, is_game};
+use super::{Plan, Restorer, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, attachment_name};
 use crate::backup::{self, Backup, BackupError, Catalog, Directory, Restore, Subject, Unusable};
 use crate::data_dir::layout::{self, Rule};
@@ -201,10 +201,10 @@ impl<'a> Staging<'a> {
             return Err(ImportError::Occupied);
         }
         let restore = Restore::plan(home, (&target, &chain), keypair, true)?;
-        let site = Site::new(data_dir, None, now);
+        let restorer = Restorer::new(data_dir, None, now);
         let is_repeated = importing(data_dir).is_some_and(|name| name == last.name);
         let known =
-            if is_repeated { Height(0) } else { recoverable(&site, &genesis, keypair, last)? };
+            if is_repeated { Height(0) } else { recoverable(&restorer, &genesis, keypair, last)? };
         let lacking = restore.lost_blocks.max(known.0.saturating_sub(height.0));
         let has_left = data_dir.moved_marker().exists();
         let is_unused = restore.aside.is_none() && !is_game(data_dir);
@@ -223,8 +223,8 @@ impl<'a> Staging<'a> {
         }
         // Even at the same height, the old journal lacks the votes from the other computer.
         restore.run()?;
-        site.accept_loss(&genesis, last.origin)?;
-        site.mark_game(&genesis, last.origin)?;
+        restorer.accept_loss(&genesis, last.origin)?;
+        restorer.mark_game(&genesis, last.origin)?;
         if is_game(data_dir) {
             if attachment.is_some() {
                 let name = attachment_name(&last.name);
@@ -305,12 +305,12 @@ fn importing(data_dir: &DataDir) -> Option<String> {
 
 /// Returns the highest block that the data directory has or can restore by itself.
 fn recoverable(
-    site: &Site<'_>,
+    restorer: &Restorer<'_>,
     genesis: &Genesis,
     keypair: &Keypair,
     backup: &Backup,
 ) -> Result<Height, Unusable> {
-    let plan = Plan::new(site.data_dir, genesis, keypair, &[&site.local], site.now)?;
-    let own = highest_block(&journal::directory(site.data_dir.directory()), backup.origin)?;
+    let plan = Plan::new(restorer.data_dir, genesis, keypair, &[&restorer.local], restorer.now)?;
+    let own = highest_block(&journal::directory(restorer.data_dir.directory()), backup.origin)?;
     Ok(plan.map_or(own, |plan| own.max(plan.effect.height)))
 }

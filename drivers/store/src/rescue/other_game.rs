@@ -7,7 +7,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
 
-use super::{Site, highest_block};
+use super::{Restorer, highest_block};
 use crate::backup::{self, Backup, BackupError, Catalog, Target};
 use crate::data_dir::AUDIT_DIRECTORY;
 use crate::data_dir::layout::{self, GROUP_LINK, Scope};
@@ -22,16 +22,20 @@ pub(super) struct OtherGame {
     pub(super) has_own_key: bool,
     /// Its highest usable backup, if the key has several games there.
     pub(super) name: Option<String>,
+    /// Whether the place has the game's identity too, so that no recovery phrase is needed.
+    pub(super) has_identity: bool,
 }
 
 impl OtherGame {
     /// Looks in `target` for a network other than `genesis` and its predecessor, by preference for
-    /// one of `peer`. With its `keypair`, that counts only if it can be restored.
+    /// one of `peer`. With its `keypair`, that counts only if it can be restored. Only backups
+    /// that are `wanted` count.
     pub(super) fn find(
         target: &dyn Target,
         genesis: Option<&Genesis>,
         peer: PeerId,
         keypair: Option<&Keypair>,
+        wanted: impl Fn(&Backup) -> bool,
     ) -> Option<Self> {
         let listing = match keypair {
             Some(keypair) => backup::list_with_key(target, keypair, None),
@@ -46,7 +50,7 @@ impl OtherGame {
         let predecessor = genesis.and_then(Genesis::inheritance).map(|it| it.network);
         let known = [genesis.map(Genesis::network), predecessor];
         let mut others = backups.clone();
-        others.retain(|it| !known.contains(&Some(it.origin.network)));
+        others.retain(|it| !known.contains(&Some(it.origin.network)) && wanted(it));
         others.sort_by_key(|it| (it.origin.peer == peer, it.newest));
         let has_own_key = others.last()?.origin.peer == peer;
         let best = match keypair.filter(|_| has_own_key) {
@@ -55,11 +59,17 @@ impl OtherGame {
         };
         let is_rival = |it: &Backup| it.origin.peer == peer && it.origin != best.origin;
         let name = (has_own_key && backups.iter().any(is_rival)).then(|| best.name.clone());
-        Some(Self { place: target.place(), peer: best.origin.peer, has_own_key, name })
+        Some(Self {
+            place: target.place(),
+            peer: best.origin.peer,
+            has_own_key,
+            name,
+            has_identity: false,
+        })
     }
 }
 
-impl Site<'_> {
+impl Restorer<'_> {
     /// Returns a target with a game of `peer` that may take the place of the directory's network,
     /// because `peer` has founded that alone, and nothing shows that it ever had a block.
     pub(super) fn hidden_game(
@@ -83,7 +93,8 @@ impl Site<'_> {
             && history::indexed_height(home, origin.network) == Height(0)
             && self.targets().into_iter().all(is_empty);
         let has_game = |target: &&dyn Target| {
-            OtherGame::find(*target, Some(genesis), peer, keypair).is_some_and(|it| it.has_own_key)
+            OtherGame::find(*target, Some(genesis), peer, keypair, |_| true)
+                .is_some_and(|it| it.has_own_key)
         };
         // The local backups leave with the network.
         self.targets().into_iter().skip(1).filter(|_| is_unused).find(has_game)

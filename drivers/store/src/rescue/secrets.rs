@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::keyring::StoredKeys;
 use data_encoding::HEXLOWER;
 
-use super::{Plan, Site, Source, highest_block, is_game};
+use super::{Plan, Restorer, Source, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target};
 use crate::data_dir::layout::{self, NIGHTS, PRIVACY_UNKNOWN, RECOVERED_NIGHTS, Rule};
@@ -74,14 +74,14 @@ impl Plan<'_> {
 impl Secrets {
     /// Plans the files. Call it before the journal is replaced with `basis`.
     pub(super) fn find(
-        site: &Site<'_>,
+        restorer: &Restorer<'_>,
         origin: Origin,
         keypair: &Keypair,
         link: Option<&RoutedTicket>,
         basis: Option<Basis<'_>>,
     ) -> Result<Self, BackupError> {
-        let home = site.data_dir.directory();
-        let mut copies = Copies::find(site, origin, keypair, basis)?;
+        let home = restorer.data_dir.directory();
+        let mut copies = Copies::find(restorer, origin, keypair, basis)?;
         let has = |name| home.join(name).exists();
         // A start in doubt prints links without a key, which prove nothing.
         let has_run_in_doubt =
@@ -91,11 +91,11 @@ impl Secrets {
             link
         });
         copies.all.extend(link);
-        copies.all.extend(of_bot(site));
+        copies.all.extend(of_bot(restorer));
 
         // A directory that has kept its other secrets would have kept the network's keys too.
         let has_survived =
-            has(GROUP_LINK) || site.data_dir.has_genesis() && !is_game(site.data_dir);
+            has(GROUP_LINK) || restorer.data_dir.has_genesis() && !is_game(restorer.data_dir);
         let is_privacy_known = has(NETWORK_KEYS)
             || has_survived && !has(PRIVACY_UNKNOWN)
             || copies.all.iter().any(is_certain);
@@ -122,30 +122,34 @@ impl Secrets {
     }
 
     /// Returns whether the data directory has no usable network key, although a backup has one.
-    pub(super) fn lacks_keys(site: &Site<'_>, catalogs: &[Catalog<'_>], keypair: &Keypair) -> bool {
-        if site.data_dir.keys().is_ok_and(|stored| !stored.keys.is_empty()) {
+    pub(super) fn lacks_keys(
+        restorer: &Restorer<'_>,
+        catalogs: &[Catalog<'_>],
+        keypair: &Keypair,
+    ) -> bool {
+        if restorer.data_dir.keys().is_ok_and(|stored| !stored.keys.is_empty()) {
             return false;
         }
         let found = catalogs.iter().filter_map(|it| attachments(it, keypair, QUICK_SEARCH).ok());
-        let mut sources = found.flatten().map(|(_, attachment)| attachment).chain(of_bot(site));
+        let mut sources = found.flatten().map(|(_, attachment)| attachment).chain(of_bot(restorer));
         sources.any(|source| source.0.get(NETWORK_KEYS).is_some_and(|it| version(it).is_some()))
     }
 }
 
 impl Copies {
     fn find(
-        site: &Site<'_>,
+        restorer: &Restorer<'_>,
         origin: Origin,
         keypair: &Keypair,
         basis: Option<Basis<'_>>,
     ) -> Result<Self, BackupError> {
-        let home = site.data_dir.directory();
+        let home = restorer.data_dir.directory();
         let mut own = Height(0);
         let mut found = Vec::new();
-        for (index, target) in site.targets().into_iter().enumerate() {
-            let catalog = Catalog::open_with_key(target, origin, Some(keypair), site.now)?;
+        for (index, target) in restorer.targets().into_iter().enumerate() {
+            let catalog = Catalog::open_with_key(target, origin, Some(keypair), restorer.now)?;
             if index == 0 {
-                own = own_height(site, origin, catalog.height())?;
+                own = own_height(restorer, origin, catalog.height())?;
             }
             found.extend(attachments(&catalog, keypair, usize::MAX)?);
         }
@@ -228,8 +232,12 @@ fn is_certain(copy: &Attachment) -> bool {
 
 /// Returns the height that the data directory's files have seen, or 0 if that is unknown. Its own
 /// backups reach the height `local`.
-fn own_height(site: &Site<'_>, origin: Origin, local: Height) -> Result<Height, BackupError> {
-    let home = site.data_dir.directory();
+fn own_height(
+    restorer: &Restorer<'_>,
+    origin: Origin,
+    local: Height,
+) -> Result<Height, BackupError> {
+    let home = restorer.data_dir.directory();
     let directory = journal::directory(home);
     let mut height = highest_block(&directory, origin)?;
     let is_intact = height > Height(0)
@@ -302,8 +310,8 @@ fn of_link(link: &RoutedTicket, host: PeerId) -> Attachment {
 }
 
 /// Returns the copy of the network's keys that the game's first bot has.
-fn of_bot(site: &Site<'_>) -> Option<Attachment> {
-    let keys = fs::read(site.data_dir.directory().join("bots/1").join(NETWORK_KEYS)).ok()?;
+fn of_bot(restorer: &Restorer<'_>) -> Option<Attachment> {
+    let keys = fs::read(restorer.data_dir.directory().join("bots/1").join(NETWORK_KEYS)).ok()?;
     Some(Attachment([(NETWORK_KEYS.into(), keys)].into()))
 }
 

@@ -1,11 +1,18 @@
-//! Formats commands and the effect of a restore for the operator's terminal.
+//! Renders steps, and the effect of a restore, for the operator's terminal.
+//!
+//! A command ends its line, after a colon. Words in capitals stand for values that only the operator
+//! knows.
 
+use std::borrow::Cow;
+use std::fmt;
 use std::path::PathBuf;
 
 use bitcraps_api::user_text::line;
 use bitcraps_protocol::time::BlockTime;
 
-use super::Effect;
+use super::step::{Argument, Command, Line, Purpose, RestoreMode, StartCommand};
+use super::{Effect, ExistingKey, Message};
+use crate::data_dir::PRACTICE;
 
 /// The notation of commands and times on the operator's computer.
 #[derive(Clone, Debug)]
@@ -28,21 +35,69 @@ impl Shell {
     }
 
     /// Returns a flag with a leading space, or nothing if it has no `value`.
-    pub(super) fn flag(&self, name: &str, value: Option<&str>) -> String {
+    fn flag(&self, name: &str, value: Option<&str>) -> String {
         let Some(value) = value else { return String::new() };
         // As a word of its own, it would be read as another flag.
         let separator = if value.starts_with('-') { '=' } else { ' ' };
         format!(" {name}{separator}{}", (self.quote)(value))
     }
 
-    /// Returns the command that replaces the journal with the backup `name`.
-    pub(super) fn switch_command(&self, place: &str, name: &str) -> String {
-        let target = self.flag("--target", Some(place));
-        self.command(&format!("backup restore --replace{target} {}", (self.quote)(name)))
+    pub(super) fn render(&self, command: &Command) -> String {
+        let target = |place: &str| self.flag("--target", Some(place));
+        let arguments: Cow<'_, str> = match command {
+            Command::Start(start) => return self.render_start(start),
+            Command::Status => "status".into(),
+            Command::Practice if self.data_dir.is_some() => "host --bots 3 --open".into(),
+            Command::Practice => PRACTICE.into(),
+            Command::Join => "join TICKET".into(),
+            Command::NewNetwork => "network new --help".into(),
+            Command::ImportKey(ExistingKey::Keep) => "key import".into(),
+            Command::ImportKey(ExistingKey::Replace) => "key import --replace".into(),
+            Command::ImportKey(ExistingKey::SetAside) => "key import --set-aside".into(),
+            Command::RestoreGame(source, mode) => {
+                let mode = match mode {
+                    RestoreMode::Plain => "",
+                    RestoreMode::TakeBack => " --take-back",
+                    RestoreMode::SetAside => " --set-aside",
+                };
+                let source = match source {
+                    Argument::None => "",
+                    Argument::Target(place) => &target(place),
+                    Argument::AnyTarget => " --target DIR",
+                    Argument::Link => " --link LINK",
+                    Argument::Friend => " --link LINK --peers HOST:PORT",
+                };
+                format!("game restore{mode}{source}").into()
+            }
+            Command::RestoreBackup { place, name, replace, dry_run } => {
+                let replace = if *replace { " --replace" } else { "" };
+                let dry_run = if *dry_run { " --dry-run" } else { "" };
+                let name = (self.quote)(name);
+                format!("backup restore{replace}{} {name}{dry_run}", target(place)).into()
+            }
+            Command::CreateBackup(place) => format!("backup create{}", target(place)).into(),
+            Command::ImportGame => "game import FILE".into(),
+            Command::Repair => "store repair".into(),
+        };
+        self.command(&arguments)
     }
 
-    /// Describes the state to which a restore returns, as the rest of a sentence.
-    pub(super) fn effect(&self, effect: &Effect) -> String {
+    fn render_start(&self, command: &StartCommand) -> String {
+        let StartCommand { start, typed, options, backup, peers } = command;
+        let mut text = typed.clone().unwrap_or_else(|| {
+            let name = self.command(if start.hosts { "host" } else { "node" });
+            options.iter().fold(name, |text, word| format!("{text} {}", (self.quote)(word)))
+        });
+        if start.accepts_loss {
+            text += " --accept-lost-journal";
+        }
+        text += &self.flag("--backup", backup.as_deref());
+        text += &self.flag("--peers", peers.as_deref());
+        text
+    }
+
+    /// Describes the state to which a restore returns, in a sentence that begins with `opening`.
+    pub(super) fn effect(&self, opening: &str, effect: &Effect) -> Message {
         let lost = match effect.lost_blocks {
             0 => "No later block is known; any bets and payments after that time are lost".into(),
             blocks => format!(
@@ -52,16 +107,97 @@ impl Shell {
         };
         let kept = effect.aside.as_ref().map(|path| line(&path.to_string_lossy()));
         let kept = kept.map(|path| format!(" The old journal is kept in {path}."));
-        let other = effect.other_branch.as_ref().map(|(place, name)| {
-            format!(
-                " The game was last played on another, lower branch, which this undoes. To keep \
-                 that one instead, run `{}`.",
-                self.switch_command(place, name)
-            )
+        let other = effect.other_branch.clone().map(|(place, name)| {
+            let switch = Command::RestoreBackup { place, name, replace: true, dry_run: false };
+            Message::from("The game was last played on another, lower branch, which this undoes.")
+                .and(self.step(Purpose::SwitchBranch, switch))
         });
-        let notes: String = kept.into_iter().chain(other).collect();
-        let time = (self.time)(effect.time);
-        format!("to block {} of {time}. {lost}.{notes}", grouped(effect.height.0))
+        let (height, time) = (grouped(effect.height.0), (self.time)(effect.time));
+        let kept = kept.unwrap_or_default();
+        Message::from(format!("{opening} to block {height} of {time}. {lost}.{kept}")).and(other)
+    }
+}
+
+impl fmt::Display for Message {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines = self.0.iter().map(|line| match line {
+            Line::Text(text) => text.clone(),
+            Line::Step(step) => format!("{}: {}", step.purpose, step.shell.render(&step.command)),
+        });
+        formatter.write_str(&lines.collect::<Vec<_>>().join("\n"))
+    }
+}
+
+impl fmt::Display for Purpose {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match self {
+            Self::PlayWithBots => "  to play with bots",
+            Self::JoinFriends => "  to join friends",
+            Self::SetUpValidators => "  to set up several validators",
+            Self::RestoreAnyGame => "  to restore a game from its backups",
+            Self::RestoreHostedGame => {
+                "If it hosted a game, name its backups, old data directory or export"
+            }
+            Self::RejoinAsGuest => "If it played in another's game",
+            Self::BeginNewGame => "Otherwise, begin a new game with",
+            Self::BeginNewGameWithOptions => {
+                "Otherwise, begin a new game, adding options such as --private"
+            }
+            Self::Continue => "Continue with",
+            Self::ContinueIfPublic => "If the game was public, continue with",
+            Self::KeepOlderState => "Otherwise, keep this older state with",
+            Self::SeeNextStep => "For the next step, run",
+            Self::Restore => "Restore it with",
+            Self::ThenRestore => "Then restore the game with",
+            Self::NameSource => "Name the game's backups, old data directory or export",
+            Self::NameOtherSource => "If there is a backup elsewhere, name its folder",
+            Self::UseLocalBackups => "To use only the local backups",
+            Self::AskFriend => "Without a backup, a friend's own node can return the game",
+            Self::FetchFromPeers => "If other nodes have the blocks, fetch them with",
+            Self::SetJournalAside => "Otherwise, set the damaged journal aside with",
+            Self::GiveUpChips => "Otherwise, give up any chips and begin again with",
+            Self::PreviewOtherBranch => "See what switching to it would lose with",
+            Self::SwitchBranch => "To switch to that branch",
+            Self::ImportKey => "Restore it from its recovery phrase with",
+            Self::ImportKeyAfterLoss => "After a loss, enter the phrase with",
+            Self::ReplacePassphrase => "If the passphrase is forgotten, use the recovery phrase",
+            Self::ReplaceIdentity => "Without a copy, replace it from the recovery phrase with",
+            Self::FindFiles => {
+                "To get its keys, link and nights back, name the folder with the `.files`"
+            }
+            Self::UsePrivateLink => "Or use any guest's copy of its last private link",
+            Self::LeaveWrongGame => "If this is not the game that you want, restore yours",
+            Self::ImportOtherKey => {
+                "If that is the game that you want, enter its recovery phrase with"
+            }
+            Self::RestoreOtherGame => "If that is the game that you want, restore it with",
+            Self::UseOtherDirectory => "If that is the game that you want, it has a directory",
+            Self::SetGameAside => {
+                "Nobody has joined its game. To set both aside, and import yours here"
+            }
+            Self::ImportElsewhere => "Import yours into a new directory with",
+            Self::UseImportedKey => "Yours is already imported. See",
+            Self::MoveBack => "To move it back, export it there, and import that new file with",
+            Self::RepeatImport => "Repeat it with the same file",
+            Self::TakeBackExport => {
+                "If that computer is lost, or will never run the game, take it back with"
+            }
+            Self::TakeBackImport => {
+                "If that file is lost or outdated, and no other computer will run the game, take \
+                 it back with"
+            }
+            Self::NameLaterBackups => "Name the folder with the other computer's backups",
+            Self::GiveUpLaterNights => {
+                "If it made no backups, give up any nights played there with"
+            }
+            Self::ResumeBackups => "To resume those backups, start it with",
+            Self::EndBackups => "To end them, and this warning",
+            Self::ConnectDisk(place) => {
+                &format!("Connect {}, and restore the game with", line(place))
+            }
+            Self::AlsoBackUp(place) => &format!("To write one to {} too", line(place)),
+        };
+        formatter.write_str(text)
     }
 }
 

@@ -114,8 +114,8 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
-    if let Command::Game(GameCommand::Restore { target, .. }) = &cli.command {
-        backup::warn_of_target(&config, target.as_deref());
+    if let Command::Game(GameCommand::Restore(arguments)) = &cli.command {
+        backup::warn_of_target(&config, arguments.target.as_deref());
     }
     config.remember_flags()?;
     let runtime = start_runtime()?;
@@ -214,15 +214,8 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
         Command::Break(arguments) => game::plan::take_break(&session, arguments).await,
         Command::Standings(arguments) => standings::run(&session, arguments).await,
         Command::Game(GameCommand::Tool(command)) => game::run(&session, command).await,
-        Command::Game(GameCommand::Restore { target, link, take_back, dry_run }) => {
-            host::rescue::run(
-                &config,
-                target.as_deref(),
-                link.as_deref(),
-                take_back,
-                dry_run,
-                output,
-            )
+        Command::Game(GameCommand::Restore(arguments)) => {
+            host::rescue::run(&config, arguments, output).await
         }
         Command::Game(GameCommand::Export { file, encrypt }) => {
             host::moving::export(&config, &file, encrypt, output)

@@ -1,11 +1,11 @@
 //! A host who types only what the program prints gets the game back, also after ordinary mistakes.
 //! With `--nocapture`, the tests print their transcripts.
 
+use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
@@ -87,8 +87,29 @@ impl Desk {
         Terminal::spawn(self.computer, self.data_dir(), self.shell("exec ", line))
     }
 
-    async fn first_night(&self) -> Value {
-        json(&self.data_dir(), &["standings", "--night", "1"]).await
+    /// Types the `usual` command on a new `computer`, quits, and returns all that it has printed.
+    async fn hosts_by_mistake(&mut self, computer: &'static str, usual: &str) -> String {
+        self.computer = computer;
+        let mut host = self.starts(usual);
+        host.link().await;
+        host.prints("the game that you want").await;
+        let said = host.take_output();
+        host.types("quit").await;
+        host.prints("restore yours").await;
+        assert!(host.process.wait().await.unwrap().success());
+        said
+    }
+
+    /// Returns the link, the balances, the first night, the house rules and the keys of a game.
+    async fn game(&self, host: &Terminal) -> impl PartialEq + Debug + use<> {
+        let link = host.link().await;
+        let players = standings(host).await;
+        assert_eq!(players.len(), 2);
+        assert!(host.client.status().await.unwrap().private.is_some());
+        let night = json(&self.data_dir(), &["standings", "--night", "1"]).await;
+        let rules = json(&self.data_dir(), &["table", "show"]).await["rules"].take();
+        assert_eq!(rules["shooter_ms"], 3000);
+        (link, players, night, rules, fs::read(self.data_dir().join("network-keys")).unwrap())
     }
 }
 
@@ -103,36 +124,94 @@ fn printed<'a>(said: &'a str, label: &str) -> &'a str {
 async fn new_computer_gets_the_private_game_back_by_typing_what_is_printed() {
     let mut desk = Desk::new();
     fs::write(desk.path("quick.json"), r#"{"window_ms": 0, "shooter_ms": 3000}"#).unwrap();
-    let mut host =
-        desk.starts("bitcraps host friday --private --no-qr --rules quick.json --backup DIR");
+    let without_backups = "bitcraps host friday --private --no-qr --rules quick.json";
+    let usual = &format!("{without_backups} --backup DIR");
+    let mut host = desk.starts(usual);
     play_night(&mut host, desk.temporary.path(), 1).await;
     quit(host).await;
-    let host = desk.starts("bitcraps host --no-qr --backup DIR");
+    let mut host = desk.starts(usual);
     host.prints("night 2 begins").await;
     host.runs(&["transfer", "anna", "700"]).await;
-    let expected = (host.link().await, standings(&host).await, desk.first_night().await);
-    assert_eq!(expected.1.len(), 2);
+    let (expected, link) = (desk.game(&host).await, host.link().await);
+    // Without a table, only the printed options bring the house rules back.
+    host.types("last hand").await;
+    host.prints("the table has closed").await;
+    let address = free_place();
+    let anna = Terminal::start(desk.temporary.path(), "anna", &["node", "--listen", &address]);
+    anna.prints("ready").await;
+    anna.catches_up_with(&host).await;
     quit(host).await;
     desk.write_down_phrase().await;
-    let keys = fs::read(desk.data_dir().join("network-keys")).unwrap();
 
-    println!("\nThe computer is lost. A new one mounts the second disk under another name.\n");
+    println!("\nThe computer is lost. Its host has no backup, but a friend has a node.\n");
     fs::remove_dir_all(desk.path("old")).unwrap();
+    let said = desk.hosts_by_mistake("spare", without_backups).await;
+    let said = desk.types(printed(&said, "restore yours"), 0).await;
+    let ask = printed(&said, "a friend's own node").replace("LINK", &format!("'{link}'"));
+    let absent = free_place();
+    desk.types(&ask.replace("HOST:PORT", &absent), 3).await;
+    let said = desk.types(&ask.replace("HOST:PORT", &format!("{absent},{address}")), 0).await;
+    assert!(said.contains(&format!("{absent} did not return the game")));
+    drop(anna);
+    let host = desk.starts(printed(&said, "Continue with"));
+    assert_eq!(desk.game(&host).await, expected);
+    quit(host).await;
+
+    println!("\nInstead, a new computer mounts the second disk, under another name.\n");
     let disk = desk.path("Pat's disk");
     fs::rename(desk.path("usb"), &disk).unwrap();
     desk.disk = format!("\"{}\"", disk.display());
-    desk.computer = "new";
+    desk.computer = "careful";
     let said = desk.types("bitcraps status", 3).await;
     let said = desk.types(printed(&said, "to restore a game"), 0).await;
     let said = desk.types(printed(&said, "If it hosted a game"), 0).await;
-    let mut host = desk.starts(printed(&said, "Continue with"));
-    assert_eq!((host.link().await, standings(&host).await, desk.first_night().await), expected);
-    assert!(host.client.status().await.unwrap().private.is_some());
-    assert_eq!(fs::read(desk.data_dir().join("network-keys")).unwrap(), keys);
-    host.runs(&["standings", "--nights"]).await;
-    host.types("quit").await;
-    host.prints(&format!("backed up to {}, up to block", disk.display())).await;
-    assert!(host.process.wait().await.unwrap().success());
+    assert!(printed(&said, "Continue with").ends_with(&desk.disk));
+
+    let said = desk.hosts_by_mistake("new", usual).await;
+    let said = desk.types(printed(&said, "the game that you want"), 0).await;
+    let said = desk.types(printed(&said, "Restore it with"), 0).await;
+    for command in [printed(&said, "Continue with"), usual] {
+        let mut host = desk.starts(command);
+        assert_eq!(desk.game(&host).await, expected);
+        host.runs(&["standings", "--nights"]).await;
+        host.types("quit").await;
+        host.prints(&format!("backed up to {}, up to block", disk.display())).await;
+        assert!(host.process.wait().await.unwrap().success());
+        assert!(!host.take_output().contains("the game that you want"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_disk_and_export_bring_their_key_or_open_with_the_phrase() {
+    let mut desk = Desk::with_game().await;
+    let files = |desk: &Desk| {
+        ["genesis", "network-keys", "group-link"]
+            .map(|it| fs::read(desk.data_dir().join(it)).unwrap())
+    };
+    let expected = files(&desk);
+    desk.hosts_by_mistake("hasty", "bitcraps host friday").await;
+    let said = desk.types("bitcraps game import old", 2).await;
+    let said = desk.types(printed(&said, "Restore it with"), 0).await;
+    desk.types(printed(&said, "the game that you want"), 0).await;
+    assert_eq!(files(&desk), expected);
+
+    let sealed = "BITCRAPS_PASSPHRASE=forgotten bitcraps";
+    desk.types(&format!("{sealed} key seal && {sealed} game export friday.game --encrypt"), 0)
+        .await;
+    desk.computer = "remembering";
+    desk.types(&format!("{sealed} game restore --target friday.game"), 0).await;
+    assert_eq!(files(&desk), expected);
+    for (computer, command) in [("importing", "import"), ("restoring", "restore --target")] {
+        desk.computer = computer;
+        let command = format!("bitcraps game {command} friday.game");
+        let said = desk.types(&command, 2).await;
+        assert_eq!(printed(&said, "Then restore"), "bitcraps game restore --target friday.game");
+        desk.types(printed(&said, "is forgotten"), 0).await;
+        desk.types(&command, 0).await;
+        assert_eq!(files(&desk), expected);
+        assert!(desk.data_dir().join("history.redb").exists());
+        assert!(desk.types("bitcraps key export", 0).await.contains(&desk.phrase));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -165,10 +244,12 @@ async fn hosting_before_the_restore_leads_back_to_the_backups() {
     }
     desk.types("bitcraps doctor", 0).await;
 
-    // A game with blocks stays, and the lost one gets another directory.
+    // A game in which somebody else has chips stays, and the lost one gets another directory.
+    let guest = json(&desk.data_dir(), &["key", "card"]).await;
     desk.computer = "hasty";
     let host = desk.starts("bitcraps host");
     host.link().await;
+    host.runs(&["transfer", guest["address"].as_str().unwrap(), "100"]).await;
     quit(host).await;
     let refused = desk.types("bitcraps key import", 2).await;
     let said = desk.types("bitcraps game restore --target DIR", 0).await;
@@ -179,7 +260,9 @@ async fn hosting_before_the_restore_leads_back_to_the_backups() {
     desk.types(printed(&said, "Then restore"), 0).await;
     let restored = desk.data_dir().with_file_name("bitcraps-restored");
     assert_eq!(fs::read(restored.join("genesis")).unwrap(), genesis);
-    for (command, code) in [("key import", 2), ("game restore --target DIR", 0)] {
+    for (command, code) in
+        [("key import", 2), ("game restore --target DIR", 0), ("status", 3), ("doctor", 0)]
+    {
         let said = desk.types(&format!("bitcraps {command}"), code).await;
         assert!(said.contains("bitcraps-restored ") && !said.contains("restored-2"));
     }
@@ -189,9 +272,9 @@ async fn hosting_before_the_restore_leads_back_to_the_backups() {
 async fn forgotten_flag_passphrase_and_files_and_a_failed_move_each_have_a_step() {
     let mut desk = Desk::with_game().await;
     let backups = desk.types("bitcraps backup list --target DIR", 0).await;
-    let host = desk.starts("bitcraps host");
+    let host = desk.starts("bitcraps host friday");
     let link = host.link().await;
-    let usual = format!("bitcraps host --backup {}", desk.disk);
+    let usual = format!("bitcraps host friday --backup {}", desk.disk);
     assert_eq!(printed(&host.prints("To resume").await, "To resume"), usual);
     assert_eq!(printed(&desk.types("bitcraps status", 0).await, "To resume"), usual);
     quit(host).await;
@@ -268,5 +351,6 @@ async fn game_that_is_taken_back_has_its_later_blocks_and_this_computers_target(
     desk.types(printed(&said, "If that computer is lost"), 0).await;
     assert_eq!(json(&desk.data_dir(), &["store", "check"]).await["newest_block"], height);
     let said = desk.types("bitcraps status", 3).await;
-    assert_eq!(printed(&said, "Continue with"), format!("bitcraps host --backup {}", desk.disk));
+    let last = format!("bitcraps host --as hanna --backup {}", desk.disk);
+    assert_eq!(printed(&said, "Continue with"), last);
 }

@@ -153,7 +153,9 @@ impl Laptop {
     /// Starts the game with the command that `said` ends with.
     fn continue_as(&self, said: &str) -> Terminal {
         let (_, flags) = last_advice(said, "Continue with: ").split_once(" host").unwrap();
-        self.host(&flags.split_whitespace().collect::<Vec<_>>())
+        // A terminal adds this option itself.
+        let line = format!("host{}", flags.replace(" --lan off", ""));
+        Terminal::start(self.temporary.path(), "laptop", &Vec::from_iter(line.split(' ')))
     }
 }
 
@@ -219,7 +221,7 @@ async fn private_game_returns_from_its_second_disk() {
     assert!(mistyped.contains("no backup of this key in"), "{mistyped}");
     let restored = shell(restore);
     assert!(!restored.contains("warning"), "{restored}");
-    assert!(restored.trim().ends_with(&format!("host --backup {second}")), "{restored}");
+    assert!(restored.trim().ends_with(&format!(" --backup {second}")), "{restored}");
     let host = laptop.continue_as(&restored);
     assert_eq!(host.link().await, link);
     assert!(host.client.status().await.unwrap().private.is_some());
@@ -289,7 +291,7 @@ async fn every_command_gives_an_old_copy_the_same_next_step() {
 
     // A restore that was killed before its last file is completed by the next one.
     fs::remove_file(home.join("journal/loss-accepted")).unwrap();
-    assert!(said_by(home, &["status"]).contains("host --accept-lost-journal"));
+    assert!(said_by(home, &["status"]).contains(" --accept-lost-journal"));
     let host = laptop.continue_as(&answer(home, &["game", "restore"]).await);
     host.link().await;
     host.runs(&["balance", "hanna"]).await;

@@ -11,7 +11,7 @@ use crate::backup::{
     attachment_name,
 };
 use crate::data_dir::DataDir;
-use crate::rescue::{Site, Staging};
+use crate::rescue::{Restorer, Staging};
 
 const CHANGING: [&str; 5] = ["nights", "group-terms", "timeline", "peers", "remove-dealers"];
 
@@ -84,8 +84,8 @@ fn directory_of_unknown_age_takes_the_nights_and_keeps_its_terms() {
         fs::rename(data_dir.game_backups(), &disk).unwrap();
         fs::remove_dir_all(game.machine.journal()).unwrap();
         let disk = Directory::new(&disk);
-        let site = Site::new(data_dir, Some(&disk), game.now);
-        let restored = site.restore(genesis, keypair, None, false).unwrap();
+        let restorer = Restorer::new(data_dir, Some(&disk), game.now);
+        let restored = restorer.restore(genesis, keypair, None, false).unwrap();
         assert_eq!(restored.are_files_stale, !has_attachment);
         assert_eq!(game.text("nights"), if has_attachment { "saved" } else { "own" });
         assert_eq!(game.text("group-terms"), "own");
@@ -102,11 +102,13 @@ fn nights_of_another_branch_return_only_with_its_blocks() {
         game.play_to(height);
         game.put(&["nights"], "current");
         let Machine { genesis, keypair, .. } = &game.machine;
-        let site = game.site();
-        site.restore(genesis, keypair, None, false).unwrap();
+        let restorer = game.restorer();
+        restorer.restore(genesis, keypair, None, false).unwrap();
         assert_eq!(game.text("nights"), "current");
         let chain = from_ref(&abandoned);
-        site.restore_secrets(genesis, keypair, None, Some((&game.target, chain)), false).unwrap();
+        restorer
+            .restore_secrets(genesis, keypair, None, Some((&game.target, chain)), false)
+            .unwrap();
         assert_eq!(game.text("nights"), "abandoned");
     }
 }
@@ -136,7 +138,7 @@ fn doubt_about_privacy_survives_an_interrupted_restore() {
     let new = DataDir::new(home.path());
     let Machine { genesis, keypair, .. } = &game.machine;
     let restore =
-        || Site::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false);
+        || Restorer::new(&new, Some(&game.target), game.now).restore(genesis, keypair, None, false);
     fs::create_dir(home.path().join("nights")).unwrap();
     assert!(restore().is_err() && home.path().join("group-link").exists());
     fs::remove_dir(home.path().join("nights")).unwrap();

@@ -6,6 +6,7 @@ mod crashes;
 pub(super) mod flaw;
 mod machine;
 mod model;
+mod sources;
 
 use std::ffi::OsString;
 use std::fs;
@@ -33,6 +34,26 @@ fn files_in(directory: &Path) -> Vec<PathBuf> {
 fn contents(directory: &Path) -> Vec<(OsString, Vec<u8>)> {
     let read = |path: PathBuf| (path.file_name().unwrap().to_owned(), fs::read(&path).unwrap());
     files_in(directory).into_iter().map(read).collect()
+}
+
+/// Returns the guide of a command whose only flag is `--data-dir`.
+fn guide(data_dir: &DataDir, now: u64) -> Guide<'_> {
+    let shell = Shell {
+        program: "bitcraps".into(),
+        data_dir: Some(data_dir.directory().to_owned()),
+        quote: |word| format!("\"{word}\""),
+        time: |time| time.as_millis().to_string(),
+    };
+    Guide {
+        data_dir,
+        backup: None,
+        backup_flag: None,
+        peers_flag: None,
+        typed_host: None,
+        has_peers: false,
+        now,
+        shell,
+    }
 }
 
 fn flip(path: &Path, offset: usize) {
@@ -117,17 +138,17 @@ impl Game {
         self.machine.data_dir.game_backups().join(&backup.name)
     }
 
-    fn trouble(&self) -> Option<Problem> {
-        self.site().advise(Key::Open(&self.machine.keypair)).unwrap().trouble
+    fn problem(&self) -> Option<Problem> {
+        self.restorer().advise(Key::Open(&self.machine.keypair)).unwrap().problem
     }
 
     fn restore(&self) -> Effect {
         let Machine { genesis, keypair, .. } = &self.machine;
-        self.site().restore(genesis, keypair, None, false).unwrap().effect.unwrap()
+        self.restorer().restore(genesis, keypair, None, false).unwrap().effect.unwrap()
     }
 
-    fn site(&self) -> Site<'_> {
-        Site::new(&self.machine.data_dir, None, self.now)
+    fn restorer(&self) -> Restorer<'_> {
+        Restorer::new(&self.machine.data_dir, None, self.now)
     }
 }
 
@@ -184,14 +205,14 @@ fn rescue_joins_a_backup_with_the_blocks_after_the_damage() {
         game.back_up();
         game.play_to(INTERVAL + 5);
         game.damage_block(INTERVAL + 1);
-        assert!(matches!(game.trouble(), Some(Problem::Damaged)));
+        assert!(matches!(game.problem(), Some(Problem::Damaged)));
         if was_repaired {
             assert_eq!(game.repair(None).lost_blocks, 5);
-            assert!(matches!(game.trouble(), Some(Problem::Behind)));
+            assert!(matches!(game.problem(), Some(Problem::Behind)));
         }
         let effect = game.restore();
         assert_eq!((game.height(), effect.lost_blocks), (INTERVAL + 5, 0));
-        assert!(game.trouble().is_none() && is_loss_accepted(&game.machine.data_dir));
+        assert!(game.problem().is_none() && is_loss_accepted(&game.machine.data_dir));
     }
 }
 
@@ -215,8 +236,8 @@ fn advice_names_the_backup_of_a_game_that_was_restarted_from_genesis() {
     let backup = game.back_up();
     fs::remove_dir_all(game.machine.journal()).unwrap();
     game.play_to(5);
-    let advice = game.site().advise(Key::Open(&game.machine.keypair)).unwrap();
-    assert_eq!((advice.trouble, advice.stray), (None, Some((game.target.place(), backup))));
+    let advice = game.restorer().advise(Key::Open(&game.machine.keypair)).unwrap();
+    assert_eq!((advice.problem, advice.stray), (None, Some((game.target.place(), backup))));
 }
 
 #[test]
@@ -229,7 +250,7 @@ fn dry_run_fails_if_a_file_cannot_be_restored() {
         let path = data_dir.directory().join(name);
         fs::remove_file(&path).unwrap();
         fs::create_dir(&path).unwrap();
-        let restore = |dry_run| game.site().restore(genesis, keypair, None, dry_run);
+        let restore = |dry_run| game.restorer().restore(genesis, keypair, None, dry_run);
         assert!(restore(true).is_err() && restore(false).is_err(), "{name}");
         fs::remove_dir(&path).unwrap();
         assert_eq!([true, false].map(|dry_run| restore(dry_run).unwrap().files), [[name], [name]]);

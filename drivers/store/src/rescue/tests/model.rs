@@ -20,7 +20,7 @@ use crate::backup::{
 };
 use crate::files::quota::FREE;
 use crate::journal::{self, Aside, Repair, Scanner, final_height};
-use crate::rescue::{Site, is_loss_accepted};
+use crate::rescue::{Restorer, is_loss_accepted};
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -425,8 +425,9 @@ impl Model {
         let Machine { data_dir, genesis, keypair, .. } = machine;
         let before = machine.stored_tip();
         let was_unused = journal::is_unused(&machine.journal()).unwrap();
-        let site = Site::new(data_dir, Some(&self.target), self.now);
-        let Some(restored) = self.unless_full(site.restore(genesis, keypair, None, false)) else {
+        let restorer = Restorer::new(data_dir, Some(&self.target), self.now);
+        let Some(restored) = self.unless_full(restorer.restore(genesis, keypair, None, false))
+        else {
             return;
         };
         if was_unused {

@@ -34,22 +34,8 @@ Only players who bet by the last counted roll get a place, and the host's accoun
 pub(crate) enum GameCommand {
     #[command(flatten)]
     Tool(Game),
-    /// Restore a game whose journal is missing, damaged or outdated
-    Restore {
-        /// Also use the backups in this directory or bucket [default: the `backup` setting]
-        #[arg(long, value_name = "TARGET")]
-        target: Option<String>,
-        /// Also take the network key and the invitation from the game's link; for backups
-        /// without their `.files`
-        #[arg(long)]
-        link: Option<String>,
-        /// Let an exported or partly imported game start here; only if no other computer will run it
-        #[arg(long)]
-        take_back: bool,
-        /// Only show what would be restored and lost
-        #[arg(long)]
-        dry_run: bool,
-    },
+    /// Restore a game from backups, an old data directory, an export or a friend's node
+    Restore(GameRestore),
     /// Pack the stopped game into a file, to move it
     Export {
         /// The file to create; it includes your key
@@ -63,6 +49,30 @@ pub(crate) enum GameCommand {
         /// The file from `game export`
         file: PathBuf,
     },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GameRestore {
+    /// Also use this disk, folder, old data directory, backup file, export or bucket
+    /// [default: the `backup` setting]
+    #[arg(long, value_name = "TARGET")]
+    pub(crate) target: Option<String>,
+    /// Also take the network key and the invitation from the game's link; for --peers, and for
+    /// backups without their `.files`
+    #[arg(long)]
+    pub(crate) link: Option<String>,
+    /// Also fetch the blocks from these friends' full nodes; separate several with commas
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', requires = "link")]
+    pub(crate) peers: Vec<String>,
+    /// Make room by moving the directory's key and game to `set-aside-N`, if nobody has joined
+    #[arg(long, conflicts_with = "take_back")]
+    pub(crate) set_aside: bool,
+    /// Let an exported or partly imported game start here; only if no other computer will run it
+    #[arg(long)]
+    pub(crate) take_back: bool,
+    /// Only show what would be restored and lost
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }
 
 /// The host's tools.

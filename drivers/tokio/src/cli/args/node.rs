@@ -80,6 +80,9 @@ pub(crate) enum Key {
         /// Replace the identity file of the same key, if its passphrase is forgotten
         #[arg(long)]
         replace: bool,
+        /// Make room by moving the directory's key and game to `set-aside-N`, if nobody has joined
+        #[arg(long, conflicts_with = "replace")]
+        set_aside: bool,
         #[command(flatten)]
         new: NewPassphrase,
     },

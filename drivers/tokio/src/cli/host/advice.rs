@@ -1,5 +1,6 @@
-//! Connects commands to the store's [`Guide`], which chooses and words every next step.
+//! Connects commands to the store's [`Guide`], which chooses every next step.
 
+use std::fmt::Display;
 use std::path::Path;
 
 use bitcraps_host::Identity;
@@ -10,7 +11,9 @@ use bitcraps_host::identity::IdentityError;
 use bitcraps_host::journal::REPAIR_ADVICE;
 use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::lock::{Lock, LockError};
-use bitcraps_host::rescue::{Guide, Key, Move, Notice, Problem, Refusal, Start, is_game};
+use bitcraps_host::rescue::{
+    Diagnosis, Guide, Key, Move, Notice, Problem, Refusal, Start, is_game,
+};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::node::Abstention;
 use bitcraps_tokio::api_client::ClientError;
@@ -29,7 +32,8 @@ pub(crate) fn guide(data_dir: &DataDir) -> Guide<'_> {
     Guide {
         data_dir,
         backup: None,
-        flags: Vec::new(),
+        backup_flag: None,
+        peers_flag: None,
         typed_host: None,
         has_peers: false,
         now: unix_seconds(),
@@ -46,17 +50,15 @@ pub(crate) fn consult<T, E: Into<Refusal>>(
     // The start reports a setting that is invalid.
     let target = open(config, None).unwrap_or_default();
     let has_peers = !config.peers.value.is_empty();
-    let mut flags = Vec::new();
-    if config.backup.source == Source::Flag || config.is_backup_off() {
-        flags.push(("--backup", config.backup.value.clone().unwrap_or_else(|| "off".into())));
-    }
-    if config.peers.source == Source::Flag && has_peers {
-        flags.push(("--peers", config.peers.value.join(",")));
-    }
-    let guide = Guide { backup: target.as_deref(), flags, has_peers, ..guide(&data_dir) };
+    let backup_flag = (config.backup.source == Source::Flag || config.is_backup_off())
+        .then(|| config.backup.value.clone().unwrap_or_else(|| "off".into()));
+    let peers_flag =
+        (config.peers.source == Source::Flag && has_peers).then(|| config.peers.value.join(","));
+    let guide =
+        Guide { backup: target.as_deref(), backup_flag, peers_flag, has_peers, ..guide(&data_dir) };
     ask(&guide).map_err(|refusal| match refusal.into() {
-        Refusal::Usage(text) => Usage(text).into(),
-        Refusal::Unsafe(text) => Unsafe(text).into(),
+        Refusal::Usage(text) => Usage(text.to_string()).into(),
+        Refusal::Unsafe(text) => Unsafe(text.to_string()).into(),
         Refusal::Unreachable { source, step } => with_step(source.into(), &step),
         Refusal::Identity(error) => error.into(),
         Refusal::Unusable(error) => error.into(),
@@ -87,14 +89,24 @@ pub(crate) fn start(
     if start.hosts || applies(config) {
         let _lock = Lock::take(&config.data_dir.value)?;
         let typed_host = shell::typed_without("--accept-lost-journal").filter(|_| start.hosts);
-        warn(&consult(config, |guide| {
+        let warnings = consult(config, |guide| {
             Guide { typed_host, ..guide.clone() }.start(keypair, start, is_private)
-        })?);
+        })?;
+        warn(&warnings);
+        let data_dir = DataDir::new(&config.data_dir.value);
+        if start.hosts && !data_dir.has_genesis() && warnings.is_empty() {
+            aside(&guide(&data_dir).new_game_note().to_string());
+        }
     }
     Ok(())
 }
 
-pub(crate) fn warn(warnings: &[String]) {
+/// Returns the warnings that also apply while the node runs.
+pub(crate) fn reminders(data_dir: &DataDir) -> Vec<String> {
+    guide(data_dir).reminders().iter().map(ToString::to_string).collect()
+}
+
+pub(crate) fn warn(warnings: &[impl Display]) {
     for warning in warnings {
         aside(&format!("warning: {warning}"));
     }
@@ -121,7 +133,7 @@ pub(crate) fn if_stopped(config: &Settings) -> Option<Notice> {
 
 fn applies(config: &Settings) -> bool {
     let data_dir = DataDir::new(&config.data_dir.value);
-    let may_have_game = || needs_genesis(config) && guide(&data_dir).is_concerned();
+    let may_have_game = || needs_genesis(config) && guide(&data_dir).may_have_game();
     !config.light.value && (depends_on_backups(config) || may_have_game())
 }
 
@@ -168,10 +180,10 @@ pub(crate) fn identity_step(home: &Path, error: &IdentityError) -> Option<String
         Invalid { path, .. } | Tampered { path } => (path, guide(&data_dir).damaged_identity()),
         _ => return None,
     };
-    (path.parent() == Some(home)).then_some(step)
+    (path.parent() == Some(home)).then(|| step.to_string())
 }
 
-fn with_step(error: anyhow::Error, step: &str) -> anyhow::Error {
+pub(super) fn with_step(error: anyhow::Error, step: &impl Display) -> anyhow::Error {
     let text = format!("{}\n{step}", sentence(&error));
     error.context(text)
 }
@@ -183,24 +195,24 @@ fn describe_stopped(config: &Settings) -> Option<String> {
     {
         return Some(format!("no node is running, and {error}\n{step}"));
     }
-    let Some(Notice { warnings, trouble, problem, step }) = if_stopped(config) else {
+    let Some(Notice { warnings, diagnosis, steps }) = if_stopped(config) else {
         let error = DataDir::new(home).genesis().err().filter(|_| needs_genesis(config))?;
         return matches!(error, DataDirError::NoNetwork { .. })
             .then(|| format!("no node is running, and {error}"));
     };
-    let place = match trouble {
+    let place = match diagnosis.as_ref().map(|it| it.problem) {
         Some(Problem::NoNetwork | Problem::NotRestored) => String::new(),
         _ => format!(" in {}", home.display()),
     };
-    let problem = problem.map_or(".".into(), |problem| format!(", and {problem}"));
+    let problem = diagnosis.map_or(".".into(), |it| format!(", and {}", it.description));
     let mut lines = vec![format!("no node is running{place}{problem}")];
     lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
-    lines.push(step);
+    lines.push(steps.to_string());
     Some(lines.join("\n"))
 }
 
 /// Returns a check of `doctor` for each warning. They pass, so that its exit code stays.
-pub(crate) fn warning_checks(warnings: &[String]) -> impl Iterator<Item = CheckView> {
+pub(crate) fn warning_checks(warnings: &[impl Display]) -> impl Iterator<Item = CheckView> {
     warnings.iter().map(|warning| CheckView::passed("recovery", &format!("warning: {warning}")))
 }
 
@@ -209,23 +221,25 @@ pub(crate) fn warning_checks(warnings: &[String]) -> impl Iterator<Item = CheckV
 pub(crate) fn amend_checks(config: &Settings, checks: &mut Vec<CheckView>) {
     let Some(notice) = if_stopped(config) else { return };
     checks.extend(warning_checks(&notice.warnings));
-    let step = &notice.step;
-    let Some((trouble, problem)) = notice.trouble.zip(notice.problem.clone()) else {
+    let step = &notice.steps.to_string();
+    let Some(Diagnosis { problem, description }) = &notice.diagnosis else {
         if checks.iter().any(|check| check.name == "node" && check.ok) {
             checks.push(CheckView::passed("next step", step));
         }
         return;
     };
     let has_game = depends_on_backups(config)
-        && !matches!(trouble, Problem::NoNetwork | Problem::NotRestored | Problem::OtherKey);
+        && !matches!(problem, Problem::NoNetwork | Problem::NotRestored | Problem::OtherKey);
     if !has_game {
         match checks.iter_mut().find(|check| check.name == "network" && !check.ok) {
-            Some(check) => *check = CheckView::failed("network", problem, None, step),
+            Some(check) => {
+                *check = CheckView::failed("network", description.to_string(), None, step)
+            }
             None => checks.extend(warning_checks(&[notice.to_string()])),
         }
         return;
     }
-    let related: &[_] = match trouble {
+    let related: &[_] = match problem {
         Problem::NoIdentity => &["identity", "network"],
         _ => &["network", "invitation", "journal"],
     };
@@ -240,7 +254,7 @@ pub(crate) fn amend_checks(config: &Settings, checks: &mut Vec<CheckView>) {
             check.next = Some(step.clone());
         }
     }
-    checks.push(CheckView::failed("game", problem, None, step));
+    checks.push(CheckView::failed("game", description.to_string(), None, step));
 }
 
 /// Removes the hint to run `store repair` from the description of a journal's `damage`, because a

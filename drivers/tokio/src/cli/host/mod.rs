@@ -8,6 +8,7 @@ mod bots;
 mod console;
 pub(super) mod director;
 mod fast_clock;
+mod friends;
 pub(super) mod game;
 mod halt;
 pub(super) mod invite;
@@ -155,7 +156,13 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
     };
     let accepts_loss = host.accept_lost_journal || is_restored;
     let stop = async |running: &Running| stop::report(&config, session, running).await;
-    node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, stop).await
+    let is_first = !data_dir.has_genesis();
+    node::serve_with(config.clone(), accepts_loss, session.output, prepare, work, stop).await?;
+    // The QR code has pushed the start's note out of sight.
+    if is_first && let Some(note) = advice::guide(&data_dir).unjoined_note() {
+        aside(&note.to_string());
+    }
+    Ok(())
 }
 
 /// Returns the name of the existing network, or of the one to create.

@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use bitcraps_host::data_dir::layout;
+use bitcraps_host::identity::IdentityError;
 use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{ImportError, Imported, Key, Staging, Start, portable};
+use bitcraps_host::rescue::{ImportError, Imported, Key, RestoreSource, Staging, Start, portable};
 use bitcraps_host::{Identity, backup, files};
+use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_tokio::backup::unix_seconds;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
@@ -20,7 +22,7 @@ use serde_json::json;
 
 use super::advice;
 use crate::cli::exit::{Unsafe, Usage};
-use crate::cli::operate::backup::identity;
+use crate::cli::operate::backup::{identity, unattended_identity};
 use crate::cli::output::{Output, aside, grouped, plain, quantity};
 
 const OWN_EXPORT: &str = "warning: this file has the game as it left this computer. If it has been \
@@ -98,23 +100,15 @@ pub(crate) fn export(
 
 pub(crate) fn import(config: &Settings, file: &Path, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
-    let home = data_dir.directory();
-    let shown = file.display();
-    let input = File::open(file).map_err(|error| Usage(format!("cannot read {shown}: {error}")))?;
-    let _lock = Lock::take(home)?;
-    let staging = Staging::new(&data_dir)?;
-    unpack(input, staging.path()).map_err(|error| match error.is::<DataDirError>() {
-        true => error,
-        false => Usage(format!(
-            "cannot unpack {shown}: {error}; it must be a complete copy of an exported game"
-        ))
-        .into(),
-    })?;
-    let keypair = identity(&DataDir::new(staging.path()))?.keypair;
-    let own = Identity::outside(home)?.map(|outside| outside.address.peer);
-    let imported = staging.import(&keypair, own, unix_seconds());
-    let Imported { genesis, height, is_own_export } =
-        imported.map_err(|error| refusal(error, file, home))?;
+    if file.is_dir() || file.is_file() && RestoreSource::is_backup(file) {
+        let step = advice::guide(&data_dir).restore_from(&file.to_string_lossy());
+        let kind = if file.is_dir() { "folder" } else { "backup" };
+        bail!(Usage(format!("{} is a {kind}, and not an export.\n{step}", file.display())));
+    }
+    advice::consult(config, |guide| guide.complete_set_aside())?;
+    let _lock = Lock::take(data_dir.directory())?;
+    let (keypair, Imported { genesis, height, is_own_export }) =
+        import_into(&data_dir, &data_dir, file)?;
     if is_own_export {
         aside(OWN_EXPORT);
     }
@@ -127,16 +121,92 @@ pub(crate) fn import(config: &Settings, file: &Path, output: Output) -> anyhow::
     })
 }
 
-fn refusal(error: ImportError, file: &Path, home: &Path) -> anyhow::Error {
-    let file = file.display();
-    let home = home.display();
-    match error {
-        ImportError::NoBackup => Usage(format!("{file} has no backup of a game")).into(),
-        ImportError::Occupied => Usage(format!(
-            "{home} already has a key or a game, and {file} does not continue it; choose another \
-             --data-dir"
+/// Imports `file` into `destination`. The key in `home`, the command's data directory, can open it.
+pub(super) fn import_into(
+    destination: &DataDir,
+    home: &DataDir,
+    file: &Path,
+) -> anyhow::Result<(Keypair, Imported)> {
+    let shown = file.display();
+    let input = File::open(file).map_err(|error| Usage(format!("cannot read {shown}: {error}")))?;
+    let staging = Staging::new(destination)?;
+    unpack(input, staging.path()).map_err(|error| match error.is::<DataDirError>() {
+        true => error,
+        false => Usage(format!(
+            "cannot unpack {shown}: {error}; it must be a complete copy of an exported game"
         ))
         .into(),
+    })?;
+    let keypair = unseal(&DataDir::new(staging.path()), home, &shown.to_string())?;
+    let own = peer_in(destination)?;
+    match staging.import(&keypair, own, unix_seconds()) {
+        Ok(imported) => Ok((keypair, imported)),
+        Err(error) => Err(refusal(error, file, home, keypair.peer())),
+    }
+}
+
+/// Opens the identity in `copy`, a temporary directory with files from `place`. Without its
+/// passphrase, the same key in `home` serves; the copy is then removed, so that it cannot replace that.
+pub(super) fn unseal(copy: &DataDir, home: &DataDir, place: &str) -> anyhow::Result<Keypair> {
+    if let Ok(Some(identity)) = unattended_identity(copy) {
+        return Ok(identity.keypair);
+    }
+    let peer = peer_in(copy)?.ok_or_else(|| Usage(format!("{place} has no identity")))?;
+    let has_same_key = peer_in(home)? == Some(peer);
+    let own_key = || {
+        let keypair = identity(home)?.keypair;
+        files::remove_file(copy.directory().join("identity"))?;
+        Ok(keypair)
+    };
+    if has_same_key && matches!(unattended_identity(home), Ok(Some(_))) {
+        return own_key();
+    }
+    let error = match identity(copy) {
+        Ok(identity) => return Ok(identity.keypair),
+        Err(error) => error,
+    };
+    let cause = match error.downcast_ref() {
+        Some(IdentityError::NeedsPassphrase { .. }) => {
+            "has a passphrase: set BITCRAPS_PASSPHRASE, or run this in a terminal"
+        }
+        Some(IdentityError::WrongPassphrase { .. }) => "has another passphrase",
+        _ => return Err(error),
+    };
+    if has_same_key {
+        aside(&format!("the key in {place} {cause}; trying this computer's copy of it"));
+        return own_key();
+    }
+    let steps = advice::guide(home).locked_source(peer, place);
+    bail!(Usage(format!("the key in {place} {cause}.\n{steps}")))
+}
+
+fn peer_in(data_dir: &DataDir) -> Result<Option<PeerId>, IdentityError> {
+    Ok(Identity::outside(data_dir.directory())?.map(|outside| outside.address.peer))
+}
+
+/// Returns the error for a `file` whose game, that of `peer`, does not fit into `home`.
+pub(super) fn occupied(home: &DataDir, file: &Path, peer: PeerId) -> anyhow::Error {
+    let (directory, file) = (home.directory().display(), file.to_string_lossy());
+    let cause = format!("{directory} already has a key or a game, and {file} does not continue it");
+    let text = match peer_in(home) {
+        Ok(Some(own)) if own != peer => {
+            format!("{cause}.\n{}", advice::guide(home).other_source(peer, &file))
+        }
+        Ok(_) | Err(_) => format!("{cause}; choose another --data-dir"),
+    };
+    Usage(text).into()
+}
+
+fn refusal(error: ImportError, path: &Path, data_dir: &DataDir, peer: PeerId) -> anyhow::Error {
+    let file = path.display();
+    let home = data_dir.directory().display();
+    match error {
+        ImportError::NoBackup => Usage(format!("{file} has no backup of a game")).into(),
+        ImportError::Occupied => occupied(data_dir, path, peer),
+        ImportError::DataDir(error @ DataDirError::OtherNetwork { .. }) => {
+            let steps = advice::guide(data_dir).other_source(peer, &file.to_string());
+            advice::with_step(error.into(), &steps)
+        }
         ImportError::Outdated(blocks) => Unsafe(format!(
             "{file} lacks {} of the game in {home}. Export the game where it was last \
              played, and import that new file",

@@ -1,9 +1,12 @@
 //! `game restore`, and what the other commands that replace a journal share with it.
 
+use std::path::Path;
+
+use bitcraps_host::Identity;
 use bitcraps_host::backup::{self, Target};
 use bitcraps_host::journal::Origin;
 use bitcraps_host::lock::Lock;
-use bitcraps_host::rescue::{Report, Request, Site};
+use bitcraps_host::rescue::{Report, Request, RestoreSource, Restorer, stored_addresses};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_tokio::backup::unix_seconds;
@@ -12,7 +15,8 @@ use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::ticket::RoutedTicket;
 use serde::Serialize;
 
-use super::advice;
+use super::{advice, friends, moving};
+use crate::cli::args::game::GameRestore;
 use crate::cli::exit::Usage;
 use crate::cli::operate::backup::identity;
 use crate::cli::operate::backup_wait;
@@ -34,36 +38,75 @@ struct View {
     files: Vec<String>,
     /// Whether the game may have been private, although no network key was found.
     privacy_unknown: bool,
+    /// The stored addresses that a start dials; in a dry run, without those that would return.
+    peers: Vec<String>,
     warnings: Vec<String>,
     /// The next step, except in a dry run.
     next: Option<String>,
 }
 
 /// `game restore`.
-pub(crate) fn run(
+pub(crate) async fn run(
     config: &Settings,
-    place: Option<&str>,
-    link: Option<&str>,
-    take_back: bool,
-    dry_run: bool,
+    arguments: GameRestore,
     output: Output,
 ) -> anyhow::Result<()> {
+    let GameRestore { target: place, link, peers, set_aside, take_back, dry_run } = arguments;
+    let place = place.as_deref();
     let data_dir = DataDir::new(&config.data_dir.value);
-    let keypair = identity(&data_dir)?.keypair;
+    if !dry_run {
+        advice::consult(config, |guide| guide.complete_set_aside())?;
+    }
     let _lock = Lock::take(data_dir.directory())?;
     let remembered = backup::location::remembered(&data_dir);
     let places = [place.or(config.backup.value.as_deref()), remembered.as_deref()];
     places.into_iter().flatten().for_each(backup_wait::reach);
-    let target = advice::open(config, place)?;
-    let link = link.map(str::parse::<RoutedTicket>).transpose();
+    let mut source = backup_wait::searching(place, || RestoreSource::find(&data_dir, place))?;
+    let keypair = choose_key(config, &mut source, place.unwrap_or_default(), set_aside)?;
+    let target = advice::open(config, place.filter(|place| !Path::new(place).is_file()))?;
+    let link = link.as_deref().map(str::parse::<RoutedTicket>).transpose();
     let link = link.map_err(|error| Usage(format!("the link {error}")))?;
-    let request = Request { target: target.as_deref(), link: link.as_ref(), take_back, dry_run };
+    let mut warnings = Vec::new();
+    if let Some(link) = link.as_ref().filter(|_| !peers.is_empty()) {
+        advice::consult(config, |guide| guide.check_host(link, keypair.peer()))?;
+        warnings = friends::fetch(&mut source, link, peers, &keypair).await?;
+    }
+    let (target, link) = (target.as_deref(), link.as_ref());
+    let request = Request { target, source: Some(&source), link, take_back, set_aside, dry_run };
     let was_moved = data_dir.moved_marker().exists();
-    let report = advice::consult(config, |guide| guide.restore(&keypair, request))?;
+    let mut report = advice::consult(config, |guide| guide.restore(&keypair, request))?;
+    report.warnings.extend(warnings.into_iter().map(Into::into));
     advice::warn(&report.warnings);
-    let mut view = View::of(&report, dry_run);
+    let mut view = View::of(&report, &data_dir, dry_run);
     view.changed |= was_moved != data_dir.moved_marker().exists();
-    output.answer(&view, || report.text)
+    output.answer(&view, || report.summary.and(report.next).to_string())
+}
+
+/// Returns the key of the game to restore: the directory's, or else that in the `source` at `place`.
+/// An export is unpacked into `source`.
+fn choose_key(
+    config: &Settings,
+    source: &mut RestoreSource,
+    place: &str,
+    set_aside: bool,
+) -> anyhow::Result<Keypair> {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    let mut exported = None;
+    if let Some(file) = source.export() {
+        let workspace = source.workspace("export")?;
+        let (keypair, _) = moving::import_into(&workspace, &data_dir, &file)?;
+        let own = Identity::outside(data_dir.directory())?;
+        if !set_aside && own.is_some_and(|own| own.address.peer != keypair.peer()) {
+            return Err(moving::occupied(&data_dir, &file, keypair.peer()));
+        }
+        source.add_import(workspace, keypair.peer());
+        exported = Some(keypair);
+    }
+    match (advice::consult(config, |guide| source.identity(guide, set_aside))?, exported) {
+        (_, Some(keypair)) => Ok(keypair),
+        (Some(copy), None) => moving::unseal(&copy, &data_dir, place),
+        (None, None) => Ok(identity(&data_dir)?.keypair),
+    }
 }
 
 /// Runs `replace`, which writes the genesis and the journal of `backup restore`, and restores the
@@ -75,14 +118,14 @@ pub(crate) fn with_secrets(
     replace: impl FnOnce() -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
-    let site = Site::new(&data_dir, Some(target), unix_seconds());
+    let restorer = Restorer::new(&data_dir, Some(target), unix_seconds());
     // The keys come first, so that a crash cannot leave a public network behind.
-    site.restore_secrets(genesis, keypair, None, Some((target, chain)), dry_run)?;
+    restorer.restore_secrets(genesis, keypair, None, Some((target, chain)), dry_run)?;
     replace()?;
     if dry_run {
         return Ok(());
     }
-    site.mark_game(genesis, Origin { network: genesis.network(), peer: keypair.peer() })?;
+    restorer.mark_game(genesis, Origin { network: genesis.network(), peer: keypair.peer() })?;
     let notice = advice::consult(config, |guide| guide.after_replacement(keypair, target))?;
     advice::warn(&notice.warnings);
     aside(&notice.to_string());
@@ -90,7 +133,11 @@ pub(crate) fn with_secrets(
 }
 
 impl View {
-    fn of(Report { restored, warnings, next, .. }: &Report, dry_run: bool) -> Self {
+    fn of(
+        Report { restored, warnings, next, .. }: &Report,
+        data_dir: &DataDir,
+        dry_run: bool,
+    ) -> Self {
         let effect = restored.effect.as_ref();
         Self {
             changed: !dry_run && (effect.is_some() || !restored.files.is_empty()),
@@ -101,8 +148,9 @@ impl View {
             other_branch: effect.and_then(|effect| Some(effect.other_branch.clone()?.1)),
             files: restored.files.clone(),
             privacy_unknown: restored.is_privacy_unknown,
-            warnings: warnings.clone(),
-            next: next.clone(),
+            peers: stored_addresses(data_dir),
+            warnings: warnings.iter().map(ToString::to_string).collect(),
+            next: next.as_ref().map(ToString::to_string),
         }
     }
 }

@@ -233,7 +233,7 @@ fn obsolete(
 }
 
 /// Loads the identity, if there is one and that needs no prompt.
-fn unattended_identity(data_dir: &DataDir) -> anyhow::Result<Option<Identity>> {
+pub(crate) fn unattended_identity(data_dir: &DataDir) -> anyhow::Result<Option<Identity>> {
     let passphrase = key::unattended_passphrase(data_dir)?;
     Ok(match Identity::outside(data_dir.directory())? {
         Some(own) if own.is_sealed && passphrase.is_none() => None,

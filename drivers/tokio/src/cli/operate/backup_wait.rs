@@ -43,6 +43,12 @@ pub(crate) fn reach(place: &str) {
     }
 }
 
+/// Runs `search`, which blocks while it reads the folders below `place`, and names that if it lasts.
+pub(crate) fn searching<T>(place: Option<&str>, search: impl FnOnce() -> T) -> T {
+    let _is_running = place.map(|place| name_if_slow("searching for", place.to_owned()));
+    search()
+}
+
 /// Names `place` after a delay, unless the result is dropped first.
 fn name_if_slow(activity: &'static str, place: String) -> mpsc::Sender<()> {
     let (is_running, ended) = mpsc::channel();

@@ -6,6 +6,7 @@ use anyhow::{Context as _, bail};
 use bitcraps_host::Identity;
 use bitcraps_host::identity::{Cost, IdentityError, Passphrase, given_passphrase, read_passphrase};
 use bitcraps_host::lock::Lock;
+use bitcraps_host::rescue::ExistingKey;
 use bitcraps_host::saved_text::decoded;
 use bitcraps_host::user_file;
 use bitcraps_protocol::chain::ValidatorCard;
@@ -89,7 +90,14 @@ pub(crate) fn run(config: &Settings, command: Key, output: Output) -> anyhow::Re
             let view = PhraseView { address: identity.address().to_string(), phrase: &phrase };
             output.answer(&view, || phrase.to_string())
         }
-        Key::Import { new, replace } => import(config, &new, replace, output),
+        Key::Import { new, replace, set_aside } => {
+            let existing = match (replace, set_aside) {
+                (true, _) => ExistingKey::Replace,
+                (false, true) => ExistingKey::SetAside,
+                (false, false) => ExistingKey::Keep,
+            };
+            import(config, &new, existing, output)
+        }
     }
 }
 
@@ -106,7 +114,7 @@ fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
 fn import(
     config: &Settings,
     new: &NewPassphrase,
-    replace: bool,
+    existing: ExistingKey,
     output: Output,
 ) -> anyhow::Result<()> {
     let mut phrase = Zeroizing::new(String::with_capacity(PHRASE_BYTES as usize));
@@ -131,9 +139,15 @@ fn import(
         (None, given) => given,
     };
     let bits = ProofOfWork::DEFAULT_BITS;
-    let identity = advice::consult(config, |guide| {
-        guide.import_key(&phrase, bits, passphrase.as_ref(), replace)
+    let (identity, moved) = advice::consult(config, |guide| {
+        guide.import_key(&phrase, bits, passphrase.as_ref(), existing)
     })?;
+    if let Some(path) = moved {
+        aside(&format!(
+            "moved the game that nobody has joined, with its key, to {}",
+            path.display()
+        ));
+    }
     if passphrase.is_none() {
         aside("the identity has no passphrase; set one with: bitcraps key seal");
     }

@@ -41,7 +41,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let changes = changes.as_ref();
     // Relays and older releases have none.
     let diagnostics = session.client.diagnostics().await.unwrap_or_default();
-    let warnings = advice::guide(&DataDir::new(session.client.data_dir())).reminders();
+    let warnings = advice::reminders(&DataDir::new(session.client.data_dir()));
     let view = View {
         warnings: &warnings,
         diagnostics: &diagnostics,

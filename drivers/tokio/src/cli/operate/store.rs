@@ -79,7 +79,7 @@ pub(crate) async fn run(
 /// Describes a game's trouble with its next step. A journal may be intact and still lack the game.
 fn game_trouble(config: &Settings) -> Option<String> {
     let notice = advice::if_stopped(config)?;
-    (notice.trouble? != Problem::NoNetwork).then(|| notice.to_string())
+    (notice.problem()? != Problem::NoNetwork).then(|| notice.to_string())
 }
 
 fn check(data_dir: &DataDir, game_trouble: Option<String>, output: Output) -> anyhow::Result<()> {

@@ -24,12 +24,13 @@ use super::super::flaw::Flaw;
 use super::super::{files_in, scratch};
 use super::{Damage, DamageKind, damage, pick};
 use crate::files;
+use crate::rescue::step::Command;
 
 /// The number of sequences within which a flaw or a situation must occur.
 const LONG_RUN: u32 = 1000;
 
 /// The mistakes that took effect, and the rarer remedies, in nights that ended with the game.
-const SITUATIONS: [&str; 13] = [
+const SITUATIONS: [&str; 14] = [
     "host before key import",
     "host before game restore",
     "host of 0.5.0 before game restore",
@@ -43,6 +44,7 @@ const SITUATIONS: [&str; 13] = [
     "killed stop",
     "old copy",
     "game taken back",
+    "game set aside",
 ];
 
 #[derive(Clone, Debug)]
@@ -87,24 +89,28 @@ fn night() -> impl Strategy<Value = Night> {
     let flags = [0.8, 0.25, 0.65, 0.6].map(prop::bool::weighted);
     let facts = [0.4, 0.8, 0.3, 0.3, 0.3, 0.5].map(prop::bool::weighted);
     let kill = prop::option::weighted(0.2, 0..6_usize);
-    (opening, flags, facts, kill).prop_map(|(opening, flags, facts, kill)| {
-        let [hosts, accepts_loss, names_backup, names_private] = flags;
-        let [is_hasty, has_link, has_other_computer, is_late, rotates_key, removes_dealers] = facts;
-        Night {
-            opening,
-            hosts,
-            accepts_loss,
-            names_backup,
-            names_private,
-            is_hasty,
-            has_link,
-            has_other_computer,
-            is_late,
-            rotates_key,
-            removes_dealers,
-            kill,
-        }
-    })
+    (opening, flags, facts, kill, any::<bool>()).prop_map(
+        |(opening, flags, facts, kill, has_early_guest)| {
+            let [hosts, accepts_loss, names_backup, names_private] = flags;
+            let [is_hasty, has_link, has_other_computer, is_late, rotates_key, removes_dealers] =
+                facts;
+            Night {
+                opening,
+                hosts,
+                accepts_loss,
+                names_backup,
+                names_private,
+                is_hasty,
+                has_link,
+                has_other_computer,
+                is_late,
+                rotates_key,
+                removes_dealers,
+                has_early_guest,
+                kill,
+            }
+        },
+    )
 }
 
 fn event() -> impl Strategy<Value = Event> {
@@ -326,7 +332,7 @@ impl Event {
                 files_in(&host.second).into_iter().filter(is_omitted).for_each(|it| delete(&it));
             }
             Self::ForgetPassphrase => host.program.seal(),
-            Self::Repair if home.exists() => drop(host.run("store repair")),
+            Self::Repair if home.exists() => drop(host.run(Command::Repair)),
             Self::Repair => {}
             Self::Move => host.move_game(),
             Self::Switch => host.switch(),

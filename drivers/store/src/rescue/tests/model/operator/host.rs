@@ -1,37 +1,26 @@
 //! The person at the keyboard. After the opening of a night, the host types the first printed
 //! command whose condition holds, and adds only the values of `DIR`, `FILE` and `LINK`.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bitcraps_api::ticket::{Invitation, Ticket};
+use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 
 use super::super::{DAY, pick};
 use super::delete;
 use super::oracle::{Best, Files};
-use super::program::{Exit, Output, Program, guide, network_key, quote};
+use super::program::{Exit, Input, Output, Program, network_key};
 use crate::data_dir::DataDir;
 use crate::journal;
-use crate::rescue::tests::files_in;
+use crate::rescue::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use crate::rescue::tests::machine::Machine;
-use crate::rescue::{clear_acceptance, is_game};
+use crate::rescue::tests::{files_in, guide};
+use crate::rescue::{ExistingKey, Message, Start, clear_acceptance, is_game};
 
 /// More commands than the worst night needs.
 const MAX_COMMANDS: usize = 20;
 /// The secret of the game's network keys.
 const SECRET: u8 = 7;
-/// Parts of the conditions that never hold: the host wants the game back, with its backups.
-const UNWANTED: [&str; 8] = [
-    "to play with bots",
-    "to join friends",
-    "to set up several",
-    "if it played in another's game",
-    "if other nodes have the blocks",
-    "otherwise",
-    "to end them",
-    "see what switching",
-];
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Night {
@@ -52,6 +41,8 @@ pub(super) struct Night {
     pub(super) is_late: bool,
     pub(super) rotates_key: bool,
     pub(super) removes_dealers: bool,
+    /// Whether somebody gets chips in a game that is founded by mistake, so that it has to stay.
+    pub(super) has_early_guest: bool,
     /// The number of renames and removals after which the stop is killed.
     pub(super) kill: Option<usize>,
 }
@@ -83,7 +74,7 @@ pub(super) struct Host {
     /// The version of the network key in the last link.
     key: u32,
     /// The commands that were run tonight, each with the directory as it was then.
-    tried: BTreeSet<(String, Listing)>,
+    tried: Vec<(PathBuf, Input, Listing)>,
 }
 
 /// The entries of a directory, with the contents of its files.
@@ -91,15 +82,15 @@ type Listing = Vec<(PathBuf, Option<Vec<u8>>)>;
 
 /// A printed command, with its placeholders filled in.
 struct Suggestion {
-    label: String,
-    command: String,
-    /// The next line, without its "Then", if it continues this one.
-    then: Option<String>,
+    purpose: Purpose,
+    home: PathBuf,
+    input: Input,
+    /// The next step, if it continues this one.
+    then: Option<Message>,
 }
 
 impl Host {
     pub(super) fn new(root: &Path, is_private: bool) -> Self {
-        // The spaces expose a path that is not quoted.
         Self {
             program: Program::new(Machine::new(root, "my laptop", 1)),
             second: root.join("second disk"),
@@ -108,16 +99,16 @@ impl Host {
             is_private,
             night: Night { hosts: true, names_backup: true, ..Night::default() },
             key: 0,
-            tried: BTreeSet::new(),
+            tried: Vec::new(),
         }
     }
 
     pub(super) fn first_night(&mut self) {
-        self.run("key import");
+        self.run(Command::ImportKey(ExistingKey::Keep));
         journal::prepare(&self.program.machine.journal()).unwrap();
         self.program.transcript.clear();
         self.rotate_key();
-        self.run(&self.habit());
+        self.enter(&self.habit());
         self.play();
     }
 
@@ -125,6 +116,7 @@ impl Host {
     pub(super) fn night(&mut self, night: Night) -> bool {
         self.program.now += if night.is_late { 40 * DAY } else { 60 };
         self.program.transcript.push(format!("# {night:?}"));
+        self.program.has_early_guest = night.has_early_guest;
         let mut best = self.best();
         self.program.note("old copy", best.is_behind());
         // With the flag, the host would choose an older journal or a new start on purpose.
@@ -144,7 +136,9 @@ impl Host {
             return false;
         };
         if is_exposed {
-            let is_accepted = output.contains(".files") && !best.has_key() && !has_spare;
+            let is_accepted = output.steps().any(|step| step.purpose == Purpose::FindFiles)
+                && !best.has_key()
+                && !has_spare;
             assert!(looks_public || is_accepted, "the game has become public");
             return false;
         }
@@ -152,15 +146,15 @@ impl Host {
         assert!(keys.iter().all(is_own), "the game has the key of another network");
         self.program.oracle.check(&self.program.machine, &best);
         let is_kept = |disk: &PathBuf| {
-            self.program.jobs.iter().any(|(_, place)| place == disk)
-                || night.is_hasty && output.contains(&quote(disk))
+            self.program.jobs.iter().any(|(_, target)| target == disk)
+                || night.is_hasty && output.steps().any(|step| matches!(&step.command, Command::Start(it) if it.backup == Some(place(disk))))
         };
         if !is_kept(&self.second) {
             // The backups may continue on the restored disk only if no record of the other is left.
             let is_replaced = best.is_blank() && is_kept(&self.old_disk);
             assert!(is_replaced, "the backups to the second disk end in silence");
             self.program.stop(None);
-            self.run(&format!("host --backup {}", quote(&self.second)));
+            self.run(Command::Start(self.start(Start { hosts: true, accepts_loss: false }, true)));
         }
         self.play();
         delete(&self.old_disk);
@@ -168,7 +162,7 @@ impl Host {
     }
 
     /// Returns the output of the start that the host is content with, or `None` at a dead end.
-    fn follow_advice(&mut self, best: &mut Best) -> Option<String> {
+    fn follow_advice(&mut self, best: &mut Best) -> Option<Message> {
         self.tried.clear();
         let mut skips_output = self.night.is_hasty;
         let mut text = self.open();
@@ -188,131 +182,158 @@ impl Host {
                 self.program.stop(None);
             }
             next = next.or_else(|| self.ask_again());
-            let Suggestion { label, command, then } = next?;
-            let attempt = (command.clone(), self.listing());
-            let output = self.program.run(&command);
+            let Suggestion { purpose, home, input, then } = next?;
+            let attempt = (home.clone(), input.clone(), self.listing());
+            let output = self.program.run(&home, &input);
             text = output.text;
             if matches!(output.exit, Exit::Interrupted | Exit::LockedOut) {
                 continue;
             }
             if self.program.machine.running.is_none() {
-                assert!(!label.ends_with("continue with"), "the advised start does not vote");
-                self.tried.extend([attempt, (command.clone(), self.listing())]);
+                let is_start = matches!(purpose, Purpose::Continue | Purpose::ContinueIfPublic);
+                assert!(!is_start, "the advised start does not vote");
+                self.tried.extend([attempt, (home.clone(), input.clone(), self.listing())]);
             }
             if output.exit == Exit::Failure {
                 continue;
             }
-            if command.contains(" game import ") {
+            let (is_restore, target) = match &input {
+                Input::Plain(
+                    Command::RestoreGame(Argument::Target(place), _)
+                    | Command::RestoreBackup { place, .. },
+                ) => (true, Some(Path::new(place))),
+                Input::Plain(Command::RestoreGame(..)) | Input::RestoreLink(_) => (true, None),
+                _ => (false, None),
+            };
+            if matches!(input, Input::Import(_)) {
                 *best = self.best();
-            } else if command.contains(&format!("--target {}", quote(&self.old_disk))) {
+            } else if target == Some(&self.old_disk) {
                 best.copies.extend(self.program.oracle.copies(&self.old_disk));
                 self.program.note("missing .files, found again", true);
             }
             if let Some(then) = then {
                 text = then;
-            } else if skips_output && command.contains(" restore ") && self.program.has_game() {
+            } else if skips_output && is_restore && self.program.has_game() {
                 skips_output = false;
                 self.night.accepts_loss = false;
-                text = self.run(&self.habit()).text;
+                text = self.enter(&self.habit()).text;
             }
         }
         panic!("the advice goes in circles");
     }
 
     /// Types the night's opening, and returns its last output.
-    fn open(&mut self) -> String {
+    fn open(&mut self) -> Message {
         let Night { opening, names_backup, names_private, .. } = self.night;
         let is_empty = files_in(self.program.home()).is_empty();
         let has_identity = self.program.home().join("identity").exists();
         if !has_identity && !matches!(opening, Opening::Status | Opening::Habit) {
-            self.run("key import");
+            self.run(Command::ImportKey(ExistingKey::Keep));
         }
-        let arguments = match opening {
-            Opening::Status => "status".into(),
+        let input = match opening {
+            Opening::Status => Input::Plain(Command::Status),
             Opening::KeyAndOldHost if is_empty => {
                 let keypair = self.program.machine.keypair.clone();
                 let backup = names_backup.then_some(self.second.as_path());
                 self.program.found(keypair, false, self.is_private && names_private, backup);
                 self.program.note("host of 0.5.0 before game restore", true);
-                "status".into()
+                Input::Plain(Command::Status)
             }
             Opening::Habit | Opening::KeyAndHabit | Opening::KeyAndOldHost => self.habit(),
             Opening::KeyAndRestore => {
                 self.program.note("forgotten --target", is_empty);
-                "game restore".into()
+                Input::Plain(Command::RestoreGame(Argument::None, RestoreMode::Plain))
             }
         };
-        self.run(&arguments).text
+        self.enter(&input).text
     }
 
-    fn habit(&self) -> String {
+    fn habit(&self) -> Input {
         let Night { hosts, accepts_loss, names_backup, names_private, .. } = self.night;
-        let backup = format!("--backup {}", quote(&self.second));
-        let words = [
-            Some(if hosts { "host" } else { "node" }),
-            accepts_loss.then_some("--accept-lost-journal"),
-            names_backup.then_some(backup.as_str()),
-            (hosts && names_private && self.is_private).then_some("--private"),
-        ];
-        words.into_iter().flatten().collect::<Vec<_>>().join(" ")
+        let command = self.start(Start { hosts, accepts_loss }, names_backup);
+        match hosts && names_private && self.is_private {
+            true => Input::Private(command),
+            false => Input::Plain(Command::Start(command)),
+        }
+    }
+
+    fn start(&self, start: Start, names_backup: bool) -> StartCommand {
+        let backup = names_backup.then(|| place(&self.second));
+        StartCommand { start, typed: None, options: Vec::new(), backup, peers: None }
     }
 
     /// Asks `status`. In another game, which knows nothing of the lost one, the host then turns to
     /// the note that every start with `--backup` has printed.
     fn ask_again(&mut self) -> Option<Suggestion> {
-        let status = self.run("status").text;
+        let status = self.run(Command::Status).text;
         let guide = guide(&self.program.machine.data_dir, self.program.now);
-        let note = guide.after_loss(self.second.to_str().unwrap()).replace("\nThen", "\n");
+        let note = guide.steps_after_loss(&place(&self.second));
+        let note =
+            note.steps().map(|it| it.shell.step(Purpose::Restore, it.command.clone())).collect();
         self.choose(&status).or_else(|| self.choose(&note).filter(|_| self.program.is_foreign()))
     }
 
-    /// Returns the first command in `text` that applies, and has not been tried in vain.
-    fn choose(&self, text: &str) -> Option<Suggestion> {
+    /// Returns the first step of `message` that applies, and has not been tried in vain.
+    fn choose(&self, message: &Message) -> Option<Suggestion> {
         let listing = self.listing();
-        let lines: Vec<_> = text.lines().collect();
-        lines.iter().enumerate().find_map(|(index, line)| {
-            let (label, rest) = line.rsplit_once(": bitcraps ").filter(|it| self.holds(it.0))?;
-            let is_new = |it: &String| !self.tried.contains(&(it.clone(), listing.clone()));
-            let command = self.fill_in(&format!("bitcraps {rest}")).into_iter().find(is_new)?;
-            let then = lines.get(index + 1).and_then(|next| next.strip_prefix("Then"));
-            Some(Suggestion { label: label.to_lowercase(), command, then: then.map(Into::into) })
+        let steps: Vec<_> = message.steps().collect();
+        let mut applicable = steps.iter().enumerate().filter(|(_, it)| self.wants(&it.purpose));
+        applicable.find_map(|(index, step)| {
+            let home = step.shell.data_dir.clone().expect("the step names its directory");
+            let is_new =
+                |it: &Input| !self.tried.contains(&(home.clone(), it.clone(), listing.clone()));
+            let input = self.fill_in(&step.command).into_iter().find(is_new)?;
+            let then = steps.get(index + 1).filter(|next| next.purpose == Purpose::ThenRestore);
+            let then = then.map(|next| next.shell.step(Purpose::Restore, next.command.clone()));
+            Some(Suggestion { purpose: step.purpose.clone(), home, input, then })
         })
     }
 
-    /// Returns whether the words before a command apply. Unknown ones are no condition.
-    fn holds(&self, label: &str) -> bool {
-        let label = label.to_lowercase();
-        let has_game = self.program.has_game();
-        let conditions = [
-            ("was private", self.is_private && has_game),
-            ("private link", self.is_private && has_game),
-            ("`.files`", has_game),
-            ("was public", !self.is_private),
-            ("the game that you want", !has_game),
-            ("continue with", !self.program.is_foreign()),
-            ("start it with", !self.program.is_foreign()),
-            ("to resume those backups", !self.night.is_hasty),
-            ("to move it back", self.night.has_other_computer),
-        ];
-        !label.starts_with("then")
-            && !UNWANTED.iter().any(|words| label.contains(words))
-            && conditions.iter().all(|(words, holds)| *holds || !label.contains(words))
+    /// Returns whether a step applies. The host wants the game back, with its backups, and has no
+    /// friend with a node.
+    fn wants(&self, purpose: &Purpose) -> bool {
+        use Purpose::*;
+        let (has_game, is_foreign) = (self.program.has_game(), self.program.is_foreign());
+        match purpose {
+            UsePrivateLink => self.is_private && has_game,
+            FindFiles => has_game,
+            Continue => !is_foreign,
+            ContinueIfPublic => !is_foreign && !self.is_private,
+            ResumeBackups => !is_foreign && !self.night.is_hasty,
+            MoveBack => self.night.has_other_computer,
+            LeaveWrongGame | ImportOtherKey | RestoreOtherGame | UseOtherDirectory => !has_game,
+            ConnectDisk(_) | AlsoBackUp(_) => true,
+            RestoreAnyGame | RestoreHostedGame | SeeNextStep | Restore | NameSource
+            | NameOtherSource | UseLocalBackups | ImportKey | ImportKeyAfterLoss
+            | ReplacePassphrase | ReplaceIdentity | SetGameAside | ImportElsewhere
+            | UseImportedKey | RepeatImport | TakeBackExport | TakeBackImport
+            | NameLaterBackups | GiveUpLaterNights => true,
+            BeginNewGame | BeginNewGameWithOptions | GiveUpChips => false,
+            PlayWithBots | JoinFriends | SetUpValidators | RejoinAsGuest | KeepOlderState
+            | ThenRestore | AskFriend | FetchFromPeers | SetJournalAside | PreviewOtherBranch
+            | SwitchBranch | EndBackups => false,
+        }
     }
 
     /// Returns `command` with each value that the host knows for its placeholder.
-    fn fill_in(&self, command: &str) -> Vec<String> {
-        let (start, last) = command.rsplit_once(' ').unwrap();
-        let disks = [&self.second, &self.old_disk].into_iter().filter(|disk| disk.exists());
-        let values = match last {
-            "DIR" => disks.map(|disk| quote(disk)).collect(),
-            "FILE" => self.program.exports.iter().rev().map(|export| quote(&export.0)).collect(),
-            "LINK" => Vec::from_iter(self.night.has_link.then(|| self.link())),
-            _ => vec![last.to_owned()],
-        };
-        values.iter().map(|value| format!("{start} {value}")).collect()
+    fn fill_in(&self, command: &Command) -> Vec<Input> {
+        match command {
+            Command::RestoreGame(Argument::AnyTarget, mode) => {
+                let disks = [&self.second, &self.old_disk].into_iter().filter(|disk| disk.exists());
+                let targets = disks.map(|disk| Argument::Target(place(disk)));
+                targets.map(|target| Input::Plain(Command::RestoreGame(target, *mode))).collect()
+            }
+            Command::RestoreGame(Argument::Link, _) => {
+                Vec::from_iter(self.night.has_link.then(|| Input::RestoreLink(self.link().into())))
+            }
+            Command::ImportGame => {
+                self.program.exports.iter().rev().map(|it| Input::Import(it.0.clone())).collect()
+            }
+            command => vec![Input::Plain(command.clone())],
+        }
     }
 
-    fn link(&self) -> String {
+    fn link(&self) -> RoutedTicket {
         let genesis = &self.program.machine.genesis;
         let ticket = Ticket {
             network: genesis.network(),
@@ -323,7 +344,7 @@ impl Host {
             key: self.is_private.then(|| network_key(self.key, SECRET)),
             work_bits: 0,
         };
-        Invitation { ticket, milestone: None }.to_string()
+        Invitation { ticket, milestone: None }.to_string().parse().unwrap()
     }
 
     fn play(&mut self) {
@@ -355,7 +376,7 @@ impl Host {
 
     pub(super) fn move_game(&mut self) {
         let file = self.second.with_file_name(format!("export {}", self.program.exports.len()));
-        if self.run(&format!("game export {}", quote(&file))).exit == Exit::Success {
+        if self.enter(&Input::Export(file)).exit == Exit::Success {
             self.switch();
             self.import(0);
         }
@@ -364,7 +385,7 @@ impl Host {
     /// Imports the file at `index` from the newest.
     pub(super) fn import(&mut self, index: usize) {
         if let Some((file, ..)) = pick(self.program.exports.clone(), index) {
-            self.run(&format!("game import {}", quote(&file)));
+            self.enter(&Input::Import(file));
         }
     }
 
@@ -373,9 +394,13 @@ impl Host {
     }
 
     /// Types a command from memory, in the directory that was used last.
-    pub(super) fn run(&mut self, arguments: &str) -> Output {
-        let line = format!("bitcraps --data-dir {} {arguments}", quote(self.program.home()));
-        self.program.run(&line)
+    pub(super) fn run(&mut self, command: Command) -> Output {
+        self.enter(&Input::Plain(command))
+    }
+
+    fn enter(&mut self, input: &Input) -> Output {
+        let home = self.program.home().to_owned();
+        self.program.run(&home, input)
     }
 
     fn best(&self) -> Best {
@@ -386,4 +411,8 @@ impl Host {
         let paths = files_in(self.program.home()).into_iter();
         paths.map(|path| (path.clone(), fs::read(path).ok())).collect()
     }
+}
+
+fn place(disk: &Path) -> String {
+    disk.display().to_string()
 }

@@ -1,8 +1,7 @@
-//! The model's `bitcraps`. It parses a command line, and makes the calls that the real program
-//! makes to this crate. A command knows only its own flags and the disks, and an unknown one
-//! panics.
+//! The model's `bitcraps`. It runs the typed commands of the advice with the calls that the real
+//! program makes to this crate. A command knows only its own arguments and the disks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,15 +20,16 @@ use crate::data_dir::DataDir;
 use crate::files::quota::{CHANGES, FREE};
 use crate::identity::{Cost, IdentityError, Passphrase};
 use crate::journal::Repair;
-use crate::rescue::tests::contents;
+use crate::rescue::step::{Argument, Command, Purpose, RestoreMode, StartCommand};
 use crate::rescue::tests::machine::{Machine, START_SECONDS};
+use crate::rescue::tests::{contents, guide};
 use crate::rescue::{
-    Guide, ImportError, Key, Move, Request, Shell, Site, Staging, Start, is_game, is_loss_accepted,
-    remember_target,
+    ExistingKey, Guide, ImportError, Key, Message, Move, Refusal, Request, RestoreSource, Restorer,
+    Staging, Start, is_game, is_loss_accepted, remember_target,
 };
 use crate::{Identity, files};
 
-type Printed = Result<String, Box<dyn Error>>;
+type Printed = Result<Message, Box<dyn Error>>;
 
 pub(super) struct Program {
     /// The game's node, with the data directory of the last command.
@@ -41,6 +41,8 @@ pub(super) struct Program {
     pub(super) interruption: Option<Interruption>,
     /// The exported files, each with the state that it must bring back.
     pub(super) exports: Vec<(PathBuf, Header, Files)>,
+    /// See [`Night::has_early_guest`](super::Night::has_early_guest).
+    pub(super) has_early_guest: bool,
     pub(super) now: u64,
     pub(super) transcript: Vec<String>,
     /// The [`SITUATIONS`](super::SITUATIONS) since the last night.
@@ -56,7 +58,7 @@ pub(super) enum Interruption {
 }
 
 pub(super) struct Output {
-    pub(super) text: String,
+    pub(super) text: Message,
     pub(super) exit: Exit,
 }
 
@@ -68,10 +70,15 @@ pub(super) enum Exit {
     Interrupted,
 }
 
-#[derive(Default)]
-struct Arguments<'a> {
-    words: Vec<&'a str>,
-    flags: BTreeMap<&'a str, &'a str>,
+/// A command, with the values that only the host knows.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Input {
+    Plain(Command),
+    /// `host --private`.
+    Private(StartCommand),
+    RestoreLink(Box<RoutedTicket>),
+    Export(PathBuf),
+    Import(PathBuf),
 }
 
 impl Program {
@@ -82,6 +89,7 @@ impl Program {
             jobs: Vec::new(),
             interruption: None,
             exports: Vec::new(),
+            has_early_guest: false,
             now: START_SECONDS,
             transcript: Vec::new(),
             reached: BTreeSet::new(),
@@ -89,87 +97,106 @@ impl Program {
     }
 
     /// Runs a command. If it starts the game, and that votes, the machine is left running.
-    pub(super) fn run(&mut self, line: &str) -> Output {
+    pub(super) fn run(&mut self, home: &Path, input: &Input) -> Output {
         self.now += 1;
-        self.transcript.push(format!("$ {line}"));
-        let mut arguments = Arguments::parse(line);
-        let home = arguments.flags.remove("--data-dir").expect("the command names its directory");
-        let data_dir = DataDir::new(Path::new(home));
+        let data_dir = DataDir::new(home);
         self.machine.data_dir = data_dir.clone();
-        let place = arguments.flags.remove("--backup");
-        let backup = place.map(|place| Directory::new(Path::new(place)));
-        let guide = Guide {
-            backup: backup.as_ref().map(|target| target as _),
-            flags: Vec::from_iter(place.map(|place| ("--backup", place.to_owned()))),
-            typed_host: (arguments.words == ["host"])
-                .then(|| line.replace(" --accept-lost-journal", "")),
-            ..guide(&data_dir, self.now)
+        let guide = guide(&data_dir, self.now);
+        self.transcript.push(match input {
+            Input::Plain(command) => format!("$ {}", guide.shell.render(command)),
+            input => format!("$ {}", guide.shell.command(&format!("{input:?}"))),
+        });
+        let printed = match input {
+            Input::Plain(command) => self.dispatch(&guide, command),
+            Input::Private(command) => self.start(&guide, command, true),
+            Input::RestoreLink(link) => self.restore(&guide, None, Some(link), RestoreMode::Plain),
+            Input::Export(file) => self.export(&guide, file),
+            Input::Import(file) => self.import(&guide, file),
         };
-        let printed = self.dispatch(&guide, &mut arguments);
-        assert!(arguments.flags.is_empty(), "unknown flags: {:?}", arguments.flags);
         self.note("killed restore or import", CHANGES.get().is_none());
         let (text, exit) = match (Interruption::end(), printed) {
-            (true, _) => (String::new(), Exit::Interrupted),
+            (true, _) => (Message::default(), Exit::Interrupted),
             (false, Ok(text)) => (text, Exit::Success),
-            (false, Err(error)) => match error.downcast_ref() {
-                Some(IdentityError::NeedsPassphrase { .. }) => {
-                    (format!("{error}\n{}", guide.locked_out()), Exit::LockedOut)
+            (false, Err(error)) => match (error.downcast_ref(), error.downcast_ref()) {
+                (Some(IdentityError::NeedsPassphrase { .. }), _) => {
+                    (guide.locked_out(), Exit::LockedOut)
                 }
-                _ => (error.to_string(), Exit::Failure),
+                (
+                    _,
+                    Some(
+                        Refusal::Usage(step)
+                        | Refusal::Unsafe(step)
+                        | Refusal::Unreachable { step, .. },
+                    ),
+                ) => (step.clone(), Exit::Failure),
+                _ => (error.to_string().into(), Exit::Failure),
             },
         };
         self.transcript.push(format!("[{exit:?}] {text}"));
         Output { text, exit }
     }
 
-    fn dispatch(&mut self, guide: &Guide<'_>, arguments: &mut Arguments<'_>) -> Printed {
-        let mut flag = |name: &str| arguments.flags.remove(name);
-        let directory = |place: &str| Directory::new(Path::new(place));
-        match arguments.words[..] {
-            ["status"] => status(guide),
-            [command @ ("host" | "node")] => {
-                let hosts = command == "host";
-                let start = Start { hosts, accepts_loss: flag("--accept-lost-journal").is_some() };
-                self.start(guide, start, hosts && flag("--private").is_some())
-            }
-            ["key", "import"] => {
-                let replace = flag("--replace").is_some();
-                guide.import_key(&phrase::of(&self.machine.keypair.seed()), 0, None, replace)?;
-                self.note("forgotten passphrase", replace);
+    fn dispatch(&mut self, guide: &Guide<'_>, command: &Command) -> Printed {
+        match command {
+            Command::Status => status(guide),
+            Command::Start(command) => self.start(guide, command, false),
+            Command::ImportKey(existing) => {
+                if *existing == ExistingKey::SetAside {
+                    self.interrupt();
+                }
+                let words = phrase::of(&self.machine.keypair.seed());
+                let (_, aside) = guide.import_key(&words, 0, None, *existing)?;
+                self.note("forgotten passphrase", *existing == ExistingKey::Replace);
+                self.note("game set aside", aside.is_some());
                 status(guide)
             }
-            ["game", "restore"] => {
-                let target = flag("--target").map(directory);
-                let link = flag("--link").map(|link| link.parse::<RoutedTicket>().unwrap());
-                let request = Request {
-                    target: target.as_ref().map(|target| target as _),
-                    link: link.as_ref(),
-                    take_back: flag("--take-back").is_some(),
-                    ..Request::default()
-                };
-                let keypair = identity(guide.data_dir)?;
-                self.interrupt();
-                let report = guide.restore(&keypair, request)?;
-                self.note("game taken back", request.take_back);
-                self.note("missing .files, replaced by a link", link.is_some());
-                Ok(with_warnings(&report.warnings, &report.text))
+            Command::RestoreGame(Argument::None, mode) => self.restore(guide, None, None, *mode),
+            Command::RestoreGame(Argument::Target(place), mode) => {
+                self.restore(guide, Some(place), None, *mode)
             }
-            ["backup", "restore", name] => {
-                let target = directory(flag("--target").expect("the command names its target"));
-                self.restore_backup(guide, &target, name, flag("--replace").is_some())
+            Command::RestoreBackup { place, name, replace, dry_run: false } => {
+                self.restore_backup(guide, &Directory::new(Path::new(place)), name, *replace)
             }
-            ["game", "export", file] => self.export(guide, Path::new(file)),
-            ["game", "import", file] => self.import(guide, Path::new(file)),
-            ["store", "repair"] => {
+            Command::Repair => {
                 let genesis = guide.data_dir.genesis().ok();
                 Repair::plan(guide.data_dir, genesis.as_ref(), None).unwrap().run(false).unwrap();
                 status(guide)
             }
-            _ => panic!("unknown command: {:?}", arguments.words),
+            command => panic!("the host has no reason to run {command:?}"),
         }
     }
 
-    fn start(&mut self, guide: &Guide<'_>, start: Start, is_private: bool) -> Printed {
+    fn restore(
+        &mut self,
+        guide: &Guide<'_>,
+        place: Option<&str>,
+        link: Option<&RoutedTicket>,
+        mode: RestoreMode,
+    ) -> Printed {
+        guide.complete_set_aside()?;
+        let target = place.map(|place| Directory::new(Path::new(place)));
+        let source = RestoreSource::find(guide.data_dir, place)?;
+        let request = Request {
+            target: target.as_ref().map(|target| target as _),
+            source: Some(&source),
+            link,
+            take_back: mode == RestoreMode::TakeBack,
+            set_aside: mode == RestoreMode::SetAside,
+            dry_run: false,
+        };
+        let keypair = identity(guide.data_dir)?;
+        self.interrupt();
+        let report = guide.restore(&keypair, request)?;
+        self.note("game taken back", request.take_back);
+        self.note("missing .files, replaced by a link", link.is_some());
+        Ok(with_warnings(&report.warnings, report.summary.and(report.next)))
+    }
+
+    fn start(&mut self, guide: &Guide<'_>, command: &StartCommand, is_private: bool) -> Printed {
+        let start = command.start;
+        let target = command.backup.as_ref().map(|place| Directory::new(Path::new(place)));
+        let backup = target.as_ref().map(|target| target as _);
+        let guide = Guide { backup, backup_flag: command.backup.clone(), ..guide.clone() };
         let data_dir = guide.data_dir;
         guide.check_move()?;
         let (Identity { keypair, .. }, is_new) = Identity::load_or_create(self.home(), 0, None)?;
@@ -177,7 +204,7 @@ impl Program {
             self.note("host before key import", is_new);
             self.note("host before game restore", !is_new);
         }
-        let applies = start.hosts || guide.backup.is_some() || guide.is_concerned();
+        let applies = start.hosts || guide.backup.is_some() || guide.may_have_game();
         let warnings = if applies { guide.start(&keypair, start, is_private)? } else { Vec::new() };
         let place = guide.backup.map(|target| PathBuf::from(target.place()));
         if start.hosts && !data_dir.has_genesis() {
@@ -192,7 +219,7 @@ impl Program {
             let local = is_game(data_dir).then(|| (Schedule::GAME, data_dir.game_backups()));
             self.jobs = local.into_iter().chain(place.map(|it| (Schedule::NODE, it))).collect();
         }
-        Ok(with_warnings(&warnings, ""))
+        Ok(with_warnings(&warnings, Message::default()))
     }
 
     /// Founds another network, which runs until the host sees that it is not the game.
@@ -209,7 +236,7 @@ impl Program {
         }
         let mut other = Machine::found(data_dir.clone(), &self.now.to_string(), keypair);
         backup.iter().for_each(|place| remember_target(data_dir, place).unwrap());
-        if other.play(0, accepts_loss) {
+        if other.play(self.has_early_guest.into(), accepts_loss) {
             other.host_game();
             begin_hosting(data_dir);
         }
@@ -259,14 +286,14 @@ impl Program {
         let genesis = &intact.verified.genesis;
         let basis = (target, &intact.chain[..]);
         let plan = Restore::plan(data_dir.directory(), basis, &keypair, replace)?;
-        let site = Site::new(data_dir, Some(target), self.now);
+        let restorer = Restorer::new(data_dir, Some(target), self.now);
         self.interrupt();
-        site.restore_secrets(genesis, &keypair, None, Some(basis), false)?;
+        restorer.restore_secrets(genesis, &keypair, None, Some(basis), false)?;
         data_dir.adopt(genesis)?;
         plan.run()?;
-        site.mark_game(genesis, named.origin)?;
+        restorer.mark_game(genesis, named.origin)?;
         let notice = guide.after_replacement(&keypair, target)?;
-        Ok(with_warnings(&notice.warnings, &notice.to_string()))
+        Ok(with_warnings(&notice.warnings, notice.message()))
     }
 
     /// A directory stands for the archive.
@@ -285,10 +312,11 @@ impl Program {
         self.oracle.record(&self.machine, &tip, staging.path(), self.now);
         staging.finish_export().unwrap();
         self.exports.push((file.to_owned(), tip, Files::of(guide.data_dir)));
-        Ok(String::new())
+        Ok(Message::default())
     }
 
     fn import(&mut self, guide: &Guide<'_>, file: &Path) -> Printed {
+        guide.complete_set_aside()?;
         let &(_, tip, files) = self.exports.iter().find(|export| export.0 == file).unwrap();
         let before = self.machine.stored_tip().filter(|tip| tip.height > Height(0));
         let has_left = Move::of(guide.data_dir) == Some(Move::Exported);
@@ -370,60 +398,18 @@ impl Interruption {
     }
 }
 
-impl<'a> Arguments<'a> {
-    fn parse(line: &'a str) -> Self {
-        let split = |(index, part): (usize, &'a str)| match index % 2 {
-            0 => part.split_whitespace().collect(),
-            _ => vec![part],
-        };
-        let mut words = line.split('"').enumerate().flat_map(split);
-        assert_eq!(words.next(), Some("bitcraps"));
-        let mut parsed = Self::default();
-        while let Some(word) = words.next() {
-            if word.starts_with("--") {
-                let has_value = ["--data-dir", "--backup", "--target", "--link"].contains(&word);
-                let value =
-                    if has_value { words.next().expect("the flag has a value") } else { "" };
-                assert_eq!(parsed.flags.insert(word, value), None, "{word} is repeated");
-            } else {
-                parsed.words.push(word);
-            }
-        }
-        parsed
-    }
-}
-
-/// Returns the guide of a command whose only flag is `--data-dir`.
-pub(super) fn guide(data_dir: &DataDir, now: u64) -> Guide<'_> {
-    let shell = Shell {
-        program: "bitcraps".into(),
-        data_dir: Some(data_dir.directory().to_owned()),
-        quote: |word| quote(Path::new(word)),
-        time: |time| time.as_millis().to_string(),
-    };
-    Guide {
-        data_dir,
-        backup: None,
-        flags: Vec::new(),
-        typed_host: None,
-        has_peers: false,
-        now,
-        shell,
-    }
-}
-
-pub(super) fn quote(path: &Path) -> String {
-    format!("\"{}\"", path.display())
-}
-
 pub(super) fn network_key(version: u32, secret: u8) -> NetworkKey {
     decode(&encode(&(version, [secret; 32])), 64).unwrap()
 }
 
 fn status(guide: &Guide<'_>) -> Printed {
-    if !guide.is_concerned() {
+    if !guide.may_have_game() {
         guide.data_dir.genesis()?;
-        return Ok(format!("no node is running; start it with: {}", guide.shell.command("node")));
+        return Ok(guide.start_step(
+            Purpose::Continue,
+            Start { hosts: false, accepts_loss: false },
+            None,
+        ));
     }
     let keypair = identity(guide.data_dir);
     let key = match (&keypair, Identity::outside(guide.data_dir.directory())?) {
@@ -432,7 +418,7 @@ fn status(guide: &Guide<'_>) -> Printed {
         (Err(_), None) => Key::Missing,
     };
     let notice = guide.next(key)?;
-    Ok(with_warnings(&notice.warnings, &notice.to_string()))
+    Ok(with_warnings(&notice.warnings, notice.message()))
 }
 
 fn identity(data_dir: &DataDir) -> Result<Keypair, Box<dyn Error>> {
@@ -447,7 +433,6 @@ fn begin_hosting(data_dir: &DataDir) {
     }
 }
 
-fn with_warnings(warnings: &[String], text: &str) -> String {
-    let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
-    warnings.chain([text.to_owned()]).collect::<Vec<_>>().join("\n")
+fn with_warnings(warnings: &[Message], text: Message) -> Message {
+    warnings.iter().cloned().map(Message::into_warning).chain([text]).collect()
 }

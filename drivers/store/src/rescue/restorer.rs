@@ -5,12 +5,12 @@ use std::path::Path;
 use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::Record;
-use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 
 use super::secrets::Secrets;
-use super::{ACCEPTED, Effect, Plan, Problem, is_game, markers};
+use super::{ACCEPTED, Effect, Plan, Problem, is_game, markers, set_aside};
 use crate::backup::attachment::BACKUP_TARGET;
 use crate::backup::{self, Backup, BackupError, Directory, Records, Target, Unusable};
 use crate::data_dir::layout::PRIVACY_UNKNOWN;
@@ -18,24 +18,26 @@ use crate::data_dir::{DataDir, DataDirError};
 use crate::journal::{self, JournalError, Origin, Recovery};
 use crate::{access, files};
 
-/// A stopped node's data directory, and its backup targets.
+/// Examines and restores a stopped node's data directory, from its backup targets.
 #[derive(Debug)]
-pub struct Site<'a> {
+pub struct Restorer<'a> {
     pub(super) data_dir: &'a DataDir,
     /// The current time, in Unix seconds.
     pub(super) now: u64,
     pub(super) local: Directory,
     pub(super) configured: Option<&'a dyn Target>,
+    /// The further folders of a [`RestoreSource`](super::RestoreSource).
+    pub(super) found: &'a [Directory],
     /// The directory to which the game was last backed up, if it is there and not configured.
     pub(super) remembered: Option<Directory>,
 }
 
-/// The result of [`Site::restore`].
+/// The result of [`Restorer::restore`].
 #[derive(Debug)]
 pub struct Restored {
     /// The new state of the journal, unless it is left as it is.
     pub effect: Option<Effect>,
-    /// The trouble with a journal that is left as it is, because nothing can replace it.
+    /// The problem with a journal that is left as it is, because nothing can replace it.
     pub unresolved: Option<Problem>,
     /// The other files that are written.
     pub files: Vec<String>,
@@ -45,8 +47,8 @@ pub struct Restored {
     pub are_files_stale: bool,
 }
 
-impl<'a> Site<'a> {
-    /// Returns the site of `data_dir` with its `configured` target. `now` is in Unix seconds.
+impl<'a> Restorer<'a> {
+    /// Returns the restorer of `data_dir` with its `configured` target. `now` is in Unix seconds.
     pub fn new(data_dir: &'a DataDir, configured: Option<&'a dyn Target>, now: u64) -> Self {
         let is_configured = |path: &Path| {
             let place = configured.and_then(|target| std::path::absolute(target.place()).ok());
@@ -56,13 +58,13 @@ impl<'a> Site<'a> {
         let path = place.as_deref().map(Path::new);
         let path = path.filter(|path| path.read_dir().is_ok() && !is_configured(path));
         let local = Directory::new(&data_dir.game_backups());
-        Self { data_dir, now, local, configured, remembered: path.map(Directory::new) }
+        Self { data_dir, now, local, configured, found: &[], remembered: path.map(Directory::new) }
     }
 
     /// Returns the targets, with the game's own backups first.
     pub(super) fn targets(&self) -> Vec<&dyn Target> {
-        let remembered = self.remembered.iter().map(|target| target as &dyn Target);
-        [&self.local as &dyn Target].into_iter().chain(self.configured).chain(remembered).collect()
+        let others = self.found.iter().chain(&self.remembered).map(|target| target as &dyn Target);
+        [&self.local as &dyn Target].into_iter().chain(self.configured).chain(others).collect()
     }
 
     /// Returns the genesis of the data directory, or else that in the key's most recent readable
@@ -71,12 +73,27 @@ impl<'a> Site<'a> {
         if let Ok(genesis) = self.data_dir.genesis() {
             return Ok(Some(genesis));
         }
+        let unwanted = set_aside::networks(self.data_dir);
+        match self.backed_up_genesis(keypair, &unwanted)? {
+            None if !unwanted.is_empty() => self.backed_up_genesis(keypair, &[]),
+            found => Ok(found),
+        }
+    }
+
+    /// Returns the genesis in the key's most recent readable backup of a network that is not
+    /// `unwanted`.
+    pub(super) fn backed_up_genesis(
+        &self,
+        keypair: &Keypair,
+        unwanted: &[NetworkId],
+    ) -> Result<Option<Genesis>, BackupError> {
         for target in self.targets() {
             let read = |backup: Backup| {
                 Genesis::decode(&Records::open(target, &[backup], keypair).genesis().ok()?).ok()
             };
             let mut own =
                 self.own_backups(backup::list_with_key(target, keypair, None)?, keypair.peer())?;
+            own.retain(|backup| !unwanted.contains(&backup.origin.network));
             // A network without blocks must not hide a game.
             own.sort_by_key(|backup| backup.newest.0 > 0);
             if let Some(genesis) = own.into_iter().rev().find_map(read) {
@@ -153,7 +170,7 @@ impl<'a> Site<'a> {
         files.iter().try_for_each(|(name, bytes)| self.write(name, bytes, dry_run))?;
         let files = files.into_iter().map(|(name, _)| name).collect();
         if !dry_run {
-            self.record_doubt(is_privacy_unknown)?;
+            self.mark_privacy_unknown(is_privacy_unknown)?;
         }
         // The record of the game's target is missing with the attachments.
         let has_record = self.data_dir.directory().join(BACKUP_TARGET).exists();
@@ -166,7 +183,7 @@ impl<'a> Site<'a> {
         Ok(Restored { effect: None, unresolved: None, files, is_privacy_unknown, are_files_stale })
     }
 
-    fn record_doubt(&self, is_privacy_unknown: bool) -> Result<(), BackupError> {
+    fn mark_privacy_unknown(&self, is_privacy_unknown: bool) -> Result<(), BackupError> {
         markers::set(self.data_dir, PRIVACY_UNKNOWN, is_privacy_unknown)
             .map_err(BackupError::at(self.data_dir.directory(), "write to"))
     }
@@ -231,7 +248,7 @@ impl<'a> Site<'a> {
         if !is_game(self.data_dir) && markers::is_privacy_unknown(self.data_dir) {
             let forgotten = markers::set(self.data_dir, BACKUP_TARGET, false);
             forgotten.map_err(BackupError::at(self.data_dir.directory(), "write to"))?;
-            self.record_doubt(false)?;
+            self.mark_privacy_unknown(false)?;
         }
         Ok(())
     }

@@ -1,0 +1,468 @@
+//! Turns whatever is left of a game into folders of backups, so that one restore serves them all.
+//!
+//! | the operator names | it becomes |
+//! |---|---|
+//! | a disk, or another parent folder | the backup folders and data directories below it |
+//! | a backup file | its folder, which has the backups that it extends |
+//! | a data directory | its `game-backups`, and a new backup of its journal and files |
+//! | an export | a data directory, into which the caller imports it |
+//! | a friend's node | a new backup of the blocks that the caller downloads |
+//!
+//! The sources are only read. New files go to `restore-source` in the data directory, which is
+//! removed on drop unless the advice names a backup in it.
+
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+
+use bitcraps_api::user_text::line;
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::time::BlockTime;
+
+use super::other_game::OtherGame;
+use super::set_aside::{self, IDENTITY, copy_identity};
+use super::step::{Argument, Command, Purpose, RestoreMode};
+use super::{Guide, Message, Move, Refusal, Restored, Restorer, highest_block, is_game, markers};
+use crate::backup::{
+    self, Backup, BackupError, Catalog, Directory, HEADER_BYTES, Header, Subject, Target as _,
+    attachment_name,
+};
+use crate::data_dir::DataDir;
+use crate::data_dir::layout::{self, HOST_OPTIONS, HOST_RULES, Saved};
+use crate::journal::{self, Origin, Replacement, Salvage, Scanner, Tip};
+use crate::lock::{Lock, LockError};
+use crate::{Identity, files};
+
+const SCRATCH: &str = "restore-source";
+/// The depth of a search. A default data directory is five folders below the root of its disk.
+const MAX_DEPTH: usize = 6;
+/// The number of folders after which a search gives up.
+const MAX_FOLDERS: usize = if cfg!(test) { 50 } else { 100_000 };
+
+/// The copies of a game that `game restore` is given. The caller holds the data directory's lock.
+#[derive(Debug)]
+pub struct RestoreSource {
+    data_dir: DataDir,
+    /// The path that the operator has named.
+    path: Option<PathBuf>,
+    is_export: bool,
+    /// Whether the search has left folders out.
+    is_partial: bool,
+    /// The folders with backups of any key.
+    folders: Vec<PathBuf>,
+    /// Other data directories, each with its key.
+    directories: Vec<(DataDir, PeerId)>,
+    /// Whether a friend's node has sent blocks.
+    has_friends: bool,
+    scratch: DataDir,
+    /// Whether this command has created `scratch`, and will remove it.
+    owns_scratch: Cell<bool>,
+}
+
+impl RestoreSource {
+    /// Examines `place`, the value of `--target`. A bucket needs no preparation.
+    pub fn find(data_dir: &DataDir, place: Option<&str>) -> Result<Self, BackupError> {
+        let path = place.filter(|place| !markers::is_bucket(place)).map(Path::new);
+        let mut source = Self {
+            data_dir: data_dir.clone(),
+            path: path.map(Path::to_owned),
+            is_export: false,
+            is_partial: false,
+            folders: Vec::new(),
+            directories: Vec::new(),
+            has_friends: false,
+            scratch: DataDir::new(&data_dir.directory().join(SCRATCH)),
+            owns_scratch: Cell::new(false),
+        };
+        match path {
+            Some(path) if path.is_file() => source.add_file(path)?,
+            Some(path) => source.search(path),
+            None => {}
+        }
+        Ok(source)
+    }
+
+    /// Returns whether `path` is a backup or its `.files`.
+    pub fn is_backup(path: &Path) -> bool {
+        let mut header = [0; HEADER_BYTES];
+        let read = File::open(path).and_then(|mut file| file.read_exact(&mut header));
+        read.is_ok() && Header::decode(&header).is_some()
+            || has_suffix(path, backup::ATTACHMENT_EXTENSION) && header.starts_with(b"BITCRFIL")
+    }
+
+    /// Returns the named file if it is no backup, and so can only be an export.
+    pub fn export(&self) -> Option<PathBuf> {
+        self.path.clone().filter(|_| self.is_export)
+    }
+
+    /// Creates a temporary directory.
+    pub fn workspace(&self, name: &str) -> Result<DataDir, BackupError> {
+        let scratch = self.scratch.directory();
+        if !self.owns_scratch.replace(true) {
+            files::ignore_missing(files::remove_dir_all(scratch))
+                .map_err(BackupError::at(scratch, "remove"))?;
+        }
+        let path = scratch.join(name);
+        files::create_subdirectory(&path).map_err(BackupError::at(&path, "create"))?;
+        Ok(DataDir::new(&path))
+    }
+
+    /// Adds the [`workspace`](Self::workspace) into which the export of `peer` was imported.
+    pub fn add_import(&mut self, imported: DataDir, peer: PeerId) {
+        self.folders.push(imported.game_backups());
+        self.directories.push((imported, peer));
+    }
+
+    /// Adds the blocks that a node with another key has downloaded into `node` from a friend.
+    /// `time` is that of the last block.
+    pub fn add_download(
+        &mut self,
+        node: &DataDir,
+        time: BlockTime,
+        genesis: &Genesis,
+        keypair: &Keypair,
+    ) -> Result<(), BackupError> {
+        let downloaded = journal::directory(node.directory());
+        let Some(downloader) = journal::origin(&downloaded)? else { return Ok(()) };
+        let own = self.workspace("download")?;
+        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        let scanner = Scanner::open(&downloaded, downloader)?;
+        let mut records = Salvage::after(Tip::genesis(origin.network), scanner);
+        let mut new = Replacement::begin(&journal::directory(own.directory()), origin, true)?;
+        new.extend(records.by_ref())?;
+        records.finish()?;
+        new.commit(None)?;
+        let backup = self.back_up(&own, genesis, keypair, time.as_millis() / 1000)?;
+        self.has_friends = true;
+        // The empty attachment would pass for the game's newest files.
+        self.staged()?.remove_leftover(&attachment_name(&backup.name))
+    }
+
+    /// Returns a directory with the source's identity, if the restore needs that one: because the
+    /// data directory has none, or because its own is to be `set_aside`.
+    pub fn identity(&self, guide: &Guide<'_>, set_aside: bool) -> Result<Option<DataDir>, Refusal> {
+        let own = Identity::outside(self.data_dir.directory())?.map(|own| own.address.peer);
+        if own.is_some_and(|own| !set_aside || self.directories_of(own).next().is_some()) {
+            return Ok(None);
+        }
+        let games: Vec<_> = self.with_identity().collect();
+        let Some((first, peer)) = games.first() else { return Ok(None) };
+        if games.iter().any(|(_, other)| other != peer) {
+            let mode = if set_aside { RestoreMode::SetAside } else { RestoreMode::Plain };
+            let choices = games.iter().map(|(game, _)| {
+                let place = game.directory().display().to_string();
+                let name = game.genesis().map(|it| it.name.to_string()).unwrap_or_default();
+                let text = format!("{} has the game \"{}\".", line(&place), line(&name));
+                let command = Command::RestoreGame(Argument::Target(place), mode);
+                Message::from(text).and(guide.shell.step(Purpose::RestoreOtherGame, command))
+            });
+            let cause = Message::from("several games were found; name one.");
+            return Err(Refusal::Usage(cause.and(choices.collect::<Message>())));
+        }
+        // On a memory stick, the original is readable by everybody, and would be refused.
+        let copy = self.workspace("key")?;
+        copy_identity(first.directory(), &copy)?;
+        Ok(Some(copy))
+    }
+
+    /// Stores the result of [`identity`](Self::identity) in the data directory.
+    pub(super) fn install_identity(&self) -> Result<(), BackupError> {
+        copy_identity(self.workspace("key")?.directory(), &self.data_dir)
+    }
+
+    /// Backs up the key's other data directories. Returns the folder to which its backups last went,
+    /// unless that is part of a data directory, and all other folders, the most recent first.
+    pub(super) fn folders(
+        &self,
+        keypair: &Keypair,
+        now: u64,
+    ) -> Result<(Option<Directory>, Vec<Directory>), Refusal> {
+        let latest = |path: &Path| {
+            let backups = backup::list_with_key(&Directory::new(path), keypair, None).ok()?.backups;
+            Some(backups.iter().rfind(|it| it.origin.peer == keypair.peer())?.created)
+        };
+        for old in self.directories_of(keypair.peer()) {
+            if matches!(Lock::check(old.directory()), Err(LockError::Held { .. })) {
+                let text = format!(
+                    "a node is running in {}; stop it first, and never start it there again",
+                    line(&old.directory().to_string_lossy())
+                );
+                return Err(Refusal::Unsafe(text.into()));
+            }
+            if let Some(genesis) = Restorer::new(old, None, now).genesis(keypair)?
+                && height_in(old, &genesis, keypair.peer()) > Height(0)
+            {
+                // With today's date, an old copy would pass for the branch that was played last.
+                let created =
+                    latest(&old.game_backups()).map_or(now, |last| last.saturating_add(1));
+                self.back_up(old, &genesis, keypair, created)?;
+            }
+        }
+        let staged =
+            Some(self.scratch.game_backups()).filter(|it| self.owns_scratch.get() && it.exists());
+        let mut folders: Vec<_> =
+            self.folders.iter().chain(&staged).map(|it| (latest(it), it)).collect();
+        folders.sort_by(|one, other| other.cmp(one));
+        let is_main = |(latest, path): &(Option<u64>, &PathBuf)| {
+            latest.is_some() && !markers::is_local(&self.data_dir, &path.to_string_lossy())
+        };
+        let main =
+            folders.iter().position(is_main).map(|index| Directory::new(folders.remove(index).1));
+        Ok((main, folders.into_iter().map(|(_, path)| Directory::new(path)).collect()))
+    }
+
+    /// Names the places of `peer` that the operator has not named.
+    pub(super) fn describe(&self, peer: PeerId) -> Message {
+        let folders = self.folders.iter().filter(|it| has_backups(it, peer)).map(PathBuf::as_path);
+        let found = self.directories_of(peer).map(DataDir::directory).chain(folders);
+        found
+            .filter(|path| !self.is_export && self.path.as_deref() != Some(path))
+            .map(|path| format!("found the game in {}", line(&path.to_string_lossy())).into())
+            .collect()
+    }
+
+    /// Gives `other` a place from which another command can restore it.
+    pub(super) fn locate(&self, other: OtherGame) -> Option<OtherGame> {
+        let directory = self.with_identity().find(|(_, peer)| *peer == other.peer);
+        let place = directory.map_or(Path::new(&other.place), |(it, _)| it.directory());
+        let place = match place.starts_with(self.scratch.directory()) {
+            true => self.place()?,
+            false => place.display().to_string(),
+        };
+        Some(OtherGame { place, name: None, has_identity: directory.is_some(), ..other })
+    }
+
+    /// Adds what no backup has to a game that was `restored`, and returns the warnings.
+    pub(super) fn finish(
+        &self,
+        genesis: &Genesis,
+        peer: PeerId,
+        restored: &mut Restored,
+        dry_run: bool,
+    ) -> Vec<Message> {
+        let Some(height) = restored.effect.as_ref().map(|effect| effect.height) else {
+            return Vec::new();
+        };
+        let mut warnings = Vec::new();
+        let mut copies = Vec::new();
+        for old in self.directories_of(peer).filter(|it| height_in(it, genesis, peer) == height) {
+            let is_unsaved =
+                |name: &String| layout::find(name).is_some_and(|it| it.saved == Saved::No);
+            let names = layout::archived().map(|(_, name)| name).filter(is_unsaved);
+            copies.extend(names.map(|name| (old.clone(), name)));
+            let place = line(&old.directory().to_string_lossy());
+            warnings.extend(match Move::of(old) {
+                _ if self.is_export => None,
+                None => Some(format!("never start the game in {place} again: it has the same key")),
+                Some(_) => Some(format!(
+                    "the game in {place} has moved to another computer, which may have later \
+                     nights. Never run it on both"
+                )),
+            });
+        }
+        if self.has_friends() {
+            // The `host` that founded a game of the same name by mistake was the usual command.
+            let is_namesake =
+                |game: &DataDir| game.genesis().is_ok_and(|it| it.name == genesis.name);
+            let mistaken = set_aside::games(&self.data_dir).filter(is_namesake).last();
+            if !self.data_dir.directory().join(HOST_OPTIONS).exists() {
+                warnings.push(format!(
+                    "a friend's node has neither the web players' spare keys, nor the bots' keys, \
+                     nor the options of `host`. {}",
+                    match mistaken {
+                        Some(_) => "The printed start has those that you last typed here",
+                        None => "Add your usual ones, such as --rules, to the printed start",
+                    }
+                ));
+                for name in [HOST_RULES, HOST_OPTIONS] {
+                    copies.extend(mistaken.clone().map(|game| (game, name.to_owned())));
+                }
+            }
+        }
+        for (from, name) in copies {
+            let (from, to) = (from.directory().join(&name), self.data_dir.directory().join(&name));
+            if from.is_file() && !to.exists() {
+                match if dry_run { Ok(()) } else { copy(&from, &to) } {
+                    Ok(()) => restored.files.push(name),
+                    Err(error) => warnings.push(format!("{error}; the game can start without it")),
+                }
+            }
+        }
+        warnings.into_iter().map(Message::from).collect()
+    }
+
+    /// Keeps the temporary files, if a step of the `advice` needs them.
+    pub(super) fn keep_if_named<'a>(&self, advice: impl Iterator<Item = &'a Message>) {
+        let is_temporary = |place: &str| Path::new(place).starts_with(self.scratch.directory());
+        let mut commands = advice.flat_map(Message::steps).map(|step| &step.command);
+        if commands
+            .any(|it| matches!(it, Command::RestoreBackup { place, .. } if is_temporary(place)))
+        {
+            self.owns_scratch.set(false);
+        }
+    }
+
+    pub(super) fn place(&self) -> Option<String> {
+        self.path.as_ref().map(|path| path.display().to_string())
+    }
+
+    pub(super) fn has_friends(&self) -> bool {
+        self.has_friends
+    }
+
+    pub(super) fn is_partial(&self) -> bool {
+        self.is_partial
+    }
+
+    fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
+        if !Self::is_backup(path) {
+            self.is_export = true;
+        } else if has_suffix(path, backup::EXTENSION)
+            || has_suffix(path, backup::ATTACHMENT_EXTENSION)
+        {
+            let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+            self.folders.push(parent.unwrap_or(Path::new(".")).to_owned());
+        } else {
+            // A folder's listing would skip this name.
+            let name = format!("renamed{}", backup::EXTENSION);
+            let staged = PathBuf::from(self.staged()?.place());
+            copy(path, &staged.join(&name))?;
+            let attachment =
+                path.with_extension(backup::ATTACHMENT_EXTENSION.trim_start_matches('.'));
+            if attachment.is_file() {
+                copy(&attachment, &staged.join(attachment_name(&name)))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Searches `root` breadth first, unless it is simply a folder with the key's backups. Links and
+    /// unreadable folders are skipped.
+    fn search(&mut self, root: &Path) {
+        let home = self.data_dir.directory();
+        let own = Identity::outside(home).ok().flatten().map(|own| own.address.peer);
+        if own.is_some_and(|own| has_backups(root, own)) {
+            return;
+        }
+        let home = home.canonicalize().ok();
+        let mut queue = VecDeque::from([(root.to_owned(), 0)]);
+        let mut room = MAX_FOLDERS;
+        while let Some((path, depth)) = queue.pop_front() {
+            let owner = owner_of(&DataDir::new(&path));
+            if (owner.is_some() || path.join("lock").exists()) && path.canonicalize().ok() == home {
+                continue;
+            }
+            let mut is_target = false;
+            for entry in fs::read_dir(&path).into_iter().flatten().flatten() {
+                let name = entry.file_name().to_string_lossy().into_owned();
+                is_target |= name.ends_with(backup::EXTENSION);
+                let is_foreign =
+                    ["bots", SCRATCH].contains(&&*name) || name.starts_with(set_aside::PREFIX);
+                let is_wanted = if owner.is_some() {
+                    !is_foreign && depth <= MAX_DEPTH
+                } else {
+                    depth < MAX_DEPTH
+                };
+                if is_wanted && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                    self.is_partial |= room == 0;
+                    queue.extend((room > 0).then(|| (entry.path(), depth + 1)));
+                    room = room.saturating_sub(1);
+                }
+            }
+            self.directories.extend(owner.map(|peer| (DataDir::new(&path), peer)));
+            // Other programs use the same suffix.
+            let is_ours = |file: &PathBuf| {
+                has_suffix(file, backup::EXTENSION) && file.is_file() && Self::is_backup(file)
+            };
+            if is_target && files::entries(&path).is_ok_and(|files| files.iter().any(is_ours)) {
+                self.folders.push(path);
+            }
+        }
+    }
+
+    fn directories_of(&self, peer: PeerId) -> impl Iterator<Item = &DataDir> {
+        self.directories.iter().filter(move |(_, owner)| *owner == peer).map(|(it, _)| it)
+    }
+
+    /// Returns the data directories whose identity a restore may take: games, and one that is named.
+    fn with_identity(&self) -> impl Iterator<Item = &(DataDir, PeerId)> {
+        self.directories.iter().filter(|(it, _)| {
+            let is_named = self.is_export || self.path.as_deref() == Some(it.directory());
+            (is_named || is_game(it)) && it.directory().join(IDENTITY).is_file()
+        })
+    }
+
+    /// Returns the folder for new backups. Its name keeps it from becoming the game's target.
+    fn staged(&self) -> Result<Directory, BackupError> {
+        Ok(Directory::new(self.workspace("game-backups")?.directory()))
+    }
+
+    fn back_up(
+        &self,
+        node: &DataDir,
+        genesis: &Genesis,
+        keypair: &Keypair,
+        created: u64,
+    ) -> Result<Backup, BackupError> {
+        let subject = Subject::new(node.directory(), genesis, keypair);
+        let staged = self.staged()?;
+        subject.create(&mut Catalog::open(&staged, subject.origin(), created)?, None)
+    }
+}
+
+impl Drop for RestoreSource {
+    fn drop(&mut self) {
+        if self.owns_scratch.get() {
+            // Otherwise the next restore that needs the directory removes it.
+            let _ = files::remove_dir_all(self.scratch.directory());
+        }
+    }
+}
+
+/// Returns the key of the journal or the local backups in `data_dir`, if it is a data directory.
+fn owner_of(data_dir: &DataDir) -> Option<PeerId> {
+    if !data_dir.genesis_path().is_file() && !is_game(data_dir) {
+        return None;
+    }
+    let of_backups = || {
+        let listing = backup::list(&Directory::new(&data_dir.game_backups())).ok()?;
+        Some(listing.backups.last()?.origin)
+    };
+    let origin = journal::origin(&journal::directory(data_dir.directory())).ok().flatten();
+    Some(origin.or_else(of_backups)?.peer)
+}
+
+fn height_in(data_dir: &DataDir, genesis: &Genesis, peer: PeerId) -> Height {
+    let origin = Origin { network: genesis.network(), peer };
+    highest_block(&journal::directory(data_dir.directory()), origin).unwrap_or_default()
+}
+
+fn has_backups(folder: &Path, peer: PeerId) -> bool {
+    let listing = backup::list(&Directory::new(folder));
+    listing.is_ok_and(|listing| listing.backups.iter().any(|backup| backup.origin.peer == peer))
+}
+
+fn has_suffix(path: &Path, suffix: &str) -> bool {
+    path.to_string_lossy().ends_with(suffix)
+}
+
+fn copy(from: &Path, to: &Path) -> Result<(), BackupError> {
+    let unfinished = files::unfinished(to);
+    let copy = || {
+        let mut file =
+            files::private().write(true).create(true).truncate(true).open(&unfinished)?;
+        io::copy(&mut File::open(from)?, &mut file)?;
+        files::sync(&file)?;
+        drop(file);
+        files::rename(&unfinished, to)
+    };
+    copy().map_err(|error| {
+        // The first error matters more, but the game needs the space.
+        let _ = files::remove_file(&unfinished);
+        BackupError::at(from, "copy")(error)
+    })
+}
