@@ -4,13 +4,12 @@
 //! stands, the node applies, and approves the changes that add it. Once the application is
 //! withdrawn or declined, or has expired, the node withdraws those approvals.
 
-use std::fs::remove_file;
-
 use bitcraps_api::{ApplicationStage as Stage, ApplicationView, Applications, Goal};
 use bitcraps_protocol::chain::{Operation, TransactionId, ValidatorCard};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::files::remove_file;
 
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};

@@ -203,7 +203,8 @@ fn record(path: &Path, invitation: &impl std::fmt::Display) -> io::Result<()> {
     // A failed write may have left a partial line.
     let separator = if last == *b"\n" { "" } else { "\n" };
     file.write_all(format!("{separator}{invitation}\n").as_bytes())?;
-    files::sync_data(&file)
+    files::sync_data(&file)?;
+    files::sync_name(path)
 }
 
 #[cfg(test)]

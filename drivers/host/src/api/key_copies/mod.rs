@@ -12,14 +12,15 @@ mod limit;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use bitcraps_api::key_copy::{Recipient, seal_return};
 use bitcraps_protocol::identity::{Keypair, PeerId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Hash;
 use bitcraps_store::data_dir::write_whole;
+use bitcraps_store::files;
 use serde::Serialize;
 use subtle::ConstantTimeEq as _;
 
@@ -136,7 +137,7 @@ impl KeyCopies {
     /// Allows or stops new copies. Existing ones can still be returned and removed.
     pub(super) fn set_enabled(&self, is_enabled: bool) -> Result<(), RequestError> {
         let done = if is_enabled {
-            let error = fs::remove_file(&self.off_file).err();
+            let error = files::remove_file(&self.off_file).err();
             error.filter(|it| it.kind() != io::ErrorKind::NotFound).map(|it| it.to_string())
         } else {
             write_whole(&self.off_file, b"").err().map(|it| it.to_string())

@@ -1,4 +1,6 @@
 #[cfg(unix)]
+use std::fs;
+
 use std::os::unix::fs::PermissionsExt as _;
 
 use bitcraps_api::key_copy::Deposit;

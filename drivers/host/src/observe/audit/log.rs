@@ -14,6 +14,8 @@ use super::{AuditError, DIRECTORY, Event, LINE_BYTES, failed, log_files};
 
 /// The file size at which the log is rotated.
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
+/// The most data that awaits a sync. Only this end of a file can be torn by a power cut.
+const UNSYNCED_BYTES: u64 = 16 * 1024;
 
 pub(super) struct Log {
     directory: PathBuf,
@@ -22,6 +24,7 @@ pub(super) struct Log {
     path: PathBuf,
     file: File,
     bytes: u64,
+    unsynced: u64,
     pub(super) file_bytes: u64,
     number: u64,
     previous: Hash,
@@ -45,9 +48,21 @@ impl Log {
         let file = append_to(&path)?;
         // Drops a partial last line left by a crash. Windows cannot truncate in append mode.
         let writable = files::private().write(true).open(&path);
-        writable.and_then(|file| file.set_len(bytes)).map_err(failed(&path))?;
+        let truncate = |file: File| file.set_len(bytes).and_then(|()| files::sync_data(&file));
+        writable.and_then(truncate).map_err(failed(&path))?;
         let file_bytes = FILE_BYTES;
-        Ok(Self { directory, keypair, network, path, file, bytes, file_bytes, number, previous })
+        Ok(Self {
+            directory,
+            keypair,
+            network,
+            path,
+            file,
+            bytes,
+            unsynced: 0,
+            file_bytes,
+            number,
+            previous,
+        })
     }
 
     pub(super) fn append(&mut self, time_ms: u64, event: Event) -> Result<(), AuditError> {
@@ -62,13 +77,18 @@ impl Log {
         let mut line = entry.sign(&self.keypair, self.network, &self.previous);
         self.previous = line::hash(&line);
         line.push('\n');
+        if self.unsynced + line.len() as u64 > UNSYNCED_BYTES {
+            self.sync()?;
+        }
+        self.unsynced += line.len() as u64;
         self.file.write_all(line.as_bytes()).map_err(failed(&self.path))?;
         self.number += 1;
         self.bytes += line.len() as u64;
         Ok(())
     }
 
-    pub(super) fn sync(&self) -> Result<(), AuditError> {
+    pub(super) fn sync(&mut self) -> Result<(), AuditError> {
+        self.unsynced = 0;
         files::sync_data(&self.file).map_err(failed(&self.path))
     }
 }
@@ -117,10 +137,11 @@ fn file_name(number: u64) -> String {
 }
 
 fn append_to(path: &Path) -> Result<File, AuditError> {
-    files::private().append(true).create(true).open(path).map_err(failed(path))
+    let file = files::private().append(true).create(true).open(path);
+    file.and_then(|file| files::sync_name(path).map(|()| file)).map_err(failed(path))
 }
 
-/// Returns the length of a file without a partial last line. Fails if it is not writable.
+/// Returns the length of a file without the lines that a crash has torn. Fails if it is not writable.
 fn complete_bytes(path: &Path) -> io::Result<u64> {
     let mut file = File::options().read(true).write(true).open(path)?;
     let length = file.metadata()?.len();
@@ -128,6 +149,13 @@ fn complete_bytes(path: &Path) -> io::Result<u64> {
     file.seek(SeekFrom::Start(start))?;
     let mut tail = Vec::new();
     file.read_to_end(&mut tail)?;
+    // A sector that was never written reads as zeros, even if later ones were written.
+    let mut unsynced = tail.len().saturating_sub(UNSYNCED_BYTES as usize)..tail.len();
+    if let Some(hole) = unsynced.find(|at| tail[*at] == 0) {
+        let (path, bytes) = (path.display(), tail.len() - hole);
+        tracing::warn!(%path, bytes, "a power cut has torn the audit log's end; a start drops it");
+        tail.truncate(hole);
+    }
     let whole = tail.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
     Ok(start + whole as u64)
 }

@@ -234,6 +234,30 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
+    fn log_continues_after_every_power_cut() {
+        let parent = tempfile::tempdir().unwrap();
+        let home = parent.path().join("node");
+        fs::create_dir(&home).unwrap();
+        let mut trace = bitcraps_store::files::crash::Trace::begin(&home).unwrap();
+        trace.record(|trace| {
+            let mut log = Log::open(&home, keypair(), NETWORK).unwrap();
+            log.file_bytes = 5000;
+            for _ in 0..4 {
+                (0..10).for_each(|height| log.append(0, event(height)).unwrap());
+                log.sync().unwrap();
+                trace.acknowledge().unwrap();
+            }
+        });
+        for crash in trace.crashes(100, None).unwrap() {
+            crash.state.write_to(&home).unwrap();
+            written(&home, 1);
+            let (count, first) = read(&home).unwrap();
+            assert!(count > 10 * crash.acknowledged as u64 && first == 0, "{crash:?}");
+        }
+    }
+
+    #[test]
     fn pruned_log_reports_its_first_entry() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 12);

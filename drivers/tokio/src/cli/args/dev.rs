@@ -71,6 +71,6 @@ pub(crate) enum Fault {
     Pause,
     /// Close or blackhole the node's connections, then restore them
     Partition,
-    /// Kill the process, drop or corrupt its unsynced journal writes, and restart it
+    /// Kill the process, drop or corrupt its unsynced writes, and restart it
     Power,
 }

@@ -58,7 +58,7 @@ pub(crate) fn export(
         }
         out => out.with_context(|| format!("cannot create {shown}"))?,
     };
-    if let Err(error) = pack(out, &paths) {
+    if let Err(error) = pack(out, &paths).and_then(|()| files::sync_name(file)) {
         // The write error matters more.
         let _ = files::remove_file(file);
         return Err(error).context(format!("cannot write {shown}"));
