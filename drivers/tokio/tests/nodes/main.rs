@@ -18,6 +18,7 @@ mod closing;
 mod cluster;
 mod console;
 mod contest;
+mod crashes;
 mod damage;
 mod disk;
 mod docs;
@@ -26,6 +27,8 @@ mod embedded;
 mod epochs;
 mod events;
 mod export;
+#[cfg(target_os = "linux")]
+mod ext4;
 mod fast_clock;
 #[cfg(feature = "s3")]
 mod fault;

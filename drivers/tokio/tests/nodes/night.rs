@@ -56,6 +56,18 @@ impl Terminal {
             .await
     }
 
+    /// Like [`Self::prints`], but returns all output as the error if the process exits first.
+    pub(crate) async fn prints_or_exits(&mut self, text: &str) -> Result<String, String> {
+        until(&format!("{} prints {text}", self.name), async || {
+            let printed = self.printed.lock().unwrap();
+            match self.process.try_wait().unwrap() {
+                Some(status) => Some(Err(format!("{}: {status}: {printed}", self.name))),
+                None => printed.lines().find(|it| it.contains(text)).map(|it| Ok(it.to_owned())),
+            }
+        })
+        .await
+    }
+
     /// Returns what it has printed since the last call.
     pub(crate) fn take_output(&self) -> String {
         std::mem::take(&mut self.printed.lock().unwrap())
