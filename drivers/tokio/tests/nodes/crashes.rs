@@ -23,10 +23,14 @@ use crate::night::Terminal;
 use crate::process::send_sigterm;
 use crate::sampling;
 
+/// The start of the line with the group link. The hosts have no page, which would slow each start.
+const LINK: &str = "  ticket3";
 /// The number of states of a scenario that `cargo test` starts.
 const SAMPLE: usize = 8;
 /// A point with more combinations than this is covered by its single deviations.
 const COMBINATIONS: usize = 1;
+/// Parts of the paths that hold only work in progress.
+const STAGING: [&str; 2] = [".unfinished", "restore-source/"];
 /// The ends of the names of files that are written in place. Any other file is always whole.
 const IN_PLACE: [&str; 8] =
     [".journal", "durable", ".log", ".redb", "idempotency-keys", "invitations", "lock", ".game"];
@@ -64,9 +68,9 @@ impl Computer {
         let parent = tempfile::tempdir().unwrap();
         let root = parent.path().join("root");
         fs::create_dir_all(root.join("disk")).unwrap();
-        let [listen, web] = [(); 2].map(|()| free_place());
+        let listen = free_place();
         let disk = root.join("disk").display().to_string();
-        let host = ["host", "--no-qr", "--listen", &listen, "--web", &web, "--backup", &disk];
+        let host = ["host", "--no-qr", "--listen", &listen, "--web", "off", "--backup", &disk];
         Self {
             trace: Trace::begin(&root).unwrap(),
             root,
@@ -76,6 +80,10 @@ impl Computer {
             seen: BTreeSet::new(),
             _parent: parent,
         }
+    }
+
+    fn link(&self) -> String {
+        self.promises.last().unwrap().link.clone().unwrap()
     }
 
     fn path(&self, name: &str) -> String {
@@ -104,7 +112,7 @@ impl Computer {
 
     async fn host(&mut self) -> Terminal {
         let host = self.start("host", &borrowed(&self.nodes[0].1));
-        let link = host.link().await;
+        let link = host.prints(LINK).await.trim().to_owned();
         self.promise(|promise| promise.link = Some(link));
         host
     }
@@ -154,7 +162,7 @@ impl Computer {
         let crashes = self.trace.crashes(COMBINATIONS, None).unwrap();
         for Crash { state, .. } in &crashes {
             self.seen.extend(state.paths().map(str::to_owned));
-            for path in state.damaged().filter(|path| !path.contains(".unfinished")) {
+            for path in state.damaged().filter(|path| !STAGING.iter().any(|it| path.contains(it))) {
                 assert!(IN_PLACE.iter().any(|end| path.ends_with(end)), "{path} can be torn");
             }
         }
@@ -199,7 +207,7 @@ impl Computer {
             answer(&root.join(name), &["store", "check"]).await;
             nodes.push(Terminal::start(root, name, &borrowed(&copy.apply(arguments))));
         }
-        let link = nodes[0].prints_or_exits("#ticket3").await.unwrap();
+        let link = nodes[0].prints_or_exits(LINK).await.unwrap();
         if let Some(promised) = &promise.link {
             assert_eq!(pass(&link), pass(promised), "the link has changed");
         }
@@ -296,7 +304,7 @@ async fn first_night_survives_every_power_cut() {
 async fn validator_change_survives_every_power_cut() {
     let mut computer = Computer::new(&[]);
     let (host, listen) = (computer.host().await, free_place());
-    let join = ["join", &host.link().await, "--validate", "--listen", &listen];
+    let join = ["join", &computer.link(), "--validate", "--listen", &listen];
     let guest = computer.start("guest", &join);
     host.prints("wants to validate").await;
     let key = guest.key().await;
@@ -368,8 +376,7 @@ async fn files_of_every_row_are_whole_and_durable() {
     let join = |name, ticket: &str, role| {
         computer.start(name, &["join", ticket, role, "--name", name, "--listen", "off"])
     };
-    let guests =
-        [join("guest", &host.link().await, "--validate"), join("light", &ticket, "--light")];
+    let guests = [join("guest", &computer.link(), "--validate"), join("light", &ticket, "--light")];
     for guest in &guests {
         guest.prints("your name is").await;
     }
@@ -414,9 +421,11 @@ async fn files_of_every_row_are_whole_and_durable() {
     computer.run_alone("guest", &["store", "repair"]).await;
     computer.run_alone("restored", &["game", "restore", "--target", &bare]).await;
     computer.run_alone("host", &["game", "export", &export]).await;
+    computer.run_alone("laptop", &["key", "card"]).await;
+    computer.run_alone("laptop", &["game", "restore", "--set-aside", "--target", &export]).await;
     computer.run_alone("moved", &["game", "import", &export]).await;
     let guest = bitcraps_tokio::data_dir::DataDir::new(&computer.root.join("guest"));
-    let link = computer.promises[0].link.as_ref().unwrap().parse().unwrap();
+    let link = computer.link().parse().unwrap();
     // Only a node with a radio would store this.
     computer.trace.record(|_| bitcraps_host::api::RadioOffer::store_ticket(&guest, &link)).unwrap();
     computer.assert_durable(&["join", "--bluetooth", "on"]);

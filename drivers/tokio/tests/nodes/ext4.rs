@@ -182,7 +182,7 @@ impl Network {
                 });
                 assert_eq!(
                     unexplained.unwrap(),
-                    [Path::new(""); 0],
+                    Vec::<PathBuf>::new(),
                     "the model is kinder than ext4"
                 );
             } else {
@@ -271,7 +271,8 @@ async fn cuts(validators: usize, preload: &'static str) -> Result<(), String> {
 
 /// Prints a result, also if the test passes.
 fn report(validators: usize, result: &str) {
-    writeln!(std::io::stderr(), "network of {validators}: {result}").unwrap();
+    let mut stderr = std::io::stderr();
+    writeln!(stderr, "network of {validators}: {result}").unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
