@@ -14,7 +14,7 @@ use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::Text;
 use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{self, DEFAULT_WEB, Overrides, Settings};
-use bitcraps_tokio::data_dir::{DataDir, write_whole};
+use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 use tokio::task::JoinSet;
 
 use super::measure::Shared;
@@ -22,7 +22,7 @@ use super::members::Member;
 use crate::cli::args::Dev;
 use crate::cli::exit::{Usage, sentence};
 use crate::cli::network::{entropy, now};
-use crate::cli::output::aside;
+use crate::cli::output::{aside, file};
 
 /// The file name of the genesis copy, for verifying receipts.
 const GENESIS: &str = "genesis";
@@ -102,7 +102,8 @@ impl Cluster {
             cluster.dials.push(None);
         }
         let genesis = DataDir::new(&cluster.nodes[0]).genesis()?;
-        write_whole(&cluster.directory.join(GENESIS), &genesis.encode())?;
+        let path = cluster.directory.join(GENESIS);
+        file::replace(&path, &genesis.encode(), |_| read_genesis(&path).is_ok())?;
         Ok(cluster)
     }
 
