@@ -38,6 +38,8 @@ pub struct Guide<'a> {
     pub typed_host: Option<String>,
     /// Whether the settings name peers.
     pub has_peers: bool,
+    /// Whether the node is isolated, which a printed start must keep it.
+    pub is_isolated: bool,
     /// The current time, in Unix seconds.
     pub now: u64,
     /// The notation of commands.
@@ -357,7 +359,11 @@ impl Guide<'_> {
         StartCommand {
             start,
             typed: None,
-            options: others.iter().flat_map(|option| option.words(self.data_dir)).collect(),
+            options: others
+                .iter()
+                .flat_map(|option| option.words(self.data_dir))
+                .chain(self.is_isolated.then(|| "--isolated".into()))
+                .collect(),
             backup: self.backup_flag.clone().or_else(|| self.omitted_target(source)),
             peers: self.peers_flag.clone().or(peers),
         }

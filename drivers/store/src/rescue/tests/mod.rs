@@ -51,6 +51,7 @@ fn guide(data_dir: &DataDir, now: u64) -> Guide<'_> {
         peers_flag: None,
         typed_host: None,
         has_peers: false,
+        is_isolated: false,
         now,
         shell,
     }

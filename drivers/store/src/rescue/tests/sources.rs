@@ -262,4 +262,7 @@ fn restore_names_the_stored_addresses_and_the_last_options() {
             format!(r#"Continue with: bitcraps host "poker night" "--min" "5" --peers "{peers}""#)
         );
     }
+    let isolated = Guide { is_isolated: true, ..guide(&home, NOW) };
+    let step = isolated.start_step(Purpose::Continue, Start { hosts: false, ..start }, None);
+    assert!(step.to_string().contains("--isolated"), "{step}");
 }

@@ -36,6 +36,7 @@ pub(crate) fn guide(data_dir: &DataDir) -> Guide<'_> {
         peers_flag: None,
         typed_host: None,
         has_peers: false,
+        is_isolated: false,
         now: unix_seconds(),
         shell,
     }
@@ -54,8 +55,14 @@ pub(crate) fn consult<T, E: Into<Refusal>>(
         .then(|| config.backup.value.clone().unwrap_or_else(|| "off".into()));
     let peers_flag =
         (config.peers.source == Source::Flag && has_peers).then(|| config.peers.value.join(","));
-    let guide =
-        Guide { backup: target.as_deref(), backup_flag, peers_flag, has_peers, ..guide(&data_dir) };
+    let guide = Guide {
+        backup: target.as_deref(),
+        backup_flag,
+        peers_flag,
+        has_peers,
+        is_isolated: config.isolated.value,
+        ..guide(&data_dir)
+    };
     ask(&guide).map_err(|refusal| match refusal.into() {
         Refusal::Usage(text) => Usage(text.to_string()).into(),
         Refusal::Unsafe(text) => Unsafe(text.to_string()).into(),
