@@ -26,7 +26,9 @@ use bitcraps_protocol::time::BlockTime;
 use super::other_game::OtherGame;
 use super::set_aside::{self, IDENTITY, copy_identity};
 use super::step::{Argument, Command, Purpose, RestoreMode};
-use super::{Guide, Message, Move, Refusal, Restored, Restorer, highest_block, is_game, markers};
+use super::{
+    Effect, Guide, Message, Move, Refusal, Restored, Restorer, highest_block, is_game, markers,
+};
 use crate::backup::{
     self, Backup, BackupError, Catalog, Directory, HEADER_BYTES, Header, Subject, Target as _,
     attachment_name,
@@ -149,7 +151,10 @@ impl RestoreSource {
         if own.is_some_and(|own| !set_aside || self.directories_of(own).next().is_some()) {
             return Ok(None);
         }
-        let games: Vec<_> = self.with_identity().collect();
+        // A game that has lost only its identity must not get the key of another.
+        let lost = owner_of(&self.data_dir).filter(|_| own.is_none() && !self.is_export);
+        let is_wanted = |(_, peer): &&(DataDir, PeerId)| lost.is_none_or(|lost| lost == *peer);
+        let games: Vec<_> = self.with_identity().filter(is_wanted).collect();
         let Some((first, peer)) = games.first() else { return Ok(None) };
         if games.iter().any(|(_, other)| other != peer) {
             let mode = if set_aside { RestoreMode::SetAside } else { RestoreMode::Plain };
@@ -166,7 +171,8 @@ impl RestoreSource {
         // On a memory stick, the original is readable by everybody, and would be refused.
         let copy = self.workspace("key")?;
         copy_identity(first.directory(), &copy)?;
-        Ok(Some(copy))
+        // Without a usable identity, the advice asks for the recovery phrase.
+        Ok(Identity::outside(copy.directory()).is_ok().then_some(copy))
     }
 
     /// Stores the result of [`identity`](Self::identity) in the data directory.
@@ -244,10 +250,9 @@ impl RestoreSource {
         restored: &mut Restored,
         dry_run: bool,
     ) -> Vec<Message> {
-        let Some(height) = restored.effect.as_ref().map(|effect| effect.height) else {
-            return Vec::new();
-        };
-        let mut warnings = Vec::new();
+        let Some(effect) = &mut restored.effect else { return Vec::new() };
+        let height = effect.height;
+        let mut warnings = self.count_losses(Origin { network: genesis.network(), peer }, effect);
         let mut copies = Vec::new();
         for old in self.directories_of(peer).filter(|it| height_in(it, genesis, peer) == height) {
             let is_unsaved =
@@ -382,6 +387,28 @@ impl RestoreSource {
                 self.folders.push(path);
             }
         }
+    }
+
+    /// Adds the blocks of damaged data directories that `effect` lacks to it, and returns warnings.
+    fn count_losses(&self, origin: Origin, effect: &mut Effect) -> Vec<String> {
+        let is_same =
+            |it: &&DataDir| it.genesis().ok().is_none_or(|it| it.network() == origin.network);
+        let warning = |old: &DataDir| {
+            let cause = match highest_block(&journal::directory(old.directory()), origin) {
+                Ok(last) if last <= effect.height => return None,
+                Ok(last) => {
+                    effect.lost_blocks = effect.lost_blocks.max(last.0 - effect.height.0);
+                    format!("reaches block {last}, but is damaged or on another branch")
+                }
+                Err(error) => format!("cannot be read ({})", line(&error.to_string())),
+            };
+            Some(format!(
+                "the journal in {} {cause}. Before you start, try a later backup or a friend's \
+                 node. Never start the game there again",
+                line(&old.directory().to_string_lossy())
+            ))
+        };
+        self.directories_of(origin.peer).filter(is_same).filter_map(warning).collect()
     }
 
     fn directories_of(&self, peer: PeerId) -> impl Iterator<Item = &DataDir> {

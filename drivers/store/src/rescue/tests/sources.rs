@@ -120,6 +120,39 @@ fn every_source_returns_its_last_block_and_stays_unchanged() {
 }
 
 #[test]
+fn blocks_that_a_damaged_directory_cannot_return_are_reported() {
+    let old = Game::at_height(INTERVAL + 4);
+    old.damage_block(INTERVAL + 3);
+    let root = scratch();
+    let home = DataDir::new(&root.path().join("new"));
+    import_key(&home, &old.machine, ExistingKey::Keep).unwrap();
+    let report = restore(&home, old.machine.data_dir.directory(), Request::default()).unwrap();
+    assert!(report.warnings.iter().any(|it| it.to_string().contains("reaches block 10")));
+    assert_eq!(report.restored.effect.unwrap().lost_blocks, 2);
+}
+
+#[test]
+fn neither_a_damaged_identity_nor_that_of_another_game_is_taken() {
+    let root = scratch();
+    let [own, other] = [("a", 1), ("b", 2)].map(|(name, key)| hosted(root.path(), name, key, 0));
+    let takes_key = |home: &DataDir| {
+        let source = RestoreSource::find(home, other.data_dir.directory().to_str()).unwrap();
+        source.identity(&guide(home, NOW), false).unwrap().is_some()
+    };
+    fs::remove_file(own.data_dir.directory().join("identity")).unwrap();
+    assert!(!takes_key(&own.data_dir));
+    let new = DataDir::new(&root.path().join("new"));
+    // As on a memory stick, where everybody can read it.
+    let identity = other.data_dir.directory().join("identity");
+    let content = fs::read(&identity).unwrap();
+    fs::remove_file(&identity).unwrap();
+    fs::write(&identity, content).unwrap();
+    assert!(takes_key(&new));
+    fs::write(&identity, "damage").unwrap();
+    assert!(!takes_key(&new));
+}
+
+#[test]
 fn search_neither_guesses_among_games_nor_copies_a_running_one_nor_lasts() {
     let root = scratch();
     let disk = root.path().join("disk");

@@ -12,7 +12,7 @@ use anyhow::{bail, ensure};
 use bitcraps_host::api::{CauseCode, Code, RequestError};
 use bitcraps_host::net::tcp::TcpConfig;
 use bitcraps_host::rescue::RestoreSource;
-use bitcraps_host::{Handle, Host, Identity, Options};
+use bitcraps_host::{Handle, Host, Identity, Options, journal};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
@@ -96,7 +96,12 @@ pub(super) async fn fetch(
             Err(cause) => warnings.push(format!("{name} did not return the game: {cause}")),
         }
     }
-    let Some(best) = chains.into_iter().max_by_key(|it| (it.last.time, it.last.height)) else {
+    // A friend who has pruned old blocks lacks the earlier nights.
+    let blocks = |it: &Download| {
+        journal::check(&journal::directory(it.node.directory()), |_| {}).map_or(0, |it| it.blocks)
+    };
+    let rank = |it: &Download| (it.last.time, it.last.height, blocks(it));
+    let Some(best) = chains.into_iter().max_by_key(rank) else {
         let text = format!(
             "{}\nAsk a friend to start their full node, and use their computer's address with the \
              port after \"listening on\". A private game needs its latest link",
