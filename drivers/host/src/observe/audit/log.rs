@@ -16,6 +16,7 @@ use super::{AuditError, DIRECTORY, Event, LINE_BYTES, failed, log_files};
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
 /// The most data that awaits a sync. Only this end of a file can be torn by a power cut.
 const UNSYNCED_BYTES: u64 = 16 * 1024;
+const SECTOR_BYTES: u64 = 512;
 
 pub(super) struct Log {
     directory: PathBuf,
@@ -151,7 +152,13 @@ fn complete_bytes(path: &Path) -> io::Result<u64> {
     file.read_to_end(&mut tail)?;
     // A sector that was never written reads as zeros, even if later ones were written.
     let mut unsynced = tail.len().saturating_sub(UNSYNCED_BYTES as usize)..tail.len();
-    if let Some(hole) = unsynced.find(|at| tail[*at] == 0) {
+    let is_hole = |at: &usize| {
+        let offset = start + *at as u64;
+        let begins_write = offset.is_multiple_of(SECTOR_BYTES) || tail[..*at].ends_with(b"\n");
+        let mut sector = tail[*at..].iter().take((SECTOR_BYTES - offset % SECTOR_BYTES) as usize);
+        begins_write && sector.all(|byte| *byte == 0)
+    };
+    if let Some(hole) = unsynced.find(is_hole) {
         let (path, bytes) = (path.display(), tail.len() - hole);
         tracing::warn!(%path, bytes, "a power cut has torn the audit log's end; a start drops it");
         tail.truncate(hole);

@@ -258,6 +258,18 @@ mod tests {
     }
 
     #[test]
+    fn stray_zero_is_damage_and_drops_nothing() {
+        let directory = tempfile::tempdir().unwrap();
+        written(directory.path(), 3);
+        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let mut bytes = fs::read(&path).unwrap();
+        bytes[511] = 0;
+        fs::write(&path, &bytes).unwrap();
+        assert!(Log::open(directory.path(), keypair(), NETWORK).is_err());
+        assert_eq!(fs::read(&path).unwrap(), bytes);
+    }
+
+    #[test]
     fn pruned_log_reports_its_first_entry() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 12);
