@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{
     self, JournalState, LightNode, LightSetup, Node, Relay, RelaySetup, Setup, Status,
 };
-use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::data_dir::{AUDIT_DIRECTORY, DataDir, DataDirError};
 use bitcraps_store::history::Indexer;
 use bitcraps_store::journal::{self, Journal, JournalError, Opened, Origin, Recovery};
 use bitcraps_store::lock::{Lock, LockError};
@@ -156,6 +156,9 @@ impl Host {
     ) -> Result<Self, StartError> {
         let (inbox, role, files) = (Inbox::new(), machine.role(), data_dir.clone());
         inbox.shared().writes.replace("the node's role", move || role.remember(&files));
+        // The journal records a loss for ever, but only a directory in which no node has run yet
+        // is likely to be a copy.
+        let is_copy = opened.journal_lost && !data_dir.directory().join(AUDIT_DIRECTORY).exists();
         old_branch::clear(data_dir.directory());
         let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
@@ -166,8 +169,7 @@ impl Host {
         let node = Loop::new((machine, faults), kept, clock, inbox, outputs, data_dir, lock)
             .map_err(StartError::Thread)?;
         let builder = thread::Builder::new().name("bitcraps-node".to_owned());
-        let thread =
-            builder.spawn(move || node.run(opened.journal_lost)).map_err(StartError::Thread)?;
+        let thread = builder.spawn(move || node.run(is_copy)).map_err(StartError::Thread)?;
         Ok(Self { handle, opened, thread: Some(thread) })
     }
 

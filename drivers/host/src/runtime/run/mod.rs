@@ -98,7 +98,7 @@ pub(crate) struct Loop {
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
     /// Outbound links whose handshake is incomplete.
     opening: BTreeMap<LinkId, Endpoint>,
-    /// Only a restored node has one.
+    /// Only the first run of a restored node has one.
     displacement: Option<Displacement>,
     held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
