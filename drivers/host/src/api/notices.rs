@@ -67,12 +67,14 @@ pub(super) fn tagged_table(event: &Notice) -> Option<TableId> {
 pub(super) struct TableOwners {
     handle: Handle,
     known: StdArc<Mutex<BTreeMap<TableId, PeerId>>>,
+    /// Whether a light node has waited in vain for the owner in one of this stream's events.
+    has_failed: bool,
 }
 
 impl TableOwners {
     /// Looks up each owner when the line arrives, because its table may close before it is read.
     pub(super) fn start(handle: &Handle) -> Self {
-        let owners = Self { handle: handle.clone(), known: StdArc::default() };
+        let owners = Self { handle: handle.clone(), known: StdArc::default(), has_failed: false };
         let observer = owners.clone();
         handle.subscribe(move |event| {
             drop(tagged_table(event).map(|table| observer.request(table)));
@@ -84,6 +86,17 @@ impl TableOwners {
     /// Returns `None` for an unknown table, or if a light node gets no proof.
     pub(super) async fn of(&self, table: TableId) -> Option<PeerId> {
         self.request(table).await.ok().or_else(|| lock(&self.known).get(&table).copied())
+    }
+
+    /// Like [`of`](Self::of), but a stream waits for only one proof that fails. A neighbour could
+    /// otherwise delay all events with lines for tables that do not exist.
+    pub(super) async fn of_event(&mut self, table: TableId) -> Option<PeerId> {
+        if self.has_failed {
+            return lock(&self.known).get(&table).copied();
+        }
+        let owner = self.of(table).await;
+        self.has_failed = owner.is_none() && self.handle.status().light;
+        owner
     }
 
     /// Marks the notices among the lines of `room`.

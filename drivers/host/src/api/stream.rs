@@ -188,8 +188,8 @@ impl EventStream {
                     {
                         event.json = [fields, b",\"label\":", &json(&label), b"}"].concat().into();
                     }
-                    if let (Some(owners), Some(table)) = (&self.owners, event.tagged_table)
-                        && owners.of(table).await.is_some_and(|it| Some(it) == event.player)
+                    if let (Some(owners), Some(table)) = (&mut self.owners, event.tagged_table)
+                        && owners.of_event(table).await.is_some_and(|it| Some(it) == event.player)
                         && let Some(fields) = event.json.strip_suffix(b"}")
                     {
                         event.json = [fields, b",\"notice\":true}"].concat().into();
