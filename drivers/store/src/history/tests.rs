@@ -707,6 +707,7 @@ fn history_resumes_after_a_full_disk_without_a_rebuild() {
 }
 
 #[test]
+#[expect(clippy::print_stdout, reason = "a failure shows its case")]
 fn file_that_a_power_cut_left_empty_torn_or_zeroed_is_rebuilt() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();

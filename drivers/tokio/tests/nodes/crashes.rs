@@ -23,8 +23,10 @@ use crate::night::Terminal;
 use crate::process::send_sigterm;
 use crate::sampling;
 
-/// The start of the line with the group link. The hosts have no page, which would slow each start.
-const LINK: &str = "  ticket3";
+/// Part of the line with the group link.
+const LINK: &str = "ticket3";
+/// The page would take a third of each start.
+const NO_PAGE: &str = "off";
 /// The number of states of a scenario that `cargo test` starts.
 const SAMPLE: usize = 8;
 /// A point with more combinations than this is covered by its single deviations.
@@ -64,13 +66,13 @@ struct Computer {
 }
 
 impl Computer {
-    fn new(host_options: &[&str]) -> Self {
+    fn new(web: &str, host_options: &[&str]) -> Self {
         let parent = tempfile::tempdir().unwrap();
         let root = parent.path().join("root");
         fs::create_dir_all(root.join("disk")).unwrap();
         let listen = free_place();
         let disk = root.join("disk").display().to_string();
-        let host = ["host", "--no-qr", "--listen", &listen, "--web", "off", "--backup", &disk];
+        let host = ["host", "--no-qr", "--listen", &listen, "--web", web, "--backup", &disk];
         Self {
             trace: Trace::begin(&root).unwrap(),
             root,
@@ -176,7 +178,9 @@ impl Computer {
         println!("{count} states");
         // A node also reads the backup target that it remembers.
         fs::remove_dir_all(&self.root).unwrap();
-        let waiting = RefCell::new(sampling::sample(crashes.iter().rev(), count.div_ceil(SAMPLE)));
+        // The sample includes the last state, which has the most promises to keep.
+        let sample = sampling::sample(crashes.iter().rev(), count.div_ceil(SAMPLE));
+        let waiting = RefCell::new(sample.rev());
         let next = || waiting.borrow_mut().next();
         let worker = async |_| {
             let copy = Relocation::of(&self);
@@ -283,7 +287,7 @@ fn borrowed(words: &[String]) -> Vec<&str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_night_survives_every_power_cut() {
-    let mut computer = Computer::new(&["--private", "--api", &free_place()]);
+    let mut computer = Computer::new(NO_PAGE, &["--private", "--api", &free_place()]);
     let host = computer.host().await;
     computer.pay().await;
     computer.run("host", &["invite", "--chips", "5"], &["invitations", "api.token"]).await;
@@ -302,7 +306,7 @@ async fn first_night_survives_every_power_cut() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn validator_change_survives_every_power_cut() {
-    let mut computer = Computer::new(&[]);
+    let mut computer = Computer::new(NO_PAGE, &[]);
     let (host, listen) = (computer.host().await, free_place());
     let join = ["join", &computer.link(), "--validate", "--listen", &listen];
     let guest = computer.start("guest", &join);
@@ -327,7 +331,7 @@ async fn validator_change_survives_every_power_cut() {
 
 /// Plays a night, and moves the data directory to `old`.
 async fn lost_game() -> Computer {
-    let mut computer = Computer::new(&["--private"]);
+    let mut computer = Computer::new(NO_PAGE, &["--private"]);
     let host = computer.host().await;
     computer.pay().await;
     computer.stop([host]).await;
@@ -369,7 +373,8 @@ async fn import_survives_every_power_cut() {
 /// Covers the files that the other scenarios lack, without starts.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_of_every_row_are_whole_and_durable() {
-    let mut computer = Computer::new(&["--private", "--bots", "1", "--api", &free_place()]);
+    let mut computer =
+        Computer::new(&free_place(), &["--private", "--bots", "1", "--api", &free_place()]);
     let host = computer.host().await;
     let invite = ["invite", "--chips", "5", "--idempotency-key", "first"];
     let ticket = computer.run("host", &invite, &["invitations", "api.token"]).await;
