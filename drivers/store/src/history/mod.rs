@@ -186,7 +186,10 @@ impl History {
 
     /// Indexes the journal until the node stops.
     fn run(&self, incoming: &Receiver<Waiter>) {
-        lower_thread_priority();
+        // In a trace, the journal's syncs wait for those of this thread.
+        if std::env::var_os(crate::files::crash::VARIABLE).is_none() {
+            lower_thread_priority();
+        }
         let mut indexing = Indexing::new(self, incoming);
         let mut opened = self.store.open();
         while let Err(error) = opened.and_then(|()| indexing.follow()) {
