@@ -162,7 +162,7 @@ mod tests {
         let flags = Overrides::without_data_dir();
         for setting in Settings::explain(flags, []).1 {
             let flag = format!("--{}", setting.name.replace('_', "-"));
-            let value = if setting.name == "light" { "" } else { "on" };
+            let value = if matches!(&*setting.name, "light" | "isolated") { "" } else { "on" };
             let parsed = arguments(&format!("node {flag} {value}"));
             assert_eq!(parsed.is_ok(), HELP.split([' ', ',']).any(|word| word == flag), "{flag}");
             if let Ok(Invocation::Node(read)) = parsed {
