@@ -1,4 +1,4 @@
-//! What the user is told while indexing fails, and when it is retried.
+//! The reason, the advice and the retry delay of a failure to index.
 
 use std::io::ErrorKind;
 use std::time::Duration;

@@ -115,7 +115,7 @@ pub(super) struct StartCommand {
     pub(super) peers: Option<String>,
 }
 
-/// What `key import` does with an identity that the directory already has.
+/// The handling of an existing identity in `key import`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExistingKey {
     /// It refuses.
