@@ -4,7 +4,7 @@
 use super::{Shell, Start};
 
 /// The lines of one piece of advice. Its steps are alternatives, the best first, except that
-/// [`Purpose::ThenRestore`] continues the step before it.
+/// `Purpose::ThenRestore` continues the step before it.
 #[derive(Clone, Debug, Default)]
 pub struct Message(pub(super) Vec<Line>);
 
