@@ -220,8 +220,41 @@ struct Chain {
     states: BTreeMap<State, Rolled>,
 }
 
-/// Expected values from a state on: chips returned, wins, pushes, and rolls.
-type Expected = [BigRational; 4];
+/// Expected values from a state on: chips returned, wins, pushes, and rolls. They share a
+/// denominator and are not reduced, because that would take almost all of the time.
+struct Expected {
+    numerators: [BigInt; 4],
+    denominator: BigInt,
+}
+
+impl Expected {
+    /// Adds `other`, multiplied by `factor`.
+    fn add(&mut self, other: &Self, factor: &BigRational) {
+        let denominator = &other.denominator * factor.denom();
+        // Euclid's algorithm needs few steps, because the two have most factors in common.
+        let (mut common, mut rest) = (self.denominator.clone(), denominator.clone());
+        while rest != BigInt::ZERO {
+            (rest, common) = (common % &rest, rest);
+        }
+        let own_scale = denominator / &common;
+        let other_scale = &self.denominator / common * factor.numer();
+        for (own, other) in self.numerators.iter_mut().zip(&other.numerators) {
+            *own = &*own * &own_scale + other * &other_scale;
+        }
+        self.denominator *= own_scale;
+    }
+
+    fn divided_by(self, divisor: &BigRational) -> Self {
+        Self {
+            numerators: self.numerators.map(|numerator| numerator * divisor.denom()),
+            denominator: self.denominator * divisor.numer(),
+        }
+    }
+
+    fn reduced(self) -> [BigRational; 4] {
+        self.numerators.map(|numerator| BigRational::new(numerator, self.denominator.clone()))
+    }
+}
 
 impl Chain {
     fn of(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> Self {
@@ -262,14 +295,14 @@ impl Chain {
 
     /// Solves the states in descending order. States that differ only in the puck are solved
     /// together, because only the puck can return to an earlier value.
-    fn solve(mut self) -> Expected {
+    fn solve(mut self) -> [BigRational; 4] {
         let mut solved: BTreeMap<State, Expected> = BTreeMap::new();
         while let Some(((bet, memory, _), _)) = self.states.last_key_value() {
             let together = self.states.split_off(&(*bet, *memory, None));
             let values = solve_together(&together, &solved);
             solved.extend(together.into_keys().zip(values));
         }
-        solved.remove(&self.start).expect("the start is among the states")
+        solved.remove(&self.start).expect("the start is among the states").reduced()
     }
 }
 
@@ -297,18 +330,15 @@ fn solve_together(
     let mut known: Vec<Expected> = Vec::new();
     for (row, rolled) in states.values().enumerate() {
         let [worth, wins, pushes] = rolled.ends;
-        let mut own: Expected = [integer(worth), integer(wins), integer(pushes), integer(36)];
+        let numerators = [worth, wins, pushes, 36].map(BigInt::from);
+        let mut own = Expected { numerators, denominator: 1.into() };
         let mut to = alloc::vec![nothing.clone(); states.len()];
         to[row] = integer(36);
         for (next, count) in &rolled.next {
             let count = integer(u128::from(*count));
             match index.get(next) {
                 Some(column) => to[*column] -= count,
-                None => {
-                    for (sum, value) in own.iter_mut().zip(&solved[next]) {
-                        *sum += value * &count;
-                    }
-                }
+                None => own.add(&solved[next], &count),
             }
         }
         ways.push(to);
@@ -325,21 +355,17 @@ fn solve_together(
             for (cell, of_pivot) in row.iter_mut().zip(&below[0][..=pivot]) {
                 *cell -= &factor * of_pivot;
             }
-            for (value, of_pivot) in known.iter_mut().zip(&known_below[0]) {
-                *value -= &factor * of_pivot;
-            }
+            known.add(&known_below[0], &-factor);
         }
     }
     let mut values: Vec<Expected> = Vec::new();
     for (ways, mut own) in ways.iter().zip(known) {
         for (factor, value) in ways.iter().zip(&values) {
             if *factor != nothing {
-                for (sum, part) in own.iter_mut().zip(value) {
-                    *sum -= factor * part;
-                }
+                own.add(value, &-factor);
             }
         }
-        values.push(own.map(|sum| sum / &ways[values.len()]));
+        values.push(own.divided_by(&ways[values.len()]));
     }
     values
 }
