@@ -149,7 +149,9 @@ pub(super) fn words(text: &str) -> Vec<String> {
 fn key(text: &str) -> String {
     let mut key = String::new();
     for word in words(text) {
-        let word = NUMBERS.iter().fold(word, |word, (name, digits)| word.replace(name, digits));
+        let word = NUMBERS.iter().fold(word, |word, (name, digits)| {
+            if word.contains(name) { word.replace(name, digits) } else { word }
+        });
         let ends = |text: &str| text.ends_with(|symbol: char| symbol.is_ascii_digit());
         if ends(&key) && word.starts_with(|symbol: char| symbol.is_ascii_digit()) {
             key.push('-');
