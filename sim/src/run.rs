@@ -236,7 +236,7 @@ fn execute_alone(
             world.recorder.keep_timeline(span);
         }
         let (liveness, result) = phases(world);
-        // `tests/runs` covers them. The unit tests' binary would have to optimise them again.
+        // `tests/runs` covers them. The unit tests would only repeat them after each run.
         if cfg!(test) || !with_isolated {
             return (liveness, result);
         }

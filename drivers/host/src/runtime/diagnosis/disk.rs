@@ -27,7 +27,10 @@ impl DiskCalls {
     /// Marks the start of a call. Calls must not overlap.
     pub(crate) fn begin(&self) -> DiskCall {
         let before = self.0.fetch_add(1, Ordering::Relaxed);
-        debug_assert_eq!(before % 2, 0, "disk calls do not overlap");
+        // The programs that the tests run have this feature, and no debug assertions.
+        if cfg!(any(test, feature = "fuzzing")) {
+            assert_eq!(before % 2, 0, "disk calls do not overlap");
+        }
         DiskCall(self.clone())
     }
 
