@@ -55,6 +55,7 @@ fn config(seed: u64) -> RunConfig {
     config.nodes = 5;
     config.byzantine = 1;
     config.faulty_ms = 1_000;
+    config.stand_in = true;
     config.rules = Some(rules::NEWEST);
     config.dice_key = DiceKeySource::Chain;
     config.faults.loss_ppm = 10_000;
@@ -67,7 +68,7 @@ fn find_and_shrink() -> Option<(FailedRun, FailedRun)> {
     let mut failures = Vec::new();
     runner().swarm(&swarm, config, |_, failure| failures.extend(failure.cloned()));
     let found = failures.into_iter().min_by_key(|failure| failure.config.seed)?;
-    Some((found.clone(), runner().shrink(found, 60, |_| {})))
+    Some((found.clone(), runner().shrink(found, 20, |_| {})))
 }
 
 #[expect(clippy::print_stdout, reason = "an example")]

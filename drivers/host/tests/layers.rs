@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
@@ -49,6 +50,8 @@ const TOKIO_NODE: &str = "
     backup radio tcp
     features sys task";
 
+static CORE: LazyLock<Tree> = LazyLock::new(|| Tree::of_core(&source("protocol")));
+
 #[test]
 fn driver_modules_use_only_lower_layers() {
     for (driver, table) in
@@ -61,13 +64,13 @@ fn driver_modules_use_only_lower_layers() {
 
 #[test]
 fn core_modules_use_only_lower_layers() {
-    let tree = Tree::of_core(&source("protocol"));
+    let tree = &*CORE;
     assert_eq!(tree.violations(&[], &tree.table("lib.rs")), [""; 0], "see protocol/src/lib.rs");
 }
 
 #[test]
 fn node_modules_use_only_lower_layers() {
-    let mut tree = Tree::of_core(&source("protocol"));
+    let mut tree = CORE.clone();
     // The simulation's extensions and the full node call each other.
     let is_simulated = |path: &[String]| path.get(1).is_some_and(|it| it.starts_with("simulated"));
     tree.modules.retain(|module| !is_simulated(module));
@@ -80,7 +83,7 @@ fn node_modules_use_only_lower_layers() {
 
 #[test]
 fn node_has_few_fields_and_its_components_hide_theirs() {
-    let tree = Tree::of_core(&source("protocol"));
+    let tree = &*CORE;
     let structs = tree.structs.iter().filter(|it| below(&it.module, &["node", "full"]).is_some());
     let node = structs.clone().find(|it| it.name == "Node").unwrap();
     assert!(node.fields <= MAX_NODE_FIELDS, "`Node` has {} fields", node.fields);
@@ -165,6 +168,7 @@ fn is_test_only(attribute: &Attribute) -> bool {
     list.path.is_ident("cfg") && (condition == "test" || condition.starts_with("all(test,"))
 }
 
+#[derive(Clone)]
 struct Struct {
     module: Vec<String>,
     name: String,
@@ -174,6 +178,7 @@ struct Struct {
 }
 
 /// A module's reference to a path.
+#[derive(Clone)]
 struct Use {
     from: Vec<String>,
     to: Vec<String>,
@@ -181,7 +186,7 @@ struct Use {
 }
 
 /// A crate's modules, structs and internal references. All paths start at the crate root.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Tree {
     src: PathBuf,
     /// The name by which the crate's binary refers to its library.

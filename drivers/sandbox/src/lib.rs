@@ -49,8 +49,8 @@ use crate::trace::Trace;
 pub use crate::trace::{
     Conviction, Failure, MAX_VIEWS, Outcome, Share, TracedView, TracedVote, VoteKind,
 };
-pub use crate::world::VALIDATORS;
 use crate::world::{Report, World};
+pub use crate::world::{StartNode, VALIDATORS};
 
 /// The number of events in one tick. Between ticks, the caller can deliver the page's frames.
 const EVENTS_PER_TICK: usize = 32;
@@ -208,10 +208,17 @@ pub enum Phase {
 impl Sandbox {
     /// Starts a new network. All keys, delays and bets derive from `seed`.
     pub fn new(seed: [u8; 32], now: Time, unix_ms: u64) -> Self {
+        Self::with_nodes(seed, now, unix_ms, |setup, now, records| {
+            Node::new(setup, now, records).expect("the journal is intact")
+        })
+    }
+
+    /// Like [`new`](Self::new), with nodes that `start_node` creates.
+    pub fn with_nodes(seed: [u8; 32], now: Time, unix_ms: u64, start_node: StartNode) -> Self {
         let rng = Rng::new(seed);
         let bots = Bots::new(&rng);
         let house = House::new(&rng);
-        let world = World::new(rng.fork("world"), house.funds(), now, unix_ms);
+        let world = World::new(rng.fork("world"), house.funds(), now, unix_ms, start_node);
         Self {
             trace: Trace::new(world.genesis()),
             world,

@@ -246,6 +246,8 @@ impl<'a> ConsensusCluster<'a> {
     #[cfg(test)]
     fn configured(n: usize, twins: &[usize], seed: u64, plan: Epochs, config: Config) -> Self {
         let mut cluster = Self::asleep(n, twins, seed, plan, config);
+        #[cfg(feature = "simulation")]
+        cluster.signatures.replace(crate::testing::shared_verification().signatures);
         (0..cluster.nodes.len()).for_each(|slot| cluster.start(slot));
         cluster
     }
@@ -303,7 +305,10 @@ impl<'a> ConsensusCluster<'a> {
         let key = key(owner);
         #[cfg(feature = "simulation")]
         let (validators, key) = match &self.signatures {
-            Some(signatures) => (validators.checked_by(signatures.clone()), signatures.equip(&key)),
+            Some(signatures) => {
+                let hooks = Hooks { signatures: signatures.clone(), ..self.hooks.clone() };
+                (validators.with_hooks(hooks), signatures.equip(&key))
+            }
             None => (validators, key),
         };
         let mut node = machine_among(validators, owner, &key, self.config, self.now);

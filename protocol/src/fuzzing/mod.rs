@@ -85,13 +85,24 @@ impl Target {
     /// Panics if the corpus is empty, or if the body panics. In that case it first names the input
     /// on standard error.
     pub fn replay(&self) -> usize {
+        self.replay_sample(1)
+    }
+
+    /// Like [`replay`](Self::replay), with every `step`th file of the corpus, unless the run is
+    /// exhaustive.
+    #[doc(hidden)]
+    pub fn replay_sample(&self, step: usize) -> usize {
         let fuzz = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz");
-        let list = |kind| std::fs::read_dir(fuzz.join(kind).join(self.name));
+        let list = |kind| {
+            let files = std::fs::read_dir(fuzz.join(kind).join(self.name)).ok()?;
+            let mut paths: Vec<_> =
+                files.map(|file| file.expect("the corpus can be read").path()).collect();
+            paths.sort();
+            Some(paths)
+        };
         let corpus = list("corpus").expect("every target has a corpus");
-        let files = corpus.chain(list("regressions").into_iter().flatten());
-        let mut paths: Vec<_> =
-            files.map(|file| file.expect("the corpus can be read").path()).collect();
-        paths.sort();
+        let corpus = crate::testing::sampling::sample(corpus.into_iter(), step);
+        let paths: Vec<_> = corpus.chain(list("regressions").unwrap_or_default()).collect();
         for (index, bytes) in (self.seeds)().iter().enumerate() {
             self.execute(&std::format!("its seed {index}"), bytes);
         }

@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(1_000))]
+        #![proptest_config(ProptestConfig::with_cases(crate::testing::sampling::choose(300, 1_000)))]
 
         #[test]
         fn every_check_agrees_with_verify_strict(bytes in any::<[u8; 16]>()) {

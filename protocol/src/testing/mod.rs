@@ -42,6 +42,16 @@ pub const MINUTE: Duration = Duration::from_secs(60);
 /// The first table of a chain.
 pub const TABLE: TableId = TableId(1);
 
+/// Hooks with which nodes verify each distinct signature once between them. Most of a test's time
+/// would go to repeated checks. In an exhaustive run, every node verifies for itself.
+#[cfg(feature = "simulation")]
+pub fn shared_verification() -> crate::simulation::Simulation {
+    use crate::simulation::{Signatures, Simulation, Verdicts};
+
+    let cached = Signatures::Remembered(Verdicts::with_room_for(14));
+    Simulation { signatures: sampling::choose(cached, Signatures::Strict), ..Simulation::default() }
+}
+
 /// House rules with the shortest betting window: two blocks.
 pub fn quick_rules() -> Rules {
     Rules { window_ms: 0, ..Rules::default() }

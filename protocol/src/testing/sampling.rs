@@ -5,7 +5,12 @@ pub fn sample<I: Iterator>(cases: I, sampled: usize) -> core::iter::StepBy<I> {
     cases.step_by(step(sampled))
 }
 
-/// Returns `sampled`, or 1 if `BITCRAPS_EXHAUSTIVE` is set, as in `.ci/long sweeps`.
+/// Returns `sampled`, or 1 in an exhaustive run.
 pub fn step(sampled: usize) -> usize {
-    if std::env::var_os("BITCRAPS_EXHAUSTIVE").is_some() { 1 } else { sampled }
+    choose(sampled, 1)
+}
+
+/// Returns `quick`, or `exhaustive` if `BITCRAPS_EXHAUSTIVE` is set, as in `.ci/long sweeps`.
+pub fn choose<T>(quick: T, exhaustive: T) -> T {
+    if std::env::var_os("BITCRAPS_EXHAUSTIVE").is_some() { exhaustive } else { quick }
 }

@@ -106,7 +106,7 @@ mod tests {
 
     fn replay(name: &str) {
         let target = TARGETS.iter().find(|target| target.name == name).expect("it is listed");
-        assert!(target.replay() > 0);
+        assert!(target.replay_sample(6) > 0);
     }
 
     #[test]

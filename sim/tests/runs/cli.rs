@@ -226,17 +226,18 @@ fn a_plain_run_plays_and_begins_with_its_verdict() {
 
 #[test]
 fn outputs_replace_only_their_own_kind_without_a_copy() {
+    const TINY: &str = "--nodes 1 --byzantine 0 --until 200ms --blocks 1";
     let shell = Shell::new();
     // Each command finds an output of the previous one, which has another kind.
     shell.write("out", "nodes = 7");
-    shell.expect(0, &format!("run {SHORT} --save saved --out out"));
+    shell.expect(0, &format!("run {TINY} --save saved --out out"));
     for line in [
-        format!("run {SHORT} --html out"),
-        format!("run {SHORT} --trace out"),
-        format!("run {SHORT} --save out"),
-        format!("swarm --profile lan --seeds 1..1 {SHORT} --json out"),
-        format!("sweep nodes 4 --seeds 1..1 {SHORT} --csv out"),
-        format!("sweep nodes 4 --seeds 1..1 {SHORT} --svg out"),
+        format!("run {TINY} --html out"),
+        format!("run {TINY} --trace out"),
+        format!("run {TINY} --save out"),
+        format!("swarm --profile lan --seeds 1..1 {TINY} --json out"),
+        format!("sweep nodes 1 --seeds 1..1 {TINY} --csv out"),
+        format!("sweep nodes 1 --seeds 1..1 {TINY} --svg out"),
         "replay saved --junit out".into(),
         "replay saved --trace out".into(),
         "show saved --html out".into(),

@@ -89,7 +89,7 @@ fn crash_after_any_action_causes_no_violation() {
     let moments = moments(&config);
     assert!(moments.len() > 100, "{} moments", moments.len());
     let (mut lost, mut from_checkpoints) = (0, 0);
-    for (nth, moment) in sampling::sample(moments.iter().enumerate(), 5) {
+    for (nth, moment) in sampling::sample(moments.iter().enumerate(), 11) {
         let kept_permille = [0, 500, 1_000][nth % 3];
         let timed = |at, fault| Decision::Timed { at, fault };
         let decisions = [
@@ -103,7 +103,7 @@ fn crash_after_any_action_causes_no_violation() {
         lost += u64::from(count("records lost in a crash") > 0);
         from_checkpoints += u64::from(count("restarted from a base") > 0);
     }
-    let step = sampling::step(5) as u64;
+    let step = sampling::step(11) as u64;
     assert!(
         lost * step > 10 && from_checkpoints * step > 40,
         "{lost} lost records, {from_checkpoints} started from a checkpoint"

@@ -1,10 +1,11 @@
 //! The component and conformance tests, without a run before them.
 
+use bitcraps_protocol::testing::sampling::choose;
 use bitcraps_sim::isolated::{COMPONENT_GROUPS, test_components, test_conformance};
 
 #[test]
 fn core_passes_every_component_group() {
-    for seed in 0..2 * COMPONENT_GROUPS {
+    for seed in 0..choose(1, 2) * COMPONENT_GROUPS {
         assert_eq!(test_components(seed), Ok(()), "seed {seed}");
     }
 }

@@ -35,7 +35,7 @@ fn regression_corpus_has_no_violations() {
 
 #[test]
 fn replay_command_succeeds_on_the_regression_corpus() {
-    for path in sampling::sample(corpus().into_iter(), 8) {
+    for path in sampling::sample(corpus().into_iter(), 32) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
         let output = command.arg("replay").arg(&path).output().expect("it runs");
         let said = String::from_utf8_lossy(&output.stdout).into_owned();

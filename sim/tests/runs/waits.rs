@@ -9,7 +9,7 @@ use crate::shell::Shell;
 fn play_resumes_within_seconds_of_the_quorums_return() {
     let shell = Shell::new();
     shell.write("outage.toml", include_str!("../../scenarios/outage.toml"));
-    for seed in sample(1..=100, 12) {
+    for seed in sample(1..=100, 49) {
         let report = shell.expect(0, &format!("run outage.toml --seed {seed} --json")).json();
         assert_eq!(report["counters"]["wait for a roll after the quorum's return"], 1);
         assert_eq!(report["counters"]["wait for a later roll after an outage"], 16);

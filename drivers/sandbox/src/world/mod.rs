@@ -11,7 +11,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::diagnostic::Diagnostic;
-use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice};
+use bitcraps_protocol::event::{Action, Command, Event, LinkId, Notice, Record};
 use bitcraps_protocol::identity::{Address, Epoch};
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::{Node, Setup};
@@ -42,6 +42,7 @@ pub(crate) struct World {
     /// Unix time minus `now`, in milliseconds, modulo 2^64.
     unix_offset_ms: u64,
     rng: Rng,
+    start_node: StartNode,
     genesis: Genesis,
     identities: [Identity; VALIDATORS],
     machines: [Machine; VALIDATORS + 1],
@@ -88,9 +89,18 @@ pub(crate) struct Source {
     pub(crate) epoch: Epoch,
 }
 
+/// Creates a node from the records of its journal.
+pub type StartNode = fn(Setup, Time, &mut dyn Iterator<Item = Record>) -> Node;
+
 impl World {
     /// Makes a genesis in which the house has `funds`, and starts its validators.
-    pub(crate) fn new(mut rng: Rng, funds: (Address, Chips), now: Time, unix_ms: u64) -> Self {
+    pub(crate) fn new(
+        mut rng: Rng,
+        funds: (Address, Chips),
+        now: Time,
+        unix_ms: u64,
+        start_node: StartNode,
+    ) -> Self {
         let identities = [(); VALIDATORS].map(|()| Identity::new(&mut rng));
         let cards = identities.iter().map(|it| ValidatorCard::new(&it.keypair, it.address.proof));
         let accounts = identities.iter().map(|it| (it.address, VALIDATOR_CHIPS)).chain([funds]);
@@ -101,6 +111,7 @@ impl World {
             now,
             unix_offset_ms: 0,
             rng,
+            start_node,
             genesis: genesis.expect("the keys are distinct"),
             identities,
             machines: core::array::from_fn(|validator| Machine { validator, ..Machine::default() }),
@@ -221,8 +232,8 @@ impl World {
         setup.config.consensus.idle_quiet = IDLE_INTERVAL;
         setup.config.snapshots.interval = SNAPSHOT_INTERVAL;
         setup.config.snapshots.threshold = 2 * SNAPSHOT_INTERVAL;
-        let node = Node::new(setup, self.now, machine.disk.durable.iter().cloned());
-        let node = machine.node.insert(node.expect("the journal is intact"));
+        let node = (self.start_node)(setup, self.now, &mut machine.disk.durable.iter().cloned());
+        let node = machine.node.insert(node);
         node.begin_with_newest_rules();
         node.enable_diagnostics();
         self.execute(index);

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::testing::sampling::choose;
 use bitcraps_sandbox::{
     Control, Input, MAX_VIEWS, NotOfferedError, Outcome, TracedView, Update, VALIDATORS,
     ValidatorState, VoteKind,
@@ -22,7 +23,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const QUORUM: usize = 3;
 
 fn seeds() -> Range<u64> {
-    0..std::env::var("SANDBOX_SEEDS").map_or(20, |count| count.parse().unwrap())
+    0..std::env::var("SANDBOX_SEEDS").map_or(choose(6, 20), |count| count.parse().unwrap())
 }
 
 fn voters(view: &TracedView, kind: VoteKind) -> BTreeSet<usize> {

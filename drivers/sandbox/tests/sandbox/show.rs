@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::testing::sampling::choose;
 use bitcraps_sandbox::{Control, Outcome, Pace, StallView, Update, VALIDATORS, VoteKind};
 use serde_json::json;
 
@@ -30,12 +31,13 @@ fn assert_rolls_within(visit: &mut Visit, seconds: u32, seed: u64) {
 fn bots_roll_steadily_on_the_newest_rules_and_each_roll_shows_its_shares() {
     let mut visit = Visit::watching(0);
     assert_eq!(visit.sandbox.node(0).unwrap().state().rules(), rules::NEWEST);
-    for _ in 0..100 {
+    let count = choose(30, 100);
+    for _ in 0..count {
         assert_rolls_within(&mut visit, 5, 0);
     }
     let rolls = Vec::from_iter(visit.views.values().filter(|view| view.has_roll).cloned());
-    assert_eq!(rolls.len(), 100);
-    for view in &rolls[95..] {
+    assert_eq!(rolls.len(), count);
+    for view in &rolls[count - 5..] {
         let sharers = BTreeSet::from_iter(view.shares.iter().map(|share| share.validator));
         assert_eq!(sharers.len(), QUORUM);
         assert!(sharers.is_subset(&voters(view, VoteKind::Finalize)), "{view:?}");

@@ -2,16 +2,20 @@
 //! and conservation.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use bitcraps_api::RequestError;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::event::LinkId;
+use bitcraps_protocol::node::Node;
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::Simulation;
+use bitcraps_protocol::testing::shared_verification;
 use bitcraps_protocol::time::Time;
 use bitcraps_sandbox::{
-    Control, Input, NetworkView, Output, Pace, Sandbox, TracedView, Update, VALIDATORS,
+    Control, Input, NetworkView, Output, Pace, Sandbox, StartNode, TracedView, Update, VALIDATORS,
     ValidatorState,
 };
 use bitcraps_web::{Happened, Page, Setup};
@@ -46,6 +50,11 @@ pub(crate) fn rng(seed: u64) -> Rng {
     Rng::new([0; 32]).fork(&seed.to_string())
 }
 
+const START_NODE: StartNode = |setup, now, records| {
+    static HOOKS: LazyLock<Simulation> = LazyLock::new(shared_verification);
+    Node::simulated(setup, &HOOKS, now, records).unwrap()
+};
+
 impl Visit {
     /// Starts a network, and seats the visitor.
     pub(crate) fn new(seed: u64) -> Self {
@@ -64,8 +73,13 @@ impl Visit {
 
     /// Starts a network, which has no dice key yet. Its bots wait for the visitor.
     pub(crate) fn starting(seed: u64) -> Self {
+        let bytes = rng(seed).bytes32();
         let mut visit = Self {
-            sandbox: Sandbox::new(rng(seed).bytes32(), Time::ZERO, UNIX_MS),
+            // One seed runs exactly the page's nodes.
+            sandbox: match seed {
+                7 => Sandbox::new(bytes, Time::ZERO, UNIX_MS),
+                _ => Sandbox::with_nodes(bytes, Time::ZERO, UNIX_MS, START_NODE),
+            },
             now: Time::ZERO,
             updates: Vec::new(),
             views: BTreeMap::new(),

@@ -273,11 +273,11 @@ fn all(history: &History, owner: Owner) -> Page {
 }
 
 #[test]
-fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_files() {
+fn history_adds_up_to_the_balances_through_many_rolls_restarts_and_lost_files() {
     let mut fixture = HistoryFixture::new();
     fixture.open_table();
     let mut keeper = fixture.keep();
-    for _ in 0..4 {
+    for _ in 0..bitcraps_protocol::testing::sampling::choose(2, 4) {
         fixture.play(60);
         fixture.adds_up(&keeper.history());
         drop(keeper);

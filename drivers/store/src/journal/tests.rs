@@ -477,7 +477,7 @@ fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
     assert!(files.len() > 3, "{}", files.len());
     let (mut unread, mut harmless) = (0, 0);
     for (file, (name, bytes)) in files.iter().enumerate() {
-        for position in 0..bytes.len() {
+        for position in bitcraps_protocol::testing::sampling::sample(0..bytes.len(), 5) {
             // Apply only one of three changes to each byte, since each needs a journal on disk.
             let flip = [0x01, 0x80, 0xff][position % 3];
             let mut files = files.clone();

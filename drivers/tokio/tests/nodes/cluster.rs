@@ -357,27 +357,32 @@ impl Agreement {
     }
 }
 
+/// Returns the pause before the next poll of a wait that began at `start`, and fails the test once
+/// that has timed out. A poll may run a command, so a long wait polls less often.
+fn pause(what: &str, start: Instant) -> Duration {
+    assert!(start.elapsed() < TIMEOUT, "in vain: {what}");
+    (start.elapsed() / 8).clamp(LOOK, 25 * LOOK)
+}
+
 /// Polls `condition` until it returns a value.
 pub(crate) async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
-    let end = Instant::now() + TIMEOUT;
+    let start = Instant::now();
     loop {
         if let Some(found) = condition().await {
             return found;
         }
-        assert!(Instant::now() < end, "in vain: {what}");
-        sleep(LOOK).await;
+        sleep(pause(what, start)).await;
     }
 }
 
 /// Like [`until`], but blocks the thread.
 pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + TIMEOUT;
+    let start = Instant::now();
     loop {
         if let Some(found) = condition() {
             return found;
         }
-        assert!(Instant::now() < end, "in vain: {what}");
-        std::thread::sleep(5 * LOOK);
+        std::thread::sleep(pause(what, start).max(5 * LOOK));
     }
 }
 

@@ -28,7 +28,7 @@ const LINK: &str = "ticket3";
 /// The page would take a third of each start.
 const NO_PAGE: &str = "off";
 /// The number of states of a scenario that `cargo test` starts.
-const SAMPLE: usize = 8;
+const SAMPLE: usize = 4;
 /// A point with more combinations than this is covered by its single deviations.
 const COMBINATIONS: usize = 1;
 /// Parts of the paths that hold only work in progress.

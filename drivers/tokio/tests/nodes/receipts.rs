@@ -209,7 +209,7 @@ fn every_changed_bit_is_refused(bytes: &[u8], genesis: &str) {
     };
     assert!(holds(bytes));
     let mut wrong = bytes.to_vec();
-    for bit in sample(0..bytes.len() * 8, 7) {
+    for bit in sample(0..bytes.len() * 8, 23) {
         wrong[bit / 8] ^= 1 << (bit % 8);
         assert!(!holds(&wrong), "bit {bit}");
         wrong[bit / 8] ^= 1 << (bit % 8);

@@ -21,14 +21,15 @@ async fn every_bet_right_after_a_roll_is_taken_by_command() {
     node.open_table().await;
     answer(&node.data_dir, &["sit", "1"]).await;
     let mut bet = "pass";
-    for _ in 0..ROLLS {
+    let rolls = crate::sampling::choose(ROLLS / 4, ROLLS);
+    for _ in 0..rolls {
         answer(&node.data_dir, &["bet", "1", bet, "5"]).await;
         let rolled: Value =
             serde_json::from_str(&answer(&node.data_dir, &["roll", "1", "--json"]).await).unwrap();
         bet = next_bet(&rolled["roll"]["point"]);
     }
     let account = node.client.seat(1, None).await.unwrap();
-    assert_eq!(account.round, ROLLS as u64 + 1);
+    assert_eq!(account.round, rolls as u64 + 1);
 }
 
 #[tokio::test]

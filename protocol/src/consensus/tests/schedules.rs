@@ -57,12 +57,12 @@ fn partition_without_quorum_halts_finality_until_healed() {
 }
 
 #[test]
-fn a_thousand_failed_views_leave_two_certificates_and_bounded_memory() {
+fn hundreds_of_failed_views_leave_two_certificates_and_bounded_memory() {
     let mut cluster = ConsensusCluster::new(4, &[], 4);
     cluster.network = Box::new(|_, _, message, _| {
         (!matches!(message, Message::Proposal(_) | Message::Block(_))).then_some(HOP)
     });
-    while cluster.nullified_most < 1_000 {
+    while cluster.nullified_most < crate::testing::sampling::choose(300, 1_000) {
         cluster.run(600 * SECOND);
         assert!(cluster.now < Time::ZERO + Duration::from_secs(1_000_000), "views fail for ever");
     }

@@ -64,7 +64,7 @@ fn any_rules() -> impl Strategy<Value = Rules> {
 }
 
 proptest! {
-    #![proptest_config(cases(256))]
+    #![proptest_config(cases(crate::testing::sampling::choose(96, 256)))]
 
     #[test]
     fn chips_are_conserved_and_the_bank_can_always_pay(

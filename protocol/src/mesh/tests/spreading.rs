@@ -1,4 +1,4 @@
-//! Broadcast among 300 radios, each linked to five to seven of those in range.
+//! Broadcast among up to 300 radios, each linked to five to seven of those in range.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -9,8 +9,11 @@ use super::crowd::{Conduct, Crowd, component, diameter, radio};
 use crate::link::LinkKind;
 use crate::mesh::Config;
 use crate::rng::Rng;
+use crate::testing::sampling::choose;
 
-const NODES: usize = 300;
+fn nodes() -> usize {
+    choose(75, 300)
+}
 
 struct Bar {
     crowd: Crowd,
@@ -21,19 +24,20 @@ struct Bar {
 impl Bar {
     /// Creates radios with 20 others in range on average, and five to seven links each.
     fn new(seed: u8, conduct: impl Fn(usize) -> Conduct) -> Self {
-        Self::with_links(seed, conduct, LinkKind::Stream, 0)
+        Self::with_links(nodes(), seed, conduct, LinkKind::Stream, 0)
     }
 
     fn with_links(
+        nodes: usize,
         seed: u8,
         conduct: impl Fn(usize) -> Conduct,
         kind: LinkKind,
         loss_percent: u64,
     ) -> Self {
         let mut rng = Rng::new([seed; 32]).fork("places");
-        let near = radio(NODES, 20, &mut rng);
-        let mut crowd = Crowd::new(NODES, seed, Config::default());
-        crowd.conduct = (0..NODES).map(conduct).collect();
+        let near = radio(nodes, 20, &mut rng);
+        let mut crowd = Crowd::new(nodes, seed, Config::default());
+        crowd.conduct = (0..nodes).map(conduct).collect();
         (crowd.kind, crowd.loss_percent) = (kind, loss_percent);
         if kind == LinkKind::Datagram {
             crowd.mtu = 510;
@@ -47,7 +51,8 @@ impl Bar {
     /// Links those who have fewer than five links to others near that have fewer than seven.
     fn link_up(&mut self) {
         let mut neighbours = self.crowd.neighbours();
-        for (wanted, node) in (1..=5).flat_map(|wanted| (0..NODES).map(move |it| (wanted, it))) {
+        let nodes = self.near.len();
+        for (wanted, node) in (1..=5).flat_map(|wanted| (0..nodes).map(move |it| (wanted, it))) {
             if self.crowd.meshes[node].is_some() && neighbours[node].len() < wanted {
                 self.link_up_one(node, wanted, &mut neighbours);
             }
@@ -80,7 +85,7 @@ impl Bar {
     fn talk(&mut self, messages: usize, mut meanwhile: impl FnMut(&mut Self)) -> Vec<usize> {
         let mut said = Vec::new();
         while said.len() < messages {
-            let node = self.crowd.random(NODES);
+            let node = self.crowd.random(self.near.len());
             if self.is_honest(node) {
                 said.push(self.crowd.say(node));
                 self.crowd.pass(Duration::from_millis(200));
@@ -119,7 +124,7 @@ impl Bar {
 
     #[expect(clippy::print_stderr, reason = "figures, for whoever asks with --nocapture")]
     fn report(&self, what: &str, said: &[usize]) {
-        let bytes = self.crowd.bytes / NODES as u64 / self.crowd.fates.len() as u64;
+        let bytes = self.crowd.bytes / self.near.len() as u64 / self.crowd.fates.len() as u64;
         eprintln!(
             "{what}: {} messages, missed {}, redundancy {}.{:02}, last hop {}, diameter of the radio \
              graph {}, of the links {}, {bytes} bytes a node and message of 150",
@@ -136,7 +141,8 @@ impl Bar {
 
 #[test]
 fn gossip_has_low_redundancy_and_few_hops() {
-    let mut bar = Bar::new(1, |_| Conduct::Honest);
+    // The bound on hops is for a large network.
+    let mut bar = Bar::with_links(300, 1, |_| Conduct::Honest, LinkKind::Stream, 0);
     let first = bar.talk(200, |_| {});
     bar.report("while the trees form", &first);
     let said = bar.talk(200, |_| {});
@@ -148,7 +154,7 @@ fn gossip_has_low_redundancy_and_few_hops() {
 
 #[test]
 fn a_fifth_of_all_datagrams_may_be_lost() {
-    let mut bar = Bar::with_links(7, |_| Conduct::Honest, LinkKind::Datagram, 20);
+    let mut bar = Bar::with_links(nodes(), 7, |_| Conduct::Honest, LinkKind::Datagram, 20);
     bar.talk(40, |_| {});
     let said = bar.talk(40, |_| {});
     bar.report("with 20 % of all datagrams lost", &said);
@@ -161,10 +167,10 @@ fn gossip_survives_churn() {
     bar.talk(100, |_| {});
     // Every second half a second's share of 10 % a minute leaves and others come back.
     let mut gone = Vec::new();
-    let mut present = BTreeSet::from_iter(0..NODES);
+    let mut present = BTreeSet::from_iter(0..nodes());
     let said = bar.talk(150, |bar| {
         if bar.crowd.random(10) == 0 {
-            let leaver = bar.crowd.random(NODES);
+            let leaver = bar.crowd.random(nodes());
             bar.crowd.stop(leaver);
             present.remove(&leaver);
             gone.push(leaver);
@@ -193,7 +199,7 @@ fn gossip_crosses_a_healed_partition() {
     let is_left = |node: usize| node.is_multiple_of(2);
     bar.crowd.cut(|one, other| is_left(one) != is_left(other));
     let near = bar.near.clone();
-    for node in 0..NODES {
+    for node in 0..nodes() {
         bar.near[node].retain(|other| is_left(*other) == is_left(node));
     }
     bar.link_up();

@@ -80,7 +80,7 @@ fn deliver_packet(
 
 #[test]
 fn a_forged_transfer_is_reported_as_suspicious() {
-    let mut net = Network::validators(4).start();
+    let mut net = start_strict(Network::validators(4));
     net.run_for(SECOND);
     let thief: PeerId = net.peer(1);
     let transaction = Transaction {

@@ -3,6 +3,7 @@
 use super::epochs::{await_epoch, pass};
 use super::*;
 use crate::chain::rules;
+use crate::testing::sampling::sample;
 
 /// The seated player, whose host comes after the validators.
 fn player(net: &Network) -> usize {
@@ -144,7 +145,7 @@ fn longest_roll_around_a_change(net: &mut Network, join: &[usize]) -> Duration {
 #[test]
 fn play_is_quick_again_after_a_loss_of_quorum() {
     for loss in [Loss::Crash, Loss::Cut, Loss::CutWhileBusy] {
-        for (down, away) in pairs() {
+        for (down, away) in sample(pairs(), 5) {
             let (first, next) = outage(down, away, loss);
             assert!(
                 first < 2 * SECOND && next < 2 * SECOND,
@@ -183,7 +184,7 @@ fn validators_that_have_just_started_know_who_is_long_gone() {
 
 #[test]
 fn a_needed_voter_of_an_older_release_delays_only_the_dice() {
-    for old in 0..3 {
+    for old in sample(0..3, 2) {
         let mut net = with_long_absence(4);
         net.node_mut(old).chain.never_shorten_key_wait();
         pass(&mut net, &[0, 1, 2], &[], &[]);

@@ -60,10 +60,11 @@ impl Network {
 
 /// A network in which node 0 offloads, and only it is linked to the outsider.
 fn network() -> Network {
-    let mut net = Network::validators(4)
-        .players(1)
-        .links(|one, other| one.max(other) < OUTSIDER || one.min(other) == 0)
-        .start();
+    let mut net = start_strict(
+        Network::validators(4)
+            .players(1)
+            .links(|one, other| one.max(other) < OUTSIDER || one.min(other) == 0),
+    );
     net.wait();
     net.node_mut(0).enable_offloading();
     net
@@ -198,7 +199,7 @@ fn a_parked_submission_takes_the_room_of_a_throttled_client() {
 
 #[test]
 fn a_throttled_client_leaves_room_for_other_validators() {
-    let mut net = Network::validators(4).players(1).start();
+    let mut net = start_strict(Network::validators(4).players(1));
     let keys = net.accounts(6, 500);
     net.node_mut(0).enable_offloading();
     net.as_client(&Packet::AskLight(Request { above: Height(0), subject: Query::Headers }));
@@ -224,7 +225,7 @@ fn a_throttled_client_leaves_room_for_other_validators() {
 /// A stalled network in which a client submits ten transactions, and node 0 becomes congested while
 /// they are parked. Returns them, and the client's next one.
 fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransaction>) {
-    let mut net = Network::validators(4).players(1).start();
+    let mut net = start_strict(Network::validators(4).players(1));
     let keys = net.accounts(17, 500);
     (2..4).for_each(|index| net.crash(index));
     net.flood(&keys[2..], 1);
@@ -319,7 +320,7 @@ fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
 
 /// A sole validator that offloads, and has just accepted a transfer.
 fn leader_with_a_transfer() -> Network {
-    let mut net = Network::validators(1).start();
+    let mut net = start_strict(Network::validators(1));
     net.wait();
     let (now, signed) = (net.now, net.transfers(0, 1).remove(0));
     let node = net.node_mut(0);

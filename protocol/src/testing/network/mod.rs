@@ -45,7 +45,8 @@ pub struct Network {
     pub hosts: Vec<Host>,
     /// The configuration of nodes that start from now on.
     pub config: Config,
-    /// The simulation hooks of full nodes that start from now on.
+    /// The simulation hooks of full nodes that start from now on; by default
+    /// [`shared_verification`](super::shared_verification).
     #[cfg(feature = "simulation")]
     pub simulation: crate::simulation::Simulation,
     /// The rules with which nodes begin a new chain; by default the newest.
@@ -85,7 +86,7 @@ impl Network {
             genesis,
             config: Config::default(),
             #[cfg(feature = "simulation")]
-            simulation: Default::default(),
+            simulation: super::shared_verification(),
             first_rules: rules::NEWEST,
             any_may_close: false,
             closes: None,

@@ -21,7 +21,7 @@ use crate::journal::{self, Recovery};
 
 /// More combinations than any point of these scenarios has.
 const COMBINATIONS: usize = 100_000;
-const SAMPLED: usize = 11;
+const SAMPLED: usize = 23;
 
 /// The results that have been reported so far.
 #[derive(Clone, Default)]

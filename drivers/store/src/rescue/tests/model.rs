@@ -139,7 +139,7 @@ proptest! {
     #![proptest_config(ProptestConfig {
         max_shrink_iters: 400,
         failure_persistence: None,
-        ..ProptestConfig::with_cases(64)
+        ..ProptestConfig::with_cases(bitcraps_protocol::testing::sampling::choose(20, 64))
     })]
 
     #[test]

@@ -1,6 +1,7 @@
 //! Four or more validators are restored one after another.
 
 use super::*;
+use crate::testing::sampling::sample;
 
 /// The time from a quorum's start to a payment: the grace for the rest, and their failed views.
 const RESUMES_WITHIN: Duration = Duration::from_secs(5);
@@ -71,12 +72,12 @@ fn assert_all_vote_without_a_mark(net: &Network) {
 }
 
 #[test]
-fn four_validators_play_with_new_dice_in_all_24_orders() {
+fn four_validators_play_with_new_dice_in_any_order() {
     let mut loss = lose_all(4);
     let orders = (0..256).map(|digits| [0, 2, 4, 6].map(|shift| digits >> shift & 3));
     let orders: Vec<_> = orders.filter(|it| (0..4).all(|index| it.contains(&index))).collect();
     assert_eq!(orders.len(), 24);
-    orders.iter().for_each(|order| loss.restore(order, 15 * SECOND));
+    sample(orders.iter(), 5).for_each(|order| loss.restore(order, 15 * SECOND));
 }
 
 #[test]

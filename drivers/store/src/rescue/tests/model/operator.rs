@@ -145,7 +145,7 @@ fn advice_leads_to_the_best_game_that_plays() {
     let config = ProptestConfig {
         max_shrink_iters: 200,
         failure_persistence: None,
-        ..ProptestConfig::with_cases(64)
+        ..ProptestConfig::with_cases(bitcraps_protocol::testing::sampling::choose(20, 64))
     };
     let counts = RefCell::new(BTreeMap::<_, u32>::new());
     proptest!(config, |(sequence in sequence())| {
