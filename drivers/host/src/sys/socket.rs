@@ -1,7 +1,8 @@
 //! The Unix socket of the API, in a data directory whose path may be of any length.
 //!
 //! A Unix socket address holds about 100 bytes. A longer path is reached through a short symbolic
-//! link to its directory, which is needed only during `bind` or `connect`.
+//! link to its directory, which is needed only during `bind` or `connect`. The link is in the
+//! temporary directory, or in `/tmp` if that is itself too long.
 
 use std::io;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -28,6 +29,10 @@ impl ShortPath {
     ///
     /// Fails if a symbolic link cannot be created in the temporary directory.
     pub fn to(socket: &Path) -> io::Result<Self> {
+        Self::through(&std::env::temp_dir(), socket)
+    }
+
+    fn through(temporary: &Path, socket: &Path) -> io::Result<Self> {
         let (Some(directory), Some(name)) = (socket.parent(), socket.file_name()) else {
             return Ok(Self { path: socket.to_owned(), link: None });
         };
@@ -36,7 +41,9 @@ impl ShortPath {
         }
         let mut random = [0; 8];
         getrandom::fill(&mut random).map_err(io::Error::other)?;
-        let link = std::env::temp_dir().join(format!("bitcraps-{}", bitcraps_api::hex(&random)));
+        let link = format!("bitcraps-{}", bitcraps_api::hex(&random));
+        let fits = temporary.join(&link).join(name).as_os_str().len() <= PATH_BYTES;
+        let link = if fits { temporary } else { Path::new("/tmp") }.join(link);
         // Fails if the name exists, so another user cannot redirect this process.
         symlink(std::path::absolute(directory)?, &link)?;
         Ok(Self { path: link.join(name), link: Some(link) })
@@ -96,7 +103,19 @@ mod tests {
             let link = short.link.clone();
             drop(short);
             assert!(link.is_none_or(|link| link.symlink_metadata().is_err()), "{length}");
-            assert!(listener.accept().is_ok() && stream.peer_addr().is_ok(), "{length}");
+            // On macOS, a stream has no peer address once its peer has closed.
+            let accepted = listener.accept();
+            assert!(accepted.is_ok() && stream.peer_addr().is_ok(), "{length}");
         }
+    }
+
+    #[test]
+    fn a_socket_can_be_used_however_long_the_temporary_directory_is() {
+        let directory = tempfile::tempdir().unwrap();
+        let long = directory.path().join("t".repeat(PATH_BYTES));
+        std::fs::create_dir(&long).unwrap();
+        let path = long.join("api.sock");
+        UnixListener::bind(ShortPath::through(&long, &path).unwrap()).unwrap();
+        assert!(path.exists());
     }
 }
