@@ -34,6 +34,9 @@ pub mod rescue;
 #[doc(hidden)]
 pub mod role;
 pub mod secret;
+#[cfg(test)]
+#[path = "../../host/tests/shared/skip.rs"]
+mod skip;
 #[doc(hidden)]
 pub mod tilde;
 #[cfg(windows)]

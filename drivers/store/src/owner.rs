@@ -74,7 +74,6 @@ pub(crate) fn inherit(_file: &File, _path: &Path) -> io::Result<()> {
 #[cfg(all(test, unix))]
 mod tests {
     use std::fs;
-    use std::io::Write as _;
     use std::os::unix::fs::{MetadataExt as _, chown, symlink};
 
     use crate::files::{create_private_directory, create_subdirectory, create_whole, private};
@@ -87,7 +86,7 @@ mod tests {
         let data = home.path().join("data");
         fs::create_dir(&data).unwrap();
         if chown(&data, Some(SERVICE), Some(SERVICE)).is_err() {
-            return writeln!(std::io::stderr(), "LEFT OUT: file owners, which need root").unwrap();
+            return crate::skip::left_out("root");
         }
         let owner = |name: &str| fs::metadata(data.join(name)).map(|it| (it.uid(), it.gid()));
         let append = |name: &str| private().append(true).create(true).open(data.join(name));

@@ -236,8 +236,7 @@ mod tests {
         let me = rustix::process::geteuid().as_raw();
         let (name, flags) = ("system.posix_acl_access", rustix::fs::XattrFlags::empty());
         if rustix::fs::setxattr(&path, name, &credential(me), flags).is_err() {
-            // Not every file system supports ACLs.
-            return;
+            return crate::skip::left_out("a file system with ACLs");
         }
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o440);
         assert_eq!(exposed(), None);

@@ -12,6 +12,9 @@ pub mod internet;
 pub mod plugin;
 pub mod radio;
 pub mod runtime;
+#[cfg(all(test, unix))]
+#[path = "../../host/tests/shared/skip.rs"]
+mod skip;
 #[doc(hidden)]
 pub mod sys;
 mod task;

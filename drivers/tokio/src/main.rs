@@ -1,6 +1,9 @@
 //! The `bitcraps` command; see [`cli`].
 
 mod cli;
+#[cfg(test)]
+#[path = "../../host/tests/shared/skip.rs"]
+mod skip;
 
 #[cfg(feature = "mimalloc")]
 #[global_allocator]

@@ -12,5 +12,8 @@ mod regressions;
 mod reports;
 mod restores;
 mod shell;
+#[cfg(target_os = "linux")]
+#[path = "../../../drivers/host/tests/shared/skip.rs"]
+mod skip;
 mod verdicts;
 mod waits;

@@ -320,8 +320,7 @@ mod signals {
         let namespace = ["--map-root-user", "--pid", "--fork", "--kill-child"];
         let probe = Command::new("unshare").args(namespace).arg("true").output();
         if !probe.is_ok_and(|output| output.status.success()) {
-            let note = b"LEFT OUT: the first process of a container, which needs `unshare`\n";
-            return std::io::Write::write_all(&mut std::io::stderr(), note).unwrap();
+            return crate::skip::left_out("`unshare` and user namespaces");
         }
         for (line, file, text) in [
             (FAILING, "out", "FAILED seed 1"),

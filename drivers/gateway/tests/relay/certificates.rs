@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, UdpSocket};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Mutex, Once};
@@ -47,13 +47,17 @@ struct Machine {
 }
 
 impl Machine {
-    fn new() -> Self {
+    fn new() -> Option<Self> {
         static COUNT: AtomicU8 = AtomicU8::new(2);
         static SUBSCRIBER: Once = Once::new();
         SUBSCRIBER.call_once(|| tracing_subscriber::fmt().with_writer(|| LogWriter).init());
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let [.., high, low] = std::process::id().to_be_bytes();
         let ip = Ipv4Addr::new(127, high, low, number);
+        if UdpSocket::bind((ip, 0)).is_err() {
+            crate::skip::left_out("all of 127.0.0.0/8 as loopback addresses");
+            return None;
+        }
         let directory = tempfile::tempdir().unwrap();
         let acme = Acme {
             domain: format!("gateway-{number}.test"),
@@ -62,11 +66,11 @@ impl Machine {
             email: Some("operator@example.org".into()),
             cache: directory.path().join("acme"),
         };
-        Self { ip, acme, directory }
+        Some(Self { ip, acme, directory })
     }
 
     async fn with_pebble() -> Option<(Self, Pebble)> {
-        let mut machine = Self::new();
+        let mut machine = Self::new()?;
         let pebble = Pebble::start(machine.ip, machine.directory.path()).await?;
         machine.acme.roots = Some(pebble.https_root.clone().into());
         Some((machine, pebble))
@@ -222,7 +226,7 @@ async fn other_failures_have_their_own_advice() {
         // This is not valid HTTP.
         (0, "", "is not reachable"),
     ] {
-        let mut machine = Machine::new();
+        let Some(mut machine) = Machine::new() else { return };
         let orders = machine.intercept_orders("http").await;
         let mut gateway = machine.start().await;
         let (mut stream, _) = timeout(TIMEOUT, orders.accept()).await.unwrap().unwrap();
@@ -239,7 +243,7 @@ async fn other_failures_have_their_own_advice() {
 async fn a_certificate_is_renewed_after_two_thirds_and_retries_stay_frequent() {
     // With a paused clock, any attempt may last until its timeout: 15 to 20 minutes with the delay.
     for (age_days, expected) in [(58, 0..=0), (61, 60..=100)] {
-        let mut machine = Machine::new();
+        let Some(mut machine) = Machine::new() else { return };
         let orders = machine.intercept_orders("http").await;
         machine.cache_certificate(age_days).await;
         let _gateway = machine.start().await;

@@ -2,12 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-// Other systems have only one loopback address.
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 mod certificates;
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 mod pebble;
 mod proxies;
+#[cfg(unix)]
+#[path = "../../../host/tests/shared/skip.rs"]
+mod skip;
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -66,14 +66,13 @@ impl Pebble {
     }
 }
 
-#[allow(clippy::print_stderr, reason = "says that the test is skipped")]
 fn spawn(program: &str, arguments: &str, directory: &Path) -> Option<Child> {
     let mut command = Command::new(program);
     command.args(arguments.split(' ')).current_dir(directory).kill_on_drop(true);
     command.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
     match command.stdout(Stdio::null()).stderr(Stdio::null()).spawn() {
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            eprintln!("skipped: {program} is not installed");
+            crate::skip::left_out(&format!("`{program}`"));
             None
         }
         child => Some(child.unwrap()),

@@ -316,7 +316,7 @@ fn another_network_or_key_is_refused() {
 #[test]
 fn full_disk_is_distinguished_from_other_errors() {
     let full = fs::OpenOptions::new().append(true).open("/dev/full");
-    let Ok(mut full) = full else { return };
+    let Ok(mut full) = full else { return crate::skip::left_out("/dev/full") };
     let source = full.write_all(b"x").unwrap_err();
     let error = JournalError::io(Path::new("journal"), "write")(source);
     assert!(error.is_disk_full(), "{error}");

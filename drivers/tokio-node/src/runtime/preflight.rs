@@ -141,8 +141,9 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         check_owner(file.path()).unwrap();
         // Only root can give a file away, and a user namespace may have no second user.
-        if std::os::unix::fs::chown(file.path(), Some(65_534), None).is_ok() {
-            assert_eq!(check_owner(file.path()).is_err(), rustix::process::geteuid().is_root());
+        if std::os::unix::fs::chown(file.path(), Some(65_534), None).is_err() {
+            return crate::skip::left_out("root");
         }
+        assert_eq!(check_owner(file.path()).is_err(), rustix::process::geteuid().is_root());
     }
 }

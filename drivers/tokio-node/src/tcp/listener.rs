@@ -58,7 +58,10 @@ mod tests {
         let mut rebinding = RebindingListener::open((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let at = rebinding.local_addr();
         let socket = rebinding.listener.as_ref().unwrap().as_fd().try_clone_to_owned().unwrap();
-        std::net::TcpStream::from(socket).shutdown(Shutdown::Both).unwrap();
+        if let Err(error) = std::net::TcpStream::from(socket).shutdown(Shutdown::Both) {
+            assert_eq!(error.kind(), io::ErrorKind::NotConnected);
+            return crate::skip::left_out("`shutdown` on a listener, which macOS refuses");
+        }
         assert!(rebinding.accept().await.is_err());
         let connect = async {
             while TcpStream::connect(at).await.is_err() {

@@ -34,10 +34,7 @@ struct S3Fixture {
 impl S3Fixture {
     fn start() -> Option<Self> {
         let Some(program) = std::env::var_os("BITCRAPS_S3_SERVER") else {
-            // Loud, also where the output of tests that pass is hidden.
-            let mut out = std::io::stderr();
-            let _ =
-                std::io::Write::write_all(&mut out, b"LEFT OUT: BITCRAPS_S3_SERVER is not set\n");
+            crate::skip::left_out("an S3 server, named by BITCRAPS_S3_SERVER");
             return None;
         };
         let directory = tempfile::tempdir().unwrap();

@@ -95,6 +95,8 @@ impl Cluster {
         flags: &[&str],
         options: &[&str],
     ) -> Self {
+        // Some tests open hundreds of connections, and macOS allows 256 files by default.
+        bitcraps_host::sys::open_files::raise_limit(4096);
         let size = programs.len();
         let directory = tempfile::tempdir().unwrap();
         let homes: Vec<_> =

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{Seek as _, Write as _};
+use std::io::Seek as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, lchown};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -284,7 +284,7 @@ impl User {
         if user.command(directory).arg("--version").output().is_ok() {
             return user;
         }
-        let _ = writeln!(std::io::stderr(), "LEFT OUT: file permissions, which need a second user");
+        crate::skip::left_out("a second user for file permissions");
         Self { program, id: None }
     }
 

@@ -227,7 +227,7 @@ async fn no_payment_is_lost_when_validators_die_at_random_while_they_change() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_the_first_release_are_exchanged_one_by_one_and_one_is_left_behind() {
     let Some(released) = std::env::var_os(RELEASED).map(PathBuf::from) else {
-        println!("left out: {RELEASED} names no program");
+        crate::skip::left_out(&format!("the first release's program, named by {RELEASED}"));
         return;
     };
     let others = |index| (0..4).filter(|other| *other != index).collect();

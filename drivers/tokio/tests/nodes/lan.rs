@@ -24,8 +24,7 @@ fn multicast_works() -> bool {
 #[test]
 fn a_node_on_the_local_network_is_found_and_one_on_loopback_is_not() {
     if !multicast_works() {
-        eprintln!("SKIPPED: this machine has no network with multicast");
-        return;
+        return crate::skip::left_out("a network with multicast");
     }
     let directory = tempfile::tempdir().unwrap();
     let (data_dir, address) = crate::support::one_validator(directory.path());

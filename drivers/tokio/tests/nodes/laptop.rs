@@ -71,9 +71,10 @@ async fn idle_connections_leave_files_for_play_under_a_hard_limit_of_256() {
     let mut host = Host::start("ulimit -n 256").await;
     read_until(host.process.stderr.as_mut().unwrap(), "only 256 open files").await;
     let mut connections = Vec::new();
+    // By default, macOS has only one loopback address.
+    let addresses = if std::net::UdpSocket::bind("127.0.0.16:0").is_ok() { 16 } else { 1 };
     for number in 0..240 {
-        // Only Linux has more than one loopback address.
-        let last = if cfg!(target_os = "linux") { 1 + number % 16 } else { 1 };
+        let last = 1 + number % addresses;
         for address in [&host.page, &host.peers] {
             let socket = TcpSocket::new_v4().unwrap();
             socket.bind(([127, 0, 0, last], 0).into()).unwrap();

@@ -74,6 +74,8 @@ mod rescue;
 mod restored;
 mod seat;
 mod short_code;
+#[path = "../../../host/tests/shared/skip.rs"]
+mod skip;
 mod smol;
 #[cfg(target_os = "linux")]
 mod stalls;

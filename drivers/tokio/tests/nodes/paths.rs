@@ -2,7 +2,6 @@
 //! read-only or absent.
 
 use std::fs;
-use std::io::Write as _;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -45,7 +44,7 @@ fn can_mount() -> bool {
     let mounted = Command::new("unshare").args("-rm mount -t tmpfs none /tmp".split(' ')).output();
     let can = mounted.is_ok_and(|output| output.status.success());
     if !can {
-        let _ = writeln!(std::io::stderr(), "LEFT OUT: a test that needs a mount namespace");
+        crate::skip::left_out("`unshare` and user namespaces");
     }
     can
 }

@@ -18,6 +18,19 @@ use crate::cluster::{Cluster, Member, TIMEOUT, until};
 
 const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/plugins");
 
+/// Returns whether a plugin can run Python, and reports it if not. The tests' nodes have no `PATH`,
+/// so they use the default one. On macOS, that may have only a stub which fails.
+fn has_python() -> bool {
+    let mut python = std::process::Command::new("python3");
+    python.env_clear().env("PATH", "/usr/local/bin:/usr/bin:/bin");
+    let found =
+        python.args(["-c", "import http.client"]).output().is_ok_and(|it| it.status.success());
+    if !found {
+        crate::skip::left_out("`python3` in /usr/local/bin or /usr/bin");
+    }
+    found
+}
+
 /// Starts a node again with these plugins.
 async fn with_plugins(cluster: &mut Cluster, index: usize, plugins: &str) -> Client {
     let member = &mut cluster.members[index];
@@ -112,6 +125,9 @@ async fn assert_memory_levels_off(cluster: &Cluster, to: &str) {
 
 #[tokio::test]
 async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
+    if !has_python() {
+        return;
+    }
     let mut cluster = Cluster::start(4).await;
     let to = cluster.members[1].address().await;
     cluster.members[0].open_table(1000).await;
@@ -213,6 +229,9 @@ async fn plugin_is_limited_by_its_rights_and_budget() {
 
 #[tokio::test]
 async fn ledger_plugin_is_complete_and_escapes_formulas() {
+    if !has_python() {
+        return;
+    }
     let mut cluster = Cluster::start(1).await;
     let plugins = format!("[[plugin]]\nname = 'ledger'\nrun = ['python3', '{OURS}/ledger.py']\n");
     let node = with_plugins(&mut cluster, 0, &plugins).await;
@@ -280,6 +299,9 @@ async fn chat() -> (String, mpsc::UnboundedReceiver<String>) {
 
 #[tokio::test]
 async fn webhook_posts_new_players_and_rolls() {
+    if !has_python() {
+        return;
+    }
     let (url, mut told) = chat().await;
     let mut cluster = Cluster::start(1).await;
     let table = cluster.members[0].open_patient_table(10_000).await;

@@ -4,7 +4,6 @@
 //! `BITCRAPS_PYTHON` names a Python with `blake3` and `pynacl`, as in CI. The default is `python3`.
 //! If it lacks these packages, its part is skipped with a notice.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -40,11 +39,7 @@ pub(crate) fn python() -> Option<String> {
         return Some(python);
     }
     assert_eq!(named, None, "BITCRAPS_PYTHON has no blake3 or no pynacl");
-    // Not by `eprintln`, which is shown only if a test fails.
-    let left_out = "LEFT OUT: the verifier in Python; it needs `pip install blake3 pynacl`, or a \
-                    Python that has both, named by BITCRAPS_PYTHON";
-    let mut stderr = std::io::stderr();
-    writeln!(stderr, "{left_out}").unwrap();
+    crate::skip::left_out("Python with blake3 and pynacl for the second verifier");
     None
 }
 

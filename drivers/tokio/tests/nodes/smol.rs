@@ -61,6 +61,13 @@ async fn build() -> PathBuf {
         .arg("--target-dir")
         .arg(directory.parent().unwrap())
         .current_dir(env!("CARGO_MANIFEST_DIR"));
+    // Cargo sets these for a test, and would compile `ring` and all its users again for them.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|it| name.to_string_lossy().starts_with(it))
+        {
+            cargo.env_remove(name);
+        }
+    }
     if directory.ends_with("release") {
         cargo.arg("--release");
     }

@@ -1,6 +1,5 @@
 //! Networks for tests: real data directories, real sockets, real nodes.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -15,17 +14,20 @@ use bitcraps_tokio::data_dir::DataDir;
 
 use crate::cli::blocking::{json, run};
 use crate::cluster::block_until;
+use crate::skip::left_out;
 
 /// Work that identities of tests cost.
 const BITS: u8 = 4;
 
 /// Whether this machine has a program. If not, prints a notice.
 pub(crate) fn has(program: &str, what: &str) -> bool {
+    if program == "faketime" && !cfg!(target_os = "linux") {
+        left_out(&format!("Linux's LD_PRELOAD for {what}"));
+        return false;
+    }
     let found = Command::new(program).arg("-V").output().is_ok();
     if !found {
-        // Not by `eprintln`, which is shown only if a test fails.
-        let mut stderr = std::io::stderr();
-        writeln!(stderr, "LEFT OUT: {what}, which needs `{program}`").unwrap();
+        left_out(&format!("`{program}` for {what}"));
     }
     found
 }
@@ -36,8 +38,7 @@ pub(crate) fn has_loopback_aliases() -> bool {
     let found =
         ["127.0.0.2:0", "127.0.0.254:0"].iter().all(|it| std::net::UdpSocket::bind(it).is_ok());
     if !found {
-        let reason = "a test that needs more loopback addresses; see .github/CONTRIBUTING.md";
-        let _ = writeln!(std::io::stderr(), "LEFT OUT: {reason}");
+        left_out("more loopback addresses");
     }
     found
 }

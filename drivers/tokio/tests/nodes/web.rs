@@ -422,7 +422,7 @@ async fn a_page_behind_the_proxy_of_the_manual_is_linked() {
     let directory = tempfile::tempdir().unwrap();
     let (_nginx, at) = match nginx(directory.path(), site.at) {
         Ok(running) => running,
-        Err(error) => return eprintln!("skipped: there is no nginx here ({error})"),
+        Err(error) => return crate::skip::left_out(&format!("`nginx`: {error}")),
     };
     let linked = async {
         loop {

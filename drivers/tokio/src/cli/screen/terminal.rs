@@ -81,7 +81,6 @@ fn restore() {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
     use std::process::Command;
     use std::thread::sleep;
     use std::time::{Duration, Instant};
@@ -101,8 +100,7 @@ mod tests {
     #[test]
     fn panic_restores_the_terminal() {
         if Command::new("tmux").arg("-V").output().is_err() {
-            writeln!(io::stderr(), "LEFT OUT: a panic in a terminal, which needs `tmux`").unwrap();
-            return;
+            return crate::skip::left_out("`tmux`");
         }
         let directory = tempfile::tempdir().unwrap();
         let at = |name: &str| directory.path().join(name).display().to_string();
