@@ -49,6 +49,11 @@ jobs:
         name: Install a nightly compiler for fuzzing
         run: rustup toolchain install nightly --profile minimal
       - if: runner.os == 'macOS'
+        name: Run the README's tests on an unprepared Mac, and list every failure
+        run: CARGO_TARGET_DIR=$HOME/.cache/bitcraps/target cargo test --workspace --no-fail-fast
+        env:
+          CARGO_INCREMENTAL: 0
+      - if: runner.os == 'macOS'
         name: Install tmux and add the loopback addresses that tests connect from
         run: |
           brew install tmux
