@@ -64,10 +64,11 @@ async fn dropped_lines_are_counted_and_reported_when_the_output_resumes() {
     wait_for_startup(&home);
     let client = Client::new(&home);
     let mut input = host.child.stdin.take().unwrap();
+    // Each error quotes the word, and the queue holds 1 MiB. For an unknown command, the search for
+    // similar ones would take most of the time.
+    let line = format!("status {}\n", "x".repeat(4000));
+    input.write_all(line.repeat(300).as_bytes()).unwrap();
     let counted = until("the queue overflows", async || {
-        // The error quotes the word.
-        let line = "x".repeat(4000) + "\n";
-        input.write_all(line.repeat(20).as_bytes()).unwrap();
         let mut metrics = client.metrics().await.unwrap();
         loop {
             let line = text(&metrics.next().await.unwrap().expect("the metric exists"));
