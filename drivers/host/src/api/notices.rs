@@ -149,9 +149,16 @@ impl TableOwners {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+    use std::task::{Context, Poll, Waker};
+
     use bitcraps_api::night::{BREAKS_OFF, STOPPED, Term};
+    use bitcraps_protocol::testing::{GenesisBuilder, TABLE, keypair};
+    use bitcraps_store::Identity;
 
     use super::*;
+    use crate::config::Options;
+    use crate::runtime::Host;
 
     #[test]
     fn only_a_lowercase_word_in_brackets_is_a_tag() {
@@ -166,6 +173,41 @@ mod tests {
         for text in ["hi", "[night]", "[] x", " [night] x", "[Ben] hi", "[a b] c", "[1] x", "[é] x"]
         {
             assert!(!has_notice_tag(text), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_light_nodes_stream_stops_waiting_after_a_failed_lookup() {
+        let poll = |owners: &mut TableOwners| {
+            pin!(owners.of_event(TABLE)).poll(&mut Context::from_waker(Waker::noop()))
+        };
+        let genesis = GenesisBuilder::new([&keypair(0)]).work_bits(0).build();
+        for light in [true, false] {
+            let (home, identity) = (tempfile::tempdir().unwrap(), Identity::generate(0).unwrap());
+            let start = || {
+                let options = Options::new(home.path(), genesis.clone(), identity.clone());
+                Host::start(Options { light, ..options }).unwrap()
+            };
+            // A stopped node fails every lookup at once, and a blocked one answers none.
+            let stopped = start().handle();
+            let blocked = start();
+            let (_release, released) = std::sync::mpsc::channel::<()>();
+            let block = move || assert!(released.recv().is_err());
+            if light {
+                blocked.handle().query_light(move |_| block());
+            } else {
+                blocked.handle().query(move |_| block());
+            }
+            let mut other = TableOwners::start(&blocked.handle());
+            let mut stream = TableOwners { handle: stopped, ..other.clone() };
+            assert_eq!(poll(&mut stream), Poll::Ready(None));
+            stream.handle = blocked.handle();
+            assert_eq!(poll(&mut stream), if light { Poll::Ready(None) } else { Poll::Pending });
+            assert_eq!(poll(&mut other), Poll::Pending);
+
+            let owner = keypair(0).peer();
+            lock(&other.known).insert(TABLE, owner);
+            assert_eq!(poll(&mut stream), Poll::Ready(Some(owner)));
         }
     }
 }

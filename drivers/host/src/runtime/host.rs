@@ -156,9 +156,7 @@ impl Host {
     ) -> Result<Self, StartError> {
         let (inbox, role, files) = (Inbox::new(), machine.role(), data_dir.clone());
         inbox.shared().writes.replace("the node's role", move || role.remember(&files));
-        // The journal records a loss for ever, but only a directory in which no node has run yet
-        // is likely to be a copy.
-        let is_copy = opened.journal_lost && !data_dir.directory().join(AUDIT_DIRECTORY).exists();
+        let is_copy = is_likely_copy(opened, data_dir.directory());
         old_branch::clear(data_dir.directory());
         let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
@@ -283,6 +281,12 @@ pub(crate) fn check_light_key(genesis: &Genesis, peer: PeerId) -> Result<(), Sta
     Ok(())
 }
 
+/// Returns whether a node backs off when peers keep dropping it. The journal records a loss for
+/// ever, but only a directory in which no node has run yet is likely to be a copy.
+fn is_likely_copy(opened: Opened, data_dir: &Path) -> bool {
+    opened.journal_lost && !data_dir.join(AUDIT_DIRECTORY).exists()
+}
+
 fn draw_seed() -> Result<[u8; 32], StartError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(StartError::Entropy)?;
@@ -320,6 +324,8 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
+    use crate::config::{Overrides, Settings};
+    use crate::launch::Launched;
     use crate::runtime::LinkSink;
     use crate::runtime::endpoint::endpoint_of;
     use crate::sys::sync::StdArc;
@@ -448,6 +454,27 @@ mod tests {
             assert_eq!(host.handle().status().abstains.is_none(), is_marked);
             host.handle().shut_down();
             assert_eq!(host.join(), Exit::Stopped);
+        }
+    }
+
+    #[test]
+    fn only_the_first_run_after_a_lost_journal_backs_off() {
+        for is_lost in [true, false] {
+            let directory = tempfile::tempdir().unwrap();
+            let home = directory.path();
+            let (identity, _) = Identity::load_or_create(home, 0, None).unwrap();
+            DataDir::new(home).adopt(&network_of(&identity)).unwrap();
+            if is_lost {
+                std::fs::remove_dir_all(journal::directory(home)).unwrap();
+            }
+            let settings = Settings::load(Overrides::in_dir(home), []).unwrap().settings;
+            for is_first in [true, false] {
+                let mut node = Launched::start(&settings, None, false, || {}).unwrap();
+                let (opened, handle) = (node.host.opened(), node.host.handle());
+                assert_eq!(opened.journal_lost, is_lost);
+                assert_eq!(is_likely_copy(opened, home), is_lost && is_first);
+                node.open_audit_log(&handle, &settings, None).unwrap();
+            }
         }
     }
 }

@@ -291,8 +291,12 @@ async fn every_command_gives_an_old_copy_the_same_next_step() {
 
     // A restore that was killed before its last file is completed by the next one.
     fs::remove_file(home.join("journal/loss-accepted")).unwrap();
-    assert!(said_by(home, &["status"]).contains(" --accept-lost-journal"));
-    let host = laptop.continue_as(&answer(home, &["game", "restore"]).await);
+    let (status, restored) = (said_by(home, &["status"]), answer(home, &["game", "restore"]).await);
+    let [before, after] = [&status, &restored].map(|said| last_advice(said, "Continue with: "));
+    let (start, rest) = before.split_once(" --accept-lost-journal").expect(before);
+    assert!(start.contains(" host"), "{before}");
+    assert_eq!([start, rest].concat(), after);
+    let host = laptop.continue_as(&restored);
     host.link().await;
     host.runs(&["balance", "hanna"]).await;
 }

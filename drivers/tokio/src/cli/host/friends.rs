@@ -16,6 +16,7 @@ use bitcraps_host::{Handle, Host, Identity, Options, journal};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Keypair, PeerId};
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_tokio::api_client::ClientError;
 use bitcraps_tokio::config::{Overrides, Settings};
 use bitcraps_tokio::data_dir::DataDir;
@@ -96,12 +97,10 @@ pub(super) async fn fetch(
             Err(cause) => warnings.push(format!("{name} did not return the game: {cause}")),
         }
     }
-    // A friend who has pruned old blocks lacks the earlier nights.
     let blocks = |it: &Download| {
         journal::check(&journal::directory(it.node.directory()), |_| {}).map_or(0, |it| it.blocks)
     };
-    let rank = |it: &Download| (it.last.time, it.last.height, blocks(it));
-    let Some(best) = chains.into_iter().max_by_key(rank) else {
+    let Some(best) = chains.into_iter().max_by_key(|it| rank(&it.last, blocks(it))) else {
         let text = format!(
             "{}\nAsk a friend to start their full node, and use their computer's address with the \
              port after \"listening on\". A private game needs its latest link",
@@ -122,6 +121,12 @@ pub(super) async fn fetch(
             .into(),
     );
     Ok(warnings)
+}
+
+/// Orders chains by their `last` block and their number of stored `blocks`. An abandoned branch may
+/// be the longer one, and a friend who has pruned old blocks lacks the earlier nights.
+const fn rank(last: &Header, blocks: u64) -> (BlockTime, Height, u64) {
+    (last.time, last.height, blocks)
 }
 
 /// Returns the distinct `addresses`, if all are `HOST:PORT`.
@@ -227,6 +232,8 @@ impl Progress {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::testing::Network;
+
     use super::*;
 
     /// Returns the end of a download and its second. `friend` gives the height and the link's state.
@@ -250,5 +257,16 @@ mod tests {
         assert_eq!(end(|_| (0, true)), (End::TimedOut, 60));
         assert_eq!(end(|second| (second / 5, true)), (End::TimedOut, 60));
         assert_eq!(end(|second| (100, second < 3)), (End::TimedOut, 65));
+    }
+
+    #[test]
+    fn most_recent_chain_wins_and_then_the_most_complete() {
+        let header = *Network::validators(1).start().node(0).header();
+        let chain = |time, height, blocks| {
+            rank(&Header { time: BlockTime(time), height: Height(height), ..header }, blocks)
+        };
+        let (abandoned, lagging) = (chain(1, 90, 90), chain(2, 40, 40));
+        let (pruned, whole) = (chain(3, 50, 10), chain(3, 50, 50));
+        assert!(abandoned < lagging && lagging < pruned && pruned < whole);
     }
 }
