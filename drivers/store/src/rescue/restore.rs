@@ -210,6 +210,13 @@ impl<'a> Run<'a> {
         }
         warnings.extend(self.file_warnings(&restored));
         let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        if let (Some(source), Some(effect)) = (request.source, &restored.effect)
+            && let Some(place) = source.later_copy(origin, effect.height)
+        {
+            let cause =
+                format!("{} has a copy with more blocks, which was not used.", line(&place));
+            warnings.push(Message::from(cause).and(guide.restore_from(&place)));
+        }
         if request.dry_run {
             if restored.effect.is_none() {
                 let restorer = self.restorer(data_dir);

@@ -58,6 +58,8 @@ pub struct RestoreSource {
     folders: Vec<PathBuf>,
     /// Other data directories, each with its key.
     directories: Vec<(DataDir, PeerId)>,
+    /// The copies below a named folder that has the key's backups itself. They are only reported.
+    unused: Vec<PathBuf>,
     /// Whether a friend's node has sent blocks.
     has_friends: bool,
     scratch: DataDir,
@@ -76,6 +78,7 @@ impl RestoreSource {
             is_partial: false,
             folders: Vec::new(),
             directories: Vec::new(),
+            unused: Vec::new(),
             has_friends: false,
             scratch: DataDir::new(&data_dir.directory().join(SCRATCH)),
             owns_scratch: Cell::new(false),
@@ -345,14 +348,10 @@ impl RestoreSource {
         Ok(())
     }
 
-    /// Searches `root` breadth first, unless it is simply a folder with the key's backups. Links and
-    /// unreadable folders are skipped.
+    /// Searches `root` breadth first. Links and unreadable folders are skipped.
     fn search(&mut self, root: &Path) {
         let home = self.data_dir.directory();
         let own = Identity::outside(home).ok().flatten().map(|own| own.address.peer);
-        if own.is_some_and(|own| has_backups(root, own)) {
-            return;
-        }
         let home = home.canonicalize().ok();
         let mut queue = VecDeque::from([(root.to_owned(), 0)]);
         let mut room = MAX_FOLDERS;
@@ -387,6 +386,23 @@ impl RestoreSource {
                 self.folders.push(path);
             }
         }
+        // The operator may have moved unwanted backups into a subfolder.
+        if own.is_some_and(|own| has_backups(root, own)) {
+            let directories = self.directories.drain(..).map(|(it, _)| it.directory().to_owned());
+            self.unused =
+                self.folders.drain(..).chain(directories).filter(|it| it != root).collect();
+        }
+    }
+
+    /// Returns the unused copy with the most blocks, if it has any above `height`.
+    pub(super) fn later_copy(&self, origin: Origin, height: Height) -> Option<String> {
+        let last_block = |path: &Path| {
+            let backups = backup::list(&Directory::new(path)).into_iter().flat_map(|it| it.backups);
+            let backed_up = backups.filter(|it| it.origin == origin).map(|it| it.newest);
+            backed_up.chain(highest_block(&journal::directory(path), origin).ok()).max()
+        };
+        let (last, path) = self.unused.iter().map(|path| (last_block(path), path)).max()?;
+        (last > Some(height)).then(|| path.display().to_string())
     }
 
     /// Adds the blocks of damaged data directories that `effect` lacks to it, and returns warnings.

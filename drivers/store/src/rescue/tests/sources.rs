@@ -120,6 +120,32 @@ fn every_source_returns_its_last_block_and_stays_unchanged() {
 }
 
 #[test]
+fn later_copy_below_a_folder_of_backups_is_reported() {
+    for is_data_directory in [false, true] {
+        let root = scratch();
+        let usb = root.path().join("usb");
+        let mut game = hosted(if is_data_directory { &usb } else { root.path() }, "old", 1, 1);
+        let older = back_up(&game, &usb, 1);
+        let home = DataDir::new(&root.path().join("new"));
+        import_key(&home, &game, ExistingKey::Keep).unwrap();
+        let trial = restore(&home, &usb, Request { dry_run: true, ..Request::default() }).unwrap();
+        assert_eq!(commands(&trial.warnings, &Purpose::Restore), []);
+        play(&mut game, 1);
+        if !is_data_directory {
+            back_up(&game, &usb.join("friday"), 2);
+        }
+        let report = restore(&home, &usb, Request::default()).unwrap();
+        assert_eq!(height(&report), Some(older.newest));
+        let advice = commands(&report.warnings, &Purpose::Restore);
+        let [Command::RestoreGame(Argument::Target(place), _)] = &advice[..] else {
+            panic!("{report:?}")
+        };
+        let report = restore(&home, Path::new(place), Request::default()).unwrap();
+        assert_eq!(height(&report), Some(game.stored_tip().unwrap().height));
+    }
+}
+
+#[test]
 fn blocks_that_a_damaged_directory_cannot_return_are_reported() {
     let old = Game::at_height(INTERVAL + 4);
     old.damage_block(INTERVAL + 3);
