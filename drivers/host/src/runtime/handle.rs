@@ -11,6 +11,7 @@ use bitcraps_protocol::node::{
     Halt, LightNode, Node, QueryError, Status, SubmitError, ValidatorReport,
 };
 use bitcraps_protocol::time::BlockTime;
+use bitcraps_store::data_dir::DataDirError;
 use bitcraps_store::history::History;
 use bytes::Bytes;
 
@@ -215,6 +216,17 @@ impl Handle {
 
     pub(crate) fn phase(&self) -> &Phase {
         &self.inbox.phase
+    }
+
+    /// Calls `write`, which stores `what` for the next start, and blocks meanwhile. After a failure,
+    /// the node reports and repeats it, until another write of `what` replaces it.
+    #[doc(hidden)]
+    pub fn write_with_retries(
+        &self,
+        what: &'static str,
+        write: impl Fn() -> Result<(), DataDirError> + Send + 'static,
+    ) {
+        self.inbox.writes.replace(what, write);
     }
 
     /// Returns the health registry of the node's services.

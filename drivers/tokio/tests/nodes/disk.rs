@@ -86,6 +86,27 @@ fn services_name_a_disk_error_and_recover_without_a_restart() {
     assert!(data_dir.join("role").is_file());
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn host_stores_its_options_rules_and_address_once_it_can() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = directory.path().join("host");
+    json(&home, &["key", "card"]);
+    let obstacles = ["night-rules.json", "link-address"].map(|name| home.join(name));
+    obstacles.iter().for_each(|path| std::fs::create_dir(path).unwrap());
+    let web = crate::cluster::free_place();
+    let address = web.replace("127.0.0.1", "craps.example");
+    let line = format!("host --min 5 --listen off --web {web} --web-url http://{address}/");
+    let host =
+        crate::night::Terminal::start(directory.path(), "host", &Vec::from_iter(line.split(' ')));
+    host.prints("Type help").await;
+    obstacles.iter().for_each(|path| std::fs::remove_dir(path).unwrap());
+    crate::rescue::quit(host).await;
+    let read = |name| std::fs::read_to_string(home.join(name)).unwrap();
+    assert!(read("host-options").contains("--min=5\n"));
+    assert!(read("night-rules.json").starts_with('{'));
+    assert_eq!(read("link-address"), address);
+}
+
 #[test]
 fn bot_joins_once_it_can_write_its_files() {
     let directory = tempfile::tempdir().unwrap();

@@ -104,7 +104,7 @@ pub(crate) async fn run(mut config: Settings, host: Host, session: &Session) -> 
             is_halted: is_halted.subscribe(),
         };
         let night = async {
-            let night = Night::start(&session.client, &host, &name, rules);
+            let night = Night::start(running.handle(), &session.client, &host, &name, rules);
             let (night, sleep_lock) = tokio::join!(night, SleepLock::acquire());
             let night = night?;
             is_new.set(night.is_new);

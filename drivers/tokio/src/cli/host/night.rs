@@ -15,6 +15,7 @@ use bitcraps_host::api::{
     PersonView, TableView, TransactionState, bank_name,
 };
 use bitcraps_host::clock::unix_ms;
+use bitcraps_host::runtime::Handle;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
 use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -69,6 +70,7 @@ pub(super) struct Rematch<'a> {
 
 impl Night {
     pub(super) async fn start(
+        node: &Handle,
         client: &Client,
         host: &Host,
         name: &str,
@@ -103,8 +105,11 @@ impl Night {
         let record = |table: &Rules| {
             let last_night = game.map(|game| game.night);
             let open_table = open_table.as_ref();
-            Record { data_dir: &data_dir, host, wanted: &rules, table, last_night, open_table }
-                .store()
+            let record =
+                Record { data_dir: &data_dir, host, wanted: &rules, table, last_night, open_table };
+            let (files, warning) = record.prepare();
+            node.write_with_retries("the host's options and house rules", move || files.write());
+            warning
         };
         let rules_change = if is_new {
             let keeps_rules = current

@@ -85,11 +85,11 @@ pub(super) fn record_address(running: &Running) -> Option<String> {
     let data_dir = DataDir::new(running.data_dir());
     let stored = data_dir.read(ADDRESS_FILE).ok().flatten().unwrap_or_default();
     let previous = stored.trim();
-    if previous != address.authority
-        && let Err(error) = data_dir.write(ADDRESS_FILE, address.authority.as_bytes())
-    {
-        tracing::debug!(%error, "cannot store the link's address");
-    }
+    let authority = address.authority.clone();
+    // Even an unchanged address must replace the pending write of another.
+    running.handle().write_with_retries("the link's address", move || {
+        bitcraps_host::host_options::update(&data_dir, ADDRESS_FILE, &authority)
+    });
     address.replaces(previous, &address.candidates()).then(|| previous.to_owned())
 }
 

@@ -10,9 +10,8 @@ use clap::Parser;
 
 use super::plan::without_additions;
 use crate::cli::args::{Host, HouseOptions};
-use crate::cli::exit::sentence;
 use crate::cli::host::table::{has_rules_file, house_rules};
-use crate::cli::output::{aside, grouped};
+use crate::cli::output::grouped;
 use crate::cli::shell;
 
 /// The flags of [`HouseOptions`].
@@ -34,6 +33,14 @@ pub(super) struct Record<'a> {
     pub(super) open_table: Option<&'a Rules>,
 }
 
+/// The files that record a start.
+pub(super) struct Files {
+    data_dir: DataDir,
+    /// The names and contents of rules files, in the order in which they must be written.
+    rules: Vec<(String, Rules)>,
+    options: Vec<HostOption>,
+}
+
 #[derive(Parser)]
 struct HouseCommand {
     #[command(flatten)]
@@ -41,16 +48,17 @@ struct HouseCommand {
 }
 
 impl Record<'_> {
-    /// Stores the start, and returns a warning if the rules have changed. A failure stops no game.
-    pub(super) fn store(&self) -> Option<String> {
+    /// Returns the files to write, and a warning if the rules have changed.
+    pub(super) fn prepare(&self) -> (Files, Option<String>) {
         let stored = host_options::read(self.data_dir);
         let options = self.options(&stored);
-        let warning = self.change(&stored, &options);
-        if let Err(error) = self.write(&options) {
-            let cause = sentence(&error.into());
-            aside(&format!("warning: later advice will lack the options of this start: {cause}"));
+        let mut rules = Vec::new();
+        let warning = self.change(&stored, &options, &mut rules);
+        if has_rules_file(&self.host.house) {
+            rules.push((RULES_COPY.into(), self.wanted.clone()));
         }
-        warning
+        rules.push((NIGHT_RULES.into(), self.table.clone()));
+        (Files { data_dir: self.data_dir.clone(), rules, options }, warning)
     }
 
     /// Returns the options to store. A bare start keeps the `stored` ones, and so does a table that
@@ -73,7 +81,13 @@ impl Record<'_> {
         options
     }
 
-    fn change(&self, stored: &[HostOption], options: &[HostOption]) -> Option<String> {
+    /// Returns the warning if the rules have changed, and then adds the last night's to `files`.
+    fn change(
+        &self,
+        stored: &[HostOption],
+        options: &[HostOption],
+        files: &mut Vec<(String, Rules)>,
+    ) -> Option<String> {
         let night = self.last_night?;
         let last = self.open_table.cloned().or_else(|| self.read(NIGHT_RULES))?;
         // Only a file sets what a plan would otherwise add.
@@ -88,7 +102,7 @@ impl Record<'_> {
         }
         let changes = differences(&last, self.table);
         let warning = format!("warning: the house rules differ from the last night's: {changes}.");
-        let is_saved = self.save(&file_of(night), &last).is_ok();
+        files.push((file_of(night), last.clone()));
         let mut house: Vec<_> = stored.iter().filter(|option| is_house(option)).cloned().collect();
         if house.is_empty() {
             // Without any, an open table would keep its rules.
@@ -97,9 +111,6 @@ impl Record<'_> {
         if self.rules_of(&house).is_none_or(|it| without_additions(&it) != without_additions(&last))
             || without_additions(&last) == without_additions(self.table)
         {
-            if !is_saved {
-                return Some(warning);
-            }
             let path = host_options::full_path(self.data_dir, &file_of(night));
             house = vec![HostOption::new("rules", &path)];
         }
@@ -120,21 +131,20 @@ impl Record<'_> {
         house_rules(&parsed.ok().filter(|it| !has_rules_file(&it.house))?.house).ok()
     }
 
-    fn write(&self, options: &[HostOption]) -> Result<(), DataDirError> {
-        if has_rules_file(&self.host.house) {
-            self.save(RULES_COPY, self.wanted)?;
-        }
-        self.save(NIGHT_RULES, self.table)?;
-        host_options::write(self.data_dir, options)
-    }
-
     fn read(&self, name: &str) -> Option<Rules> {
         House::read(self.data_dir.read(name).ok()??.as_bytes()).ok()
     }
+}
 
-    fn save(&self, name: &str, rules: &Rules) -> Result<(), DataDirError> {
-        let json = serde_json::to_string_pretty(&House::of(rules)).expect("rules are plain data");
-        host_options::update(self.data_dir, name, &(json + "\n"))
+impl Files {
+    /// Writes those that differ. It stops at an error, so that no rules are replaced without a copy.
+    pub(super) fn write(&self) -> Result<(), DataDirError> {
+        for (name, rules) in &self.rules {
+            let json =
+                serde_json::to_string_pretty(&House::of(rules)).expect("rules are plain data");
+            host_options::update(&self.data_dir, name, &(json + "\n"))?;
+        }
+        host_options::write(&self.data_dir, &self.options)
     }
 }
 
@@ -203,7 +213,8 @@ mod tests {
                 last_night: self.night,
                 open_table: self.table.as_ref(),
             };
-            let warning = record.store();
+            let (files, warning) = record.prepare();
+            files.write().unwrap();
             self.night = Some(self.night.unwrap_or(0) + 1);
             self.table = Some(table);
             let (changes, command) = warning.as_ref()?.split_once(".\n").unwrap();
