@@ -5,6 +5,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
+#[path = "golden/formula.rs"]
+mod formula;
+#[path = "golden/hashes.rs"]
+mod hashes;
+#[path = "golden/vectors.rs"]
+mod vectors;
+
 use std::str::FromStr;
 use std::time::Duration;
 

@@ -5,6 +5,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 
+#[path = "../../../protocol/tests/golden/vectors.rs"]
+mod vectors;
+
 use std::path::Path;
 
 use bitcraps_host::api::{ReceiptView, check};
@@ -138,4 +141,14 @@ fn the_json_form_of_a_receipt_is_written_as_before() {
         verdict.failed.unwrap().why.contains("rounded by JavaScript")
     };
     assert_eq!(["11", "7310582946120484000"].map(blames_rounding), [false, true]);
+}
+
+#[test]
+fn returned_key_copy_is_as_specified() {
+    use bitcraps_api::key_copy::seal_return;
+    use vectors::vector;
+
+    let message = seal_return(&vector("seed1"), &vector("page_public"), vector("return_secret"));
+    let expected = [&vector::<32>("return_public")[..], &vector::<48>("returned_seed")].concat();
+    assert_eq!(message, Some(expected));
 }

@@ -2,6 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 
+#[path = "../../../protocol/tests/golden/vectors.rs"]
+mod vectors;
+
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -256,4 +259,13 @@ async fn relayed_stream_is_given_up_with_its_gateway_and_the_redial_uses_the_oth
     let mut dialled = caller.iroh.connect(&at).await.unwrap();
     callee.accept(&mut dialled).await;
     assert!(dialled.endpoint().gateway.is_same(&gateways[1]));
+}
+
+#[test]
+fn keys_are_as_specified() {
+    use vectors::vector;
+
+    let keys = Keys::derive(&Keypair::from_seed(vector("seed0")), Hash(vector("network")));
+    assert_eq!(keys.link.to_bytes(), vector("link_seed"));
+    assert_eq!(keys.door.to_bytes(), vector("page_seed"));
 }

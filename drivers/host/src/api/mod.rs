@@ -51,6 +51,9 @@ mod stream;
 mod submitter;
 mod table_name;
 mod timeline;
+#[cfg(test)]
+#[path = "../../../../protocol/tests/golden/vectors.rs"]
+mod vectors;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, ErrorBody, Lines};

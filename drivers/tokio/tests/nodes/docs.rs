@@ -1,5 +1,5 @@
 //! Checks the repository's documentation: links and their anchors, the pages that source files
-//! cite, and the code and tests that the specification cites.
+//! cite, the code and tests that the specification cites, and its list of hash contexts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -170,6 +170,24 @@ fn cited_code_and_tests_exist() {
                     references.push((page, name, exists));
                 }
             }
+        }
+    }
+    assert_valid(&references);
+}
+
+#[test]
+fn specification_names_every_hash_context() {
+    let page = |name| &FILES[&ROOT.join("protocol/docs").join(name)];
+    let pages = format!("{}{}", page("formats.md"), page("hashes.md"));
+    let mut references = Vec::new();
+    for (source, text) in files("rs").filter(|(path, _)| !path.starts_with(ROOT.join("sim"))) {
+        if source.strip_prefix(&*ROOT).unwrap().iter().any(|part| part == "tests") {
+            continue;
+        }
+        for rest in text.split("\"bitcraps 2026 ").skip(1) {
+            let name = rest.split('"').next().unwrap();
+            let forms = [format!("`{name}`"), format!("(\"{name}\","), format!("2026 {name}`")];
+            references.push((source, name, forms.iter().any(|form| pages.contains(form))));
         }
     }
     assert_valid(&references);

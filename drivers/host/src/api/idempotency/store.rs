@@ -199,6 +199,7 @@ mod tests {
     use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 
     use super::*;
+    use crate::api::vectors::vector;
     use crate::api::{IdempotencyKey, OperationRequest};
 
     const GOLDEN: &str = include_str!("golden-1.txt");
@@ -272,5 +273,14 @@ mod tests {
         assert!(store.has_room_for(&extra.0));
         store.commit(vec![extra]).unwrap();
         assert_eq!(Store::open(&path).unwrap().iter().count(), 1);
+    }
+
+    #[test]
+    fn hashes_are_as_specified() {
+        let key: IdempotencyKey = "first-seat".parse().unwrap();
+        let request = key.of(None, &OperationRequest::Sit { table: 1 });
+        assert_eq!(request.key.hash.0, vector("idempotency_key"));
+        assert_eq!(request.fingerprint.0, vector("fingerprint"));
+        assert_eq!(checksum(&[0]), hex(&vector::<8>("line_checksum")));
     }
 }

@@ -151,3 +151,33 @@ fn code_source(ticket: &RoutedTicket) -> Option<GroupPass> {
     }
     Some(GroupPass { host: pass.host, secret })
 }
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_api::ticket::{GroupTicket, Invitation, Ticket};
+    use bitcraps_protocol::identity::PeerId;
+    use bitcraps_protocol::wire::{List, Text, decode};
+
+    use super::*;
+    use crate::api::vectors::vector;
+
+    #[test]
+    fn codes_are_as_specified() {
+        let pass = GroupPass { host: PeerId(vector("key0")), secret: vector("pass_secret") };
+        let code = ShortCodeView::new("pi.local", &pass).code.replace('-', "");
+        assert_eq!(code.as_bytes(), vector::<8>("spoken_code"));
+
+        let key = [&[1][..], &vector::<32>("network_secret")].concat();
+        let ticket = Ticket {
+            network: Hash(vector("network")),
+            name: Text::new("friday").unwrap(),
+            hints: List::new(vec![]).unwrap(),
+            table: None,
+            voucher: None,
+            key: Some(decode(&key, key.len()).unwrap()),
+            work_bits: 0,
+        };
+        let ticket = GroupTicket { invitation: Invitation { ticket, milestone: None }, pass };
+        assert_eq!(parse_source(&ticket.to_string()).unwrap().secret, vector("private_secret"));
+    }
+}
