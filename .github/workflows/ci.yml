@@ -67,16 +67,8 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - run: |
-          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
-          rustup toolchain install "$version" --profile minimal
-          cargo "+$version" check --locked --workspace --exclude bitcraps-iroh --exclude bitcraps-gateway \
-            --features bluetooth-vendored,s3
-      # iroh needs a newer compiler.
-      - run: |
-          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' drivers/iroh/Cargo.toml)
-          rustup toolchain install "$version" --profile minimal
-          cargo "+$version" check --locked --workspace --features internet
+      - run: rustup toolchain install
+      - run: .ci/minimum-rust
 
   advisories:
     runs-on: ubuntu-24.04
