@@ -1,10 +1,17 @@
 //! Limits on radio time and connections, and the schedule for scanning that follows from them.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bitcraps_protocol::time::Time;
 
 use crate::greeting::MOST_FRAME_BYTES;
+
+/// The time between advertising packets that a radio requests. A scanner misses most of them, and
+/// a guest needs four to join, so Linux's default of 1.28 s is too long.
+#[doc(hidden)]
+pub const ADVERTISING_INTERVAL: RangeInclusive<Duration> =
+    Duration::from_millis(100)..=Duration::from_millis(150);
 
 /// The power profile of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -27,9 +34,9 @@ pub struct Policy {
     /// The minimum signal strength of a usable device, in dBm. Below −90, connections are
     /// unstable.
     pub least_rssi: i16,
-    /// Scanning schedule of an adapter with few links.
+    /// Scanning schedule of an adapter with few links, while its node looks for the game or a peer.
     pub seeking: Cycle,
-    /// Scanning schedule of an adapter with more links.
+    /// Scanning schedule at all other times.
     pub settled: Cycle,
     /// The maximum number of links for which the `seeking` schedule applies.
     pub few: usize,
@@ -108,6 +115,8 @@ impl Duty {
             self.until = now;
             return std::mem::take(&mut self.is_on).then_some(false);
         }
+        // The cycle may have changed to one with a shorter phase.
+        self.until = self.until.min(now + if self.is_on { cycle.on } else { cycle.off });
         if now < self.until {
             return None;
         }

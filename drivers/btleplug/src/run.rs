@@ -55,6 +55,7 @@ pub struct Bluetooth {
     stop: watch::Sender<bool>,
     tables: watch::Sender<u8>,
     offer: watch::Sender<Option<RadioOffer>>,
+    reaches_game: watch::Sender<bool>,
     thread: Option<thread::JoinHandle<()>>,
     report: Arc<Mutex<Report>>,
 }
@@ -89,6 +90,15 @@ pub struct Near {
     pub rssi: Option<i16>,
 }
 
+/// The node's state, as far as the transport needs it.
+#[derive(Clone)]
+struct NodeState {
+    /// Number of open tables.
+    tables: watch::Receiver<u8>,
+    offer: watch::Receiver<Option<RadioOffer>>,
+    reaches_game: watch::Receiver<bool>,
+}
+
 enum Request {
     Send { link: Key, frame: Bytes },
     Close { link: Key },
@@ -105,12 +115,14 @@ impl Bluetooth {
         let (stop, stopped) = watch::channel(false);
         let (tables, counted) = watch::channel(0);
         let (offer, offered) = watch::channel(None);
+        let (reaches_game, reached) = watch::channel(false);
+        let node = NodeState { tables: counted, offer: offered, reaches_game: reached };
         let report = Arc::new(Mutex::new(Report::default()));
         let reported = report.clone();
         let thread = thread::Builder::new()
             .name("bitcraps-bluetooth".to_owned())
-            .spawn(move || live(&links, &config, radio, &stopped, &counted, &offered, &reported))?;
-        Ok(Self { stop, tables, offer, thread: Some(thread), report })
+            .spawn(move || live(&links, &config, radio, &stopped, &node, &reported))?;
+        Ok(Self { stop, tables, offer, reaches_game, thread: Some(thread), report })
     }
 
     /// Returns the state of the radio.
@@ -128,6 +140,13 @@ impl Bluetooth {
     #[doc(hidden)]
     pub fn offer(&self) -> watch::Sender<Option<RadioOffer>> {
         self.offer.clone()
+    }
+
+    /// Returns a channel for whether the node [reaches its game](crate::transport::reaches_game).
+    /// It scans less while it does.
+    #[doc(hidden)]
+    pub fn reaches_game(&self) -> watch::Sender<bool> {
+        self.reaches_game.clone()
     }
 
     /// Closes all links. Blocks until that is done, for a second at most.
@@ -156,8 +175,7 @@ fn live(
     config: &Config,
     mut radio: impl Radio,
     stopped: &watch::Receiver<bool>,
-    tables: &watch::Receiver<u8>,
-    offer: &watch::Receiver<Option<RadioOffer>>,
+    node: &NodeState,
     report: &Mutex<Report>,
 ) {
     let mut life = 0u64;
@@ -168,11 +186,11 @@ fn live(
         };
         life += 1;
         let rng = Rng::new(config.seed).fork(&format!("life {life}"));
-        let mut tables = tables.clone();
-        let open = *tables.borrow_and_update();
+        let mut node = node.clone();
+        let open = *node.tables.borrow_and_update();
         let transport = Transport::new(config.card, open, config.policy.clone(), rng);
         let turning = || {
-            let driver = Driver::new(links, transport, tables, offer.clone(), report);
+            let driver = Driver::new(links, transport, node, report);
             let retry_after = config.policy.retry_after;
             runtime.block_on(driver.run(&mut radio, stopped.clone(), retry_after));
         };
@@ -213,9 +231,7 @@ fn show(links: &Links, view: BluetoothView) {
 struct Driver<'a> {
     links: &'a Links,
     transport: Transport,
-    /// Number of open tables.
-    tables: watch::Receiver<u8>,
-    offer: watch::Receiver<Option<RadioOffer>>,
+    node: NodeState,
     report: &'a Mutex<Report>,
     began: Instant,
     monitor: Monitor,
@@ -239,8 +255,7 @@ impl<'a> Driver<'a> {
     fn new(
         links: &'a Links,
         transport: Transport,
-        tables: watch::Receiver<u8>,
-        offer: watch::Receiver<Option<RadioOffer>>,
+        node: NodeState,
         report: &'a Mutex<Report>,
     ) -> Self {
         let (requester, requests) = mpsc::unbounded_channel();
@@ -254,8 +269,7 @@ impl<'a> Driver<'a> {
         Self {
             links,
             transport,
-            tables,
-            offer,
+            node,
             report,
             began: Instant::now(),
             monitor: Monitor::default(),
@@ -333,12 +347,16 @@ impl<'a> Driver<'a> {
                     Request::Close { link } => Input::Close { link },
                 },
                 Some(event) = events.recv() => self.heard(event),
-                Ok(()) = self.offer.changed() => {
-                    self.transport.set_offer(self.offer.borrow_and_update().clone());
+                Ok(()) = self.node.offer.changed() => {
+                    self.transport.set_offer(self.node.offer.borrow_and_update().clone());
                     Input::Tick
                 }
-                Ok(()) = self.tables.changed() => {
-                    Input::Tables { open: *self.tables.borrow_and_update() }
+                Ok(()) = self.node.reaches_game.changed() => {
+                    self.transport.set_reaches_game(*self.node.reaches_game.borrow_and_update());
+                    Input::Tick
+                }
+                Ok(()) = self.node.tables.changed() => {
+                    Input::Tables { open: *self.node.tables.borrow_and_update() }
                 }
                 Ok(()) = results.changed() => Input::Tick,
                 () = due => Input::Tick,

@@ -96,6 +96,7 @@ mod built {
     use std::time::Duration;
 
     use bitcraps_btleplug::system::System;
+    use bitcraps_btleplug::transport::reaches_game;
     use bitcraps_btleplug::{
         Bluetooth, Card, Config as RadioConfig, Policy, Profile as RadioProfile,
     };
@@ -109,6 +110,7 @@ mod built {
     use crate::task::blocking;
 
     const TABLE_COUNT_INTERVAL: Duration = Duration::from_secs(5);
+    const REACHABILITY_INTERVAL: Duration = Duration::from_secs(2);
 
     /// The Bluetooth links of a node.
     pub struct Radio {
@@ -141,12 +143,22 @@ mod built {
             let bluetooth = bluetooth.map_err(RadioError::Start)?;
             let mut tasks = JoinSet::new();
             tasks.spawn(count_tables(handle.clone(), bluetooth.tables()));
+            tasks.spawn(report_reachability(handle.clone(), bluetooth.reaches_game()));
             tasks.spawn(super::join::update_offer(service.clone(), bluetooth.offer()));
             Ok(Some(Self { bluetooth, _tasks: tasks }))
         }
 
         pub(crate) async fn stop(self) {
             blocking(|| self.bluetooth.shut_down()).await;
+        }
+    }
+
+    /// Tells the driver whether the node reaches its game.
+    async fn report_reachability(handle: Handle, reported: watch::Sender<bool>) {
+        loop {
+            let reaches = reaches_game(&handle.status());
+            reported.send_if_modified(|before| std::mem::replace(before, reaches) != reaches);
+            sleep(REACHABILITY_INTERVAL).await;
         }
     }
 

@@ -3,6 +3,8 @@
 
 pub(crate) mod adapters;
 #[cfg(any(target_os = "linux", test))]
+pub(crate) mod interval;
+#[cfg(any(target_os = "linux", test))]
 pub(crate) mod slots;
 
 /// An operating system that btleplug supports.

@@ -1,22 +1,21 @@
-//! An adapter as a central: scans, and keeps connections while they are wanted.
+//! An adapter as a central: reports scan results, and keeps connections while they are wanted.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use btleplug::api::{
-    Central as _, CentralEvent, CharPropFlags, Characteristic, Peripheral as _, ScanFilter,
-    ValueNotification, WriteType,
+    Central as _, CentralEvent, CharPropFlags, Characteristic, Peripheral as _, ValueNotification,
+    WriteType,
 };
 use btleplug::platform::{Adapter as Central, Peripheral, PeripheralId};
 use bytes::Bytes;
 use futures_util::stream::{Stream, StreamExt as _};
-use tokio::sync::{Mutex, mpsc, watch};
+use tokio::sync::{Mutex, mpsc};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use super::peripheral::LowEnergy;
 use super::{AdapterEvent, FRAMES, SERVICE, call, device_of, slot_uuid};
-use crate::monitor::Monitor;
 use crate::platform::Platform;
 use crate::radio::{Adapter, Event, Port, Role, Token};
 
@@ -82,36 +81,6 @@ async fn read(central: &Central, event: CentralEvent) -> Option<AdapterEvent> {
         | CentralEvent::DeviceServicesModified(_)
         | CentralEvent::ManufacturerDataAdvertisement { .. }
         | CentralEvent::ServicesAdvertisement { .. } => None,
-    }
-}
-
-/// Starts and stops scans as requested, until the adapter is removed. Calls are sequential, since
-/// a slow service might handle parallel calls in any order.
-pub(super) async fn scan(
-    adapter: Adapter,
-    central: Central,
-    mut wanted: watch::Receiver<bool>,
-    monitor: Monitor,
-) {
-    let mut is_scanning = false;
-    while wanted.changed().await.is_ok() {
-        let on = *wanted.borrow_and_update();
-        // A pause can pass during a slow call, and BlueZ refuses to start a scan twice.
-        if (is_scanning || !on)
-            && let Err(reason) = call(central.stop_scan()).await
-        {
-            tracing::debug!(%adapter, reason, "cannot stop a scan");
-        }
-        is_scanning = on;
-        if on {
-            // No filter: BlueZ would apply it to the advertised list of services, for which the
-            // advertisement has no room.
-            monitor.scanned(&adapter, call(central.start_scan(ScanFilter::default())).await);
-        }
-    }
-    // BlueZ ends a scan with its client's session.
-    if is_scanning && Platform::CURRENT != Platform::Linux {
-        drop(call(central.stop_scan()).await);
     }
 }
 

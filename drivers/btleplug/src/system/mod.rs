@@ -1,11 +1,13 @@
 //! The radio of the machine. Adapters are centrals through btleplug and, on Linux, peripherals
-//! through bluer. Both use the Bluetooth service of the system.
+//! through bluer, which also starts the scans there. Both use the system's Bluetooth service.
 //!
 //! Calls may hang when that service stops, and tasks of these libraries may die unnoticed. So
 //! every call has a timeout, and the adapters are checked every few seconds. If that check fails,
 //! the whole radio fails and its caller restarts it.
 
 mod central;
+#[cfg(target_os = "linux")]
+mod discovery;
 #[cfg(target_os = "linux")]
 mod low_energy;
 #[cfg(target_os = "linux")]
@@ -263,8 +265,7 @@ impl Running {
             }
         }
         let (scans, scanning) = watch::channel(false);
-        let monitor = self.monitor.clone();
-        self.tasks.spawn(central::scan(adapter.clone(), central.clone(), scanning, monitor));
+        self.tasks.spawn(self.peripherals.scanner(adapter.clone(), &central, scanning));
         let watching = central::watch(adapter.clone(), central.clone(), self.news.clone());
         let condition = match failure {
             None => Condition::On { advertises: peripheral.is_some() },

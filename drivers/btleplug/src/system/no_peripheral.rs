@@ -1,17 +1,22 @@
 //! The peripheral role on systems other than Linux, where it is not supported: this machine finds
-//! others, but they cannot find it.
+//! others, but they cannot find it. btleplug scans and connects only over LE there.
 
+use btleplug::api::{Central as _, ScanFilter};
+use btleplug::platform::Adapter as Central;
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt as _};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
+use super::call;
 use super::central::OutgoingFrame;
 use crate::monitor::Monitor;
 use crate::radio::{Adapter, Device, Event, Port};
 
 /// Access to the peripheral role, which does not exist here.
-pub(super) struct Peripherals;
+pub(super) struct Peripherals {
+    monitor: Monitor,
+}
 
 /// An adapter as a peripheral, which does not exist here.
 pub(super) enum Peripheral {}
@@ -35,11 +40,21 @@ impl Peripherals {
             "only Linux can advertise, so this computer can join a game over Bluetooth, but the \
              host must run Linux",
         );
-        Ok(Self)
+        Ok(Self { monitor })
     }
 
     pub(super) async fn presented(&self) -> Result<BoxStream<'static, Adapter>, String> {
         Ok(stream::pending().boxed())
+    }
+
+    /// Returns the task that scans on an adapter while that is `wanted`.
+    pub(super) fn scanner(
+        &self,
+        adapter: Adapter,
+        central: &Central,
+        wanted: watch::Receiver<bool>,
+    ) -> impl Future<Output = ()> + use<> {
+        scan(adapter, central.clone(), wanted, self.monitor.clone())
     }
 
     pub(super) fn low_energy(&self, _port: &Port) -> LowEnergy {
@@ -67,5 +82,34 @@ impl Peripheral {
 
     pub(super) fn disconnected(&self, _device: &Device) {
         match *self {}
+    }
+}
+
+/// Starts and stops scans as requested, until the adapter is removed. Calls are sequential, since
+/// a slow service might handle parallel calls in any order.
+async fn scan(
+    adapter: Adapter,
+    central: Central,
+    mut wanted: watch::Receiver<bool>,
+    monitor: Monitor,
+) {
+    let mut is_scanning = false;
+    while wanted.changed().await.is_ok() {
+        let on = *wanted.borrow_and_update();
+        // A pause can pass during a slow call.
+        if (is_scanning || !on)
+            && let Err(reason) = call(central.stop_scan()).await
+        {
+            tracing::debug!(%adapter, reason, "cannot stop a scan");
+        }
+        is_scanning = on;
+        if on {
+            // No filter: it would apply to the advertised list of services, for which the
+            // advertisement has no room.
+            monitor.scanned(&adapter, call(central.start_scan(ScanFilter::default())).await);
+        }
+    }
+    if is_scanning {
+        drop(call(central.stop_scan()).await);
     }
 }

@@ -12,6 +12,7 @@ use bluer::gatt::local::{
     ReqError, Service,
 };
 use bluer::{ErrorKind, SessionEvent};
+use btleplug::platform::Adapter as Central;
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
 use futures_util::stream::{BoxStream, FuturesUnordered, StreamExt as _};
@@ -21,9 +22,10 @@ use tokio::time::sleep;
 
 use super::central::OutgoingFrame;
 pub(super) use super::low_energy::LowEnergy;
-use super::{SERVICE, call, slot_uuid};
+use super::{SERVICE, call, discovery, slot_uuid};
 use crate::greeting::MOST_FRAME_BYTES;
 use crate::monitor::Monitor;
+use crate::platform::interval::IntervalRequest;
 use crate::platform::slots::{EXCLUSIVE, SHARED, Slots};
 use crate::radio::{Adapter, Device, Event, Port, Role};
 
@@ -63,6 +65,16 @@ impl Peripherals {
             })
         });
         Ok(presented.boxed())
+    }
+
+    /// Returns the task that scans on an adapter while that is `wanted`.
+    pub(super) fn scanner(
+        &self,
+        adapter: Adapter,
+        _central: &Central,
+        wanted: watch::Receiver<bool>,
+    ) -> impl Future<Output = ()> + use<> {
+        discovery::scan(adapter, self.session.clone(), wanted, self.monitor.clone())
     }
 
     /// Returns an LE-only connector for a device for which BlueZ may choose BR/EDR.
@@ -241,6 +253,7 @@ async fn advertise(
     monitor: Monitor,
 ) {
     let mut shown: Option<AdvertisementHandle> = None;
+    let mut request = IntervalRequest::default();
     while wanted.changed().await.is_ok() {
         let data = wanted.borrow_and_update().clone();
         if shown.take().is_some() {
@@ -250,21 +263,24 @@ async fn advertise(
             monitor.advertised(&adapter, Ok(false));
             continue;
         };
-        let advertisement = Advertisement {
-            advertisement_type: Type::Peripheral,
-            service_data: [(SERVICE, data.to_vec())].into(),
-            discoverable: Some(true),
-            ..Advertisement::default()
-        };
-        let result = register(&own, advertisement).await.map(|handle| shown = Some(handle));
+        let registration = request.register(&adapter, |interval| {
+            own.advertise(Advertisement {
+                advertisement_type: Type::Peripheral,
+                service_data: [(SERVICE, data.to_vec())].into(),
+                discoverable: Some(true),
+                min_interval: interval.as_ref().map(|it| *it.start()),
+                max_interval: interval.as_ref().map(|it| *it.end()),
+                ..Advertisement::default()
+            })
+        });
+        let result = register(registration).await.map(|handle| shown = Some(handle));
         monitor.advertised(&adapter, result.map(|()| true));
     }
 }
 
 /// Registers an advertisement, or returns the cause of the refusal and its remedy.
 async fn register(
-    adapter: &bluer::Adapter,
-    advertisement: Advertisement,
+    registration: impl Future<Output = bluer::Result<AdvertisementHandle>>,
 ) -> Result<AdvertisementHandle, String> {
     let explain = |error: bluer::Error| {
         let advice = match error.kind {
@@ -276,5 +292,5 @@ async fn register(
         };
         Ok(Err(format!("{advice} ({error})")))
     };
-    call(async { adapter.advertise(advertisement).await.map(Ok).or_else(explain) }).await?
+    call(async { registration.await.map(Ok).or_else(explain) }).await?
 }

@@ -5,7 +5,7 @@
 use bitcraps_protocol::event::Direction;
 use bitcraps_protocol::time::Time;
 
-use super::{Link, NOBODY, Output, Transport};
+use super::{EXPECT_PEER, Link, NOBODY, Output, Transport};
 use crate::greeting::{CHANNELS, Channel, LEAST_FRAME_BYTES, MOST_FRAME_BYTES, Nonce, Packet};
 use crate::radio::{Adapter, Command, Port, Role};
 
@@ -32,6 +32,9 @@ impl Transport {
         most_bytes: Option<u16>,
     ) {
         let frame_bytes = most_bytes.unwrap_or(LEAST_FRAME_BYTES).min(self.policy.frame_bytes);
+        if let Some(on) = self.powered(&port.adapter) {
+            on.expects_peer_until = now + EXPECT_PEER;
+        }
         for frame in self.guests.handle(now, port, frame, frame_bytes) {
             let port = port.clone();
             let send = Command::Send { port, role: Role::Peripheral, frame, token: NOBODY };
@@ -71,6 +74,8 @@ impl Transport {
             return None;
         }
         let channel = self.free_channel(&port.adapter)?;
+        // The connection has ended the advertisement, which the next guest needs.
+        self.powered(&port.adapter)?.advertise_at = now;
         if let Some(attempt) = self.dials.take(port) {
             self.outputs.push_back(Output::DialFailed { endpoint: attempt.endpoint });
         }
@@ -97,7 +102,7 @@ impl Transport {
             .collect();
         let mut next = (0..CHANNELS).map(|step| (last + step) % CHANNELS + 1);
         let free = next.find(|it| !used.contains(it))?;
-        self.adapters.get_mut(adapter)?.on.as_mut()?.last_channel = free;
+        self.powered(adapter)?.last_channel = free;
         Some(Channel(free))
     }
 

@@ -11,6 +11,7 @@
 
 mod dials;
 mod handshake;
+mod schedule;
 #[cfg(test)]
 mod tests;
 
@@ -27,10 +28,13 @@ use crate::greeting::{
     Beacon, Card, Channel, HEADER_BYTES, LEAST_FRAME_BYTES, MOST_FRAME_BYTES, Nonce, Packet,
 };
 use crate::join::Server;
-use crate::policy::{Cycle, Duty, Policy};
+use crate::policy::{Duty, Policy};
 use crate::radio::{self, Adapter, Command, Condition, Device, Port, Role, Token};
 use crate::sightings::{Sighting, Sightings};
 use dials::{Attempt, Dials, Waiting};
+use schedule::EXPECT_PEER;
+#[doc(hidden)]
+pub use schedule::reaches_game;
 
 /// Number of this transport in an [`Endpoint`], whose bytes are the address of the device as text.
 pub const TRANSPORT: u8 = Endpoint::BLUETOOTH;
@@ -140,6 +144,7 @@ pub struct Transport {
     sightings: Sightings,
     dials: Dials,
     guests: Server,
+    reaches_game: bool,
     links: BTreeMap<Key, Link>,
     /// Links by connection and role: at most one of each role.
     by_port: BTreeMap<(Port, Role), Key>,
@@ -161,6 +166,9 @@ struct On {
     is_advertising: bool,
     advertise_at: Time,
     duty: Duty,
+    /// The number of links after the previous input.
+    links: usize,
+    expects_peer_until: Time,
     last_channel: u8,
 }
 
@@ -188,6 +196,7 @@ impl Transport {
             beacon: Beacon { card, tables },
             policy,
             guests: Server::new(rng.fork("guests")),
+            reaches_game: false,
             rng,
             adapters: BTreeMap::new(),
             sightings: Sightings::default(),
@@ -343,6 +352,8 @@ impl Transport {
                     is_advertising: false,
                     advertise_at: now,
                     duty,
+                    links: 0,
+                    expects_peer_until: now + EXPECT_PEER,
                     last_channel: 0,
                 };
                 State { on: Some(on), reason: String::new() }
@@ -554,31 +565,6 @@ impl Transport {
                 self.outputs.push_back(Output::Radio(Command::Connect { port }));
             }
             None => self.dials.postpone(now, dial),
-        }
-    }
-
-    fn turn_adapter(&mut self, now: Time, adapter: Adapter) {
-        let inbound = self.count(&adapter, Role::Peripheral);
-        let links = inbound + self.count(&adapter, Role::Central);
-        let connecting = self.dials.connects(&adapter);
-        let Some(on) = self.adapters.get_mut(&adapter).and_then(|it| it.on.as_mut()) else {
-            return;
-        };
-        if on.advertises && on.advertise_at <= now {
-            on.advertise_at = now + self.policy.advertise_every;
-            // A guest needs no link here to get the ticket, which no other node may have.
-            let wanted = inbound < self.policy.inbound || self.guests.is_inviting();
-            if wanted || on.is_advertising {
-                on.is_advertising = wanted;
-                let data = wanted.then(|| self.beacon.encode());
-                let adapter = adapter.clone();
-                self.outputs.push_back(Output::Radio(Command::Advertise { adapter, data }));
-            }
-        }
-        let cycle: Cycle =
-            if links <= self.policy.few { self.policy.seeking } else { self.policy.settled };
-        if let Some(is_on) = on.duty.turn(now, cycle, connecting) {
-            self.outputs.push_back(Output::Radio(Command::Scan { adapter, on: is_on }));
         }
     }
 }

@@ -87,6 +87,16 @@ impl Rig {
         outputs
     }
 
+    /// Waits for `seconds`, and returns in how many of them the adapter was told to start a scan.
+    fn scans_within(&mut self, seconds: usize) -> usize {
+        let start = Output::Radio(Command::Scan { adapter: adapter("hci0"), on: true });
+        let starts = |_: &usize| {
+            self.now = self.now + Duration::from_secs(1);
+            self.give(Input::Tick).contains(&start)
+        };
+        (0..seconds).filter(starts).count()
+    }
+
     /// Dials a device that was seen, up to the hello; its nonce.
     fn greet(&mut self, port: &Port) -> Nonce {
         self.see(port, FRIEND, -50);
@@ -317,18 +327,11 @@ fn repeated_hello_is_idempotent_and_new_nonce_relinks() {
 fn inbound_and_outbound_links_are_limited() {
     let mut rig = Rig::with(Policy { inbound: 2, outbound: 1, ..Profile::Desktop.policy() });
     assert!(rig.visit(&port("hci0", "A"), 1, 514).is_some());
-    assert!(rig.visit(&port("hci0", "B"), 2, 514).is_some());
+    let hello = Packet::Hello { nonce: Nonce(2), most_bytes: 510 };
+    let outputs = rig.get(&port("hci0", "B"), Role::Peripheral, &hello, 514);
+    let withdrawn = Output::Radio(Command::Advertise { adapter: adapter("hci0"), data: None });
+    assert!(matches!(&outputs[..], [Output::Up { .. }, _, last] if *last == withdrawn));
     assert!(rig.visit(&port("hci0", "C"), 3, 514).is_none());
-    let silent = rig
-        .transport
-        .adapters
-        .values()
-        .all(|it| it.on.as_ref().is_some_and(|on| on.is_advertising));
-    assert!(silent, "until it is renewed");
-    rig.now = rig.now + Duration::from_secs(60);
-    let hci0 = adapter("hci0");
-    let withdrawn = Output::Radio(Command::Advertise { adapter: hci0, data: None });
-    assert!(rig.give(Input::Tick).contains(&withdrawn));
     rig.link(&port("hci0", "D"));
     rig.see(&port("hci0", "E"), Card { node: *b"more", ..FRIEND }, -50);
     rig.give(Input::Dial { endpoint: place("E") });
@@ -412,4 +415,36 @@ fn an_adapter_does_not_scan_while_it_connects() {
     let outputs = rig.hear(radio::Event::Unreachable { port: there, reason });
     let again = Output::Radio(Command::Scan { adapter: adapter("hci0"), on: true });
     assert!(outputs.contains(&again), "{outputs:?}");
+}
+
+#[test]
+fn accepted_link_renews_the_advertisement_at_once() {
+    let hello = Packet::Hello { nonce: Nonce(1), most_bytes: 510 };
+    let outputs = Rig::new().get(&port("hci0", "AA"), Role::Peripheral, &hello, 514);
+    let data = Some(Beacon { card: OWN, tables: 0 }.encode());
+    assert_eq!(
+        outputs[2..],
+        [Output::Radio(Command::Advertise { adapter: adapter("hci0"), data })]
+    );
+}
+
+#[test]
+fn lost_link_or_guests_request_resumes_scanning_for_half_a_minute() {
+    let lost = radio::Event::Disconnected { port: port("hci0", "AA") };
+    let request = radio::Event::Received {
+        port: port("hci0", "BB"),
+        role: Role::Peripheral,
+        frame: Bytes::from_static(&[0, 3]),
+        most_bytes: None,
+    };
+    for event in [lost, request] {
+        let mut policy = Profile::Desktop.policy();
+        policy.settled.off = Duration::from_secs(3600);
+        let mut rig = Rig::with(policy);
+        rig.visit(&port("hci0", "AA"), 1, 514).unwrap();
+        rig.transport.set_reaches_game(true);
+        assert_eq!([30, 60].map(|seconds| rig.scans_within(seconds)), [3, 0]);
+        rig.hear(event);
+        assert_eq!([1, 29, 60].map(|seconds| rig.scans_within(seconds)), [1, 2, 0]);
+    }
 }

@@ -3,12 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use bitcraps_btleplug::policy::ADVERTISING_INTERVAL;
 use bitcraps_btleplug::radio::{Adapter, Command, Device, Event, Port, Role};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 
 /// The only adapter of every station.
 pub(crate) const ADAPTER: &str = "hci0";
+
+/// The share of advertising packets that a listener receives. A Mac received 16 of 94 from a nearby
+/// Linux device (<https://github.com/pollen-robotics/microduck/pull/63>).
+const HEARD_PERCENT: u64 = 17;
 
 /// The faults that frames suffer.
 #[derive(Clone, Copy)]
@@ -28,8 +33,15 @@ pub(crate) struct Air {
     /// The MTUs of connections, in turn.
     sizes: Vec<u16>,
     /// The stations that scan, and the data of those that advertise.
-    scanning: BTreeSet<usize>,
+    pub(crate) scanning: BTreeSet<usize>,
     advertising: BTreeMap<usize, bytes::Bytes>,
+    /// The advertisers that a connection has stopped, until they renew or a connection ends.
+    suspended: BTreeSet<usize>,
+    /// The time between two advertising packets of a station.
+    pub(crate) advertising_interval: Duration,
+    pub(crate) heard_percent: u64,
+    /// Centrals, each with the peripheral whose advertising packet it needs in order to connect.
+    connecting: BTreeSet<(usize, usize)>,
     /// From a central to a peripheral, with the MTU and the frames sent so far.
     connections: BTreeMap<(usize, usize), u16>,
     pub(crate) out_of_range: Vec<(usize, usize)>,
@@ -70,6 +82,10 @@ impl Air {
             sizes: sizes.to_vec(),
             scanning: BTreeSet::new(),
             advertising: BTreeMap::new(),
+            suspended: BTreeSet::new(),
+            advertising_interval: *ADVERTISING_INTERVAL.end(),
+            heard_percent: HEARD_PERCENT,
+            connecting: BTreeSet::new(),
             connections: BTreeMap::new(),
             out_of_range: Vec::new(),
             hides_centrals: false,
@@ -115,19 +131,33 @@ impl Air {
         }
     }
 
-    /// Returns the advertisements that scanning stations receive now.
+    /// Sends one packet of each advertiser. Returns the resulting sightings and connections.
     pub(crate) fn beacons(&mut self) -> Vec<Later> {
         let mut later = Vec::new();
-        for &listener in &self.scanning {
-            for (&station, data) in &self.advertising {
-                if self.hears(listener, station) {
+        let scanning: Vec<usize> = self.scanning.iter().copied().collect();
+        for (station, data) in self.advertising.clone() {
+            for &listener in &scanning {
+                if self.receives_packet(listener, station) {
                     let (port, data) = (self.port(station, Role::Peripheral), data.clone());
                     let seen = Event::Seen { port, rssi: Some(-60), data };
                     later.push((Duration::from_millis(1), listener, seen));
                 }
             }
         }
+        for (central, peripheral) in self.connecting.clone() {
+            if self.advertising.contains_key(&peripheral)
+                && self.receives_packet(central, peripheral)
+            {
+                later.push(self.connect(central, peripheral));
+            }
+        }
         later
+    }
+
+    fn receives_packet(&mut self, listener: usize, advertiser: usize) -> bool {
+        self.rng.below(100) < self.heard_percent
+            && !self.suspended.contains(&advertiser)
+            && self.hears(listener, advertiser)
     }
 
     pub(crate) fn execute(&mut self, now: Time, station: usize, command: Command) -> Vec<Later> {
@@ -141,16 +171,21 @@ impl Air {
                 Vec::new()
             }
             Command::Advertise { data, .. } => {
+                self.suspended.remove(&station);
                 match data {
                     Some(data) => drop(self.advertising.insert(station, data)),
                     None => drop(self.advertising.remove(&station)),
                 }
                 Vec::new()
             }
-            Command::Connect { port } => self.connect(station, port),
+            Command::Connect { port } => {
+                self.connecting.insert((station, Self::station(&port.device)));
+                Vec::new()
+            }
             Command::Disconnect { port } => {
                 let [own, others] = [Role::Central, Role::Peripheral]
                     .map(|role| self.connection(station, role, &port.device));
+                self.connecting.remove(&own);
                 let connections = match (self.hides_centrals, port.device.0.starts_with('C')) {
                     (false, _) => vec![own, others],
                     (true, false) => vec![own],
@@ -239,12 +274,10 @@ impl Air {
             .collect()
     }
 
-    fn connect(&mut self, station: usize, port: Port) -> Vec<Later> {
-        let other = Self::station(&port.device);
-        if !self.advertising.contains_key(&other) || !self.hears(station, other) {
-            let reason = "nobody there".to_owned();
-            return vec![(Duration::from_secs(2), station, Event::Unreachable { port, reason })];
-        }
+    fn connect(&mut self, station: usize, other: usize) -> Later {
+        self.connecting.remove(&(station, other));
+        self.suspended.insert(other);
+        let port = self.port(other, Role::Peripheral);
         let shared = !self.hides_centrals && self.connections.contains_key(&(other, station));
         let mtu = match self.connections.get(&(other, station)) {
             Some(mtu) if shared => *mtu,
@@ -253,7 +286,7 @@ impl Air {
         self.connections_made += 1;
         self.mtus.insert(mtu);
         self.connections.insert((station, other), mtu);
-        vec![(Duration::from_millis(200), station, Event::Connected { port })]
+        (Duration::from_millis(200), station, Event::Connected { port })
     }
 
     fn disconnect(&mut self, connection: (usize, usize)) -> Vec<Later> {
@@ -261,6 +294,7 @@ impl Air {
             return Vec::new();
         }
         let (central, peripheral) = connection;
+        self.suspended.remove(&peripheral);
         let soon = Duration::from_millis(10);
         let to_central = Event::Disconnected { port: self.port(peripheral, Role::Peripheral) };
         let to_peripheral = Event::Disconnected { port: self.port(central, Role::Central) };
@@ -281,6 +315,7 @@ impl Air {
     pub(crate) fn silence(&mut self, station: usize) -> Vec<Later> {
         self.scanning.remove(&station);
         self.advertising.remove(&station);
+        self.connecting.retain(|(central, _)| *central != station);
         self.isolate(station)
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bitcraps_btleplug::greeting::MOST_FRAME_BYTES;
 use bitcraps_btleplug::join::{self, Credential, Found, JoinError, Search};
 use bitcraps_btleplug::radio::{Command, Condition, Event as Heard};
-use bitcraps_btleplug::transport::{Input, Key, Output, Transport};
+use bitcraps_btleplug::transport::{Input, Key, Output, Transport, reaches_game};
 use bitcraps_btleplug::{Card, Profile};
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Chips;
@@ -51,6 +51,7 @@ enum Step {
     Heard { station: usize, event: Heard },
     Tick { station: usize },
     Beacons,
+    Reachability,
 }
 
 pub(crate) struct RadioCluster {
@@ -95,6 +96,7 @@ impl RadioCluster {
         let air = Air::new(rng.fork("air"), faults, sizes);
         let mut cluster = Self { net, rng, stations, queue: EventQueue::default(), air };
         cluster.later(Duration::ZERO, Step::Beacons);
+        cluster.later(Duration::ZERO, Step::Reachability);
         cluster
     }
 
@@ -262,7 +264,16 @@ impl RadioCluster {
             Step::Tick { station } => self.handle(station, Input::Tick),
             Step::Beacons => {
                 self.on_air(Air::beacons);
-                self.later(SECOND, Step::Beacons);
+                self.later(self.air.advertising_interval, Step::Beacons);
+            }
+            Step::Reachability => {
+                for status in self.net.running().map(|node| node.status()) {
+                    let index =
+                        (0..self.stations.len()).find(|it| self.net.peer(*it) == status.peer);
+                    let station = &mut self.stations[index.expect("each node has a station")];
+                    station.transport.set_reaches_game(reaches_game(&status));
+                }
+                self.later(2 * SECOND, Step::Reachability);
             }
         }
     }

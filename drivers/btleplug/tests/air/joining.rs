@@ -151,6 +151,7 @@ fn find_gets_the_offer_of_a_running_driver_and_disconnects() {
     let game = Game::host(0, true, CALM, 517);
     let net = &game.cluster.net;
     let air = Arc::new(Mutex::new(Air::new(Rng::new([1; 32]), CALM, &[517])));
+    air.lock().unwrap().heard_percent = 100;
     let radio = LiveRadio { station: HOST, air: air.clone(), listeners: Arc::default() };
     let inbox = Inbox::new();
     let card = Card::of(net.genesis.network(), net.peer(HOST));

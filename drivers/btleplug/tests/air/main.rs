@@ -3,6 +3,7 @@
 
 mod air;
 mod cluster;
+mod discovery;
 mod game;
 mod joining;
 mod status;
