@@ -12,7 +12,7 @@ use bitcraps_protocol::chain::{Operation, rules};
 use bitcraps_protocol::craps::{Chips, Player, Rules};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::testing::{MINUTE, Network, SECOND, TABLE, quick_rules};
+use bitcraps_protocol::testing::{MINUTE, Network, SECOND, TABLE, quick_rules, sampling};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::List;
 
@@ -219,12 +219,13 @@ impl Game {
         }
         self.cluster.run_for(30 * SECOND);
         let before = self.cluster.air.bytes;
-        self.cluster.run_for(2 * MINUTE);
-        (per_roll, (self.cluster.air.bytes - before) / 2)
+        let seconds = 120 / sampling::step(4) as u64;
+        self.cluster.run_for(Duration::from_secs(seconds));
+        (per_roll, (self.cluster.air.bytes - before) * 60 / seconds)
     }
 }
 
-/// Times are simulated. `--nocapture` shows the figures.
+/// Times are simulated. `--nocapture` shows the figures; the README has those of an exhaustive run.
 #[test]
 #[expect(clippy::print_stdout, reason = "figures for people")]
 fn six_guests_join_a_private_game_and_play_through_loss_and_restarts() {
@@ -244,16 +245,17 @@ fn six_guests_join_a_private_game_and_play_through_loss_and_restarts() {
     println!("from the command to the first bet: {joins:.1?}");
     println!("per join: {exchange} bytes for the exchange, {per_join} until the first bet");
 
-    game.play(10, &GUESTS);
+    let rolls = 10 / sampling::step(5);
+    game.play(rolls, &GUESTS);
     game.cluster.restart(HOST, 20 * SECOND);
     let after_restart = game.catch_up();
     println!("all are back {after_restart:.1?} after the host's restart");
-    let (per_roll, idle) = game.measure(10);
+    let (per_roll, idle) = game.measure(rolls);
     println!("{per_roll} bytes per roll with six bets, {idle} per idle minute");
     assert_eq!([5, 6].map(|guest| game.cluster.links_of(guest)), [1, 1]);
 
     game.cluster.air.shares_notifications = true;
-    let (shared_roll, shared_idle) = game.measure(5);
+    let (shared_roll, shared_idle) = game.measure(rolls / 2);
     println!("with shared notifications: {shared_roll} per roll, {shared_idle} per idle minute");
     game.cluster.air.shares_notifications = false;
 
