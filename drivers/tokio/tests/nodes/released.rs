@@ -18,6 +18,17 @@ use crate::process::Process;
 /// The variable that unlocks the sealed identity of 0.4.0, and the export of 0.6.0.
 const PASSPHRASE: [(&str, &str); 1] = [("BITCRAPS_PASSPHRASE", "four walls of the old cellar")];
 const BANK: i64 = 1_000;
+/// With these files, a node would dial fixed ports, start bots, use other backups, or refuse to
+/// start because its game was exported.
+const OMITTED: [&str; 7] = [
+    "peers",
+    "known-peers",
+    "bots",
+    "backup-target",
+    "game-backups",
+    "game-backups.other",
+    "moved",
+];
 
 /// Accounts, by name or public key, and their chips.
 type Balances = &'static [(&'static str, u64)];
@@ -25,6 +36,12 @@ type Balances = &'static [(&'static str, u64)];
 /// The state in which a release left its data.
 struct Release {
     version: &'static str,
+    /// The directory in the archive that holds `nodes`.
+    network: &'static str,
+    /// The path prefix of the backups to restore.
+    backups: &'static str,
+    /// The data directory whose identity decrypts them.
+    backup_owner: &'static str,
     /// The validators' data directories, which are a quorum. The first one plays.
     nodes: &'static [&'static str],
     /// Only accounts that a start does not change: a sole validator settles old bets at once.
@@ -41,6 +58,9 @@ const PORCH_BOT: &str = "craps1g4gwu5n3illo56ooxltrmgherf2pfxfoztoiojsql2f44x4tc
 const RELEASES: [Release; 6] = [
     Release {
         version: "0.1.0",
+        network: "private",
+        backups: "backups/",
+        backup_owner: "friends/alice",
         nodes: &["anna", "bert", "cora"],
         balances: &[(CELLAR_FOUNDER, 990_740), (CELLAR_GUEST, 100)],
         backup_root: "8913a1d38338079dcbc94cf19329afe1af2c7ab279b0cfa3eb43e16972afcfb4",
@@ -51,6 +71,9 @@ const RELEASES: [Release; 6] = [
     },
     Release {
         version: "0.2.0",
+        network: "private",
+        backups: "backups/179819320",
+        backup_owner: "club/anna",
         nodes: &["anna", "bert", "cora"],
         balances: &[(CELLAR_FOUNDER, 990_710), (CELLAR_GUEST, 100)],
         backup_root: "3953e89a53ed3c2c3cb7e3e31fa01253a2ebb5c317fa1a23e79c3b5d3d159918",
@@ -58,6 +81,9 @@ const RELEASES: [Release; 6] = [
     },
     Release {
         version: "0.3.0",
+        network: "friday",
+        backups: "backups/",
+        backup_owner: "friday/anna",
         nodes: &["anna"],
         balances: &[("Lou", 501), ("dirk", 500)],
         backup_root: "e40451acc9cc448b224951efeabdb1b1040817dcab544fdcb28f893143209236",
@@ -65,6 +91,9 @@ const RELEASES: [Release; 6] = [
     },
     Release {
         version: "0.4.0",
+        network: "cellar",
+        backups: "cellar/hana/game-backups/1794",
+        backup_owner: "cellar/hana",
         nodes: &["hana"],
         balances: &[("pia", 805), ("maya", 800)],
         backup_root: "105930928a98314716b37b5add01e660cb24c5df7d797a9411193496be6d4f02",
@@ -72,6 +101,9 @@ const RELEASES: [Release; 6] = [
     },
     Release {
         version: "0.5.0",
+        network: "porch",
+        backups: "porch/backups/",
+        backup_owner: "porch/ines",
         nodes: &["ines"],
         balances: &[("omar", 428), ("lena", 400)],
         backup_root: "0f2627ff9f1c15eee07d279615bc912e804829389854f90e42327b9967d3b5ec",
@@ -79,6 +111,9 @@ const RELEASES: [Release; 6] = [
     },
     Release {
         version: "0.6.0",
+        network: "league",
+        backups: "disk/",
+        backup_owner: "league/anna",
         nodes: &["anna"],
         balances: &[("bert", 667)],
         backup_root: "f3b75a6791c5333a64baecdf79c2836400047e32a3d068c36813c6bcca952f73",
@@ -88,7 +123,7 @@ const RELEASES: [Release; 6] = [
 
 #[test]
 fn data_of_every_release_keeps_its_balances_and_plays_on() {
-    for Release { version, nodes, balances, backup_root, backup_balances } in RELEASES {
+    for Release { version, nodes, balances, backup_root, backup_balances, .. } in RELEASES {
         println!("release {version}");
         let directory = unpack(version);
         let directory = directory.path();
@@ -139,7 +174,7 @@ fn released_backups_restore_and_report_unknown_privacy() {
 fn released_export_imports_and_its_link_completes_a_released_backup() {
     let directory = unpack("0.4.0");
     let [imported, restored] = ["imported", "restored"].map(|name| directory.path().join(name));
-    let file = format!("{}/tests/released/0.4.0.game", env!("CARGO_MANIFEST_DIR"));
+    let file = directory.path().join("cellar.game").display().to_string();
     json_of(command(&imported, &["game", "import", &file]).envs(PASSPHRASE));
     let node = start(&imported, &["--listen", "127.0.0.1:0"]);
     assert_balances(&imported, RELEASES[3].backup_balances);
@@ -168,7 +203,7 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
         ["ines", "restored", "imported"].map(|name| directory.path().join(name));
     let mut restore = command(&restored, &["game", "restore", "--target"]);
     assert_eq!(json_of(restore.arg(directory.path().join("backups")))["privacy_unknown"], false);
-    let file = format!("{}/tests/released/0.5.0.game", env!("CARGO_MANIFEST_DIR"));
+    let file = directory.path().join("porch.game").display().to_string();
     json(&imported, &["game", "import", &file]);
 
     for data_dir in [&restored, &imported] {
@@ -207,7 +242,7 @@ fn released_places_and_settings_return_from_a_backup_and_an_encrypted_export() {
         ["anna", "restored", "imported"].map(|name| directory.path().join(name));
     let mut restore = command(&restored, &["game", "restore", "--target"]);
     json_of(restore.arg(directory.path().join("backups")));
-    let file = format!("{}/tests/released/0.6.0.game", env!("CARGO_MANIFEST_DIR"));
+    let file = directory.path().join("encrypted.game").display().to_string();
     json_of(command(&imported, &["game", "import", &file]).envs(PASSPHRASE));
 
     for data_dir in [&original, &restored, &imported] {
@@ -226,11 +261,46 @@ fn released_places_and_settings_return_from_a_backup_and_an_encrypted_export() {
     }
 }
 
+/// Extracts a release's validators and exports, its `backups`, and their identity in `restored`.
 fn unpack(version: &str) -> TempDir {
+    let release = RELEASES.iter().find(|release| release.version == version).unwrap();
     let directory = tempfile::tempdir().unwrap();
-    let archive = format!("{}/tests/released/{version}.tar.gz", env!("CARGO_MANIFEST_DIR"));
-    tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(&directory).unwrap();
+    let archive = format!("{}/tests/released/{version}/data.tar.gz", env!("CARGO_MANIFEST_DIR"));
+    let mut archive = tar::Archive::new(GzDecoder::new(File::open(archive).unwrap()));
+    for entry in archive.entries().unwrap() {
+        let mut entry = entry.unwrap();
+        let path = String::from_utf8(entry.path_bytes().into_owned()).unwrap();
+        if let Some(destination) = destination(release, &path) {
+            let destination = directory.path().join(destination);
+            std::fs::create_dir_all(destination.parent().unwrap()).unwrap();
+            entry.unpack(destination).unwrap();
+        }
+    }
+    // The owner of the backups may be one of the validators.
+    let restored = directory.path().join("restored");
+    let owner = release.backup_owner;
+    let owner = owner.strip_prefix(&format!("{}/", release.network)).unwrap_or(owner);
+    std::fs::create_dir(&restored).unwrap();
+    std::fs::copy(directory.path().join(owner).join("identity"), restored.join("identity"))
+        .unwrap();
     directory
+}
+
+/// Where a file of the archive is extracted, if these tests use it.
+fn destination(release: &Release, path: &str) -> Option<String> {
+    let Some((parent, name)) = path.rsplit_once('/') else { return Some(path.to_owned()) };
+    if path.starts_with(release.backups) {
+        return Some(format!("backups/{name}"));
+    }
+    match path.strip_prefix(&format!("{}/", release.network)) {
+        Some(path) => {
+            let mut parts = path.split('/');
+            let is_used =
+                release.nodes.contains(&parts.next()?) && !OMITTED.contains(&parts.next()?);
+            is_used.then(|| path.to_owned())
+        }
+        None => (parent == release.backup_owner).then(|| path.to_owned()),
+    }
 }
 
 fn start(data_dir: &Path, flags: &[&str]) -> Process {
