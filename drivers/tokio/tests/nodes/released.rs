@@ -2,7 +2,7 @@
 //! `tests/released/README.md` for the data.
 
 use std::fs::File;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use bitcraps_tokio::api_client::Client;
@@ -209,7 +209,7 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
     for data_dir in [&restored, &imported] {
         assert_eq!(json(&data_dir.join("bots/1"), &["key", "card"])["address"], PORCH_BOT);
     }
-    for data_dir in [original, restored, imported] {
+    let check = |data_dir: PathBuf| {
         println!("{}", data_dir.display());
         // The first night ended at its goal. The chain alone would add Lena, who came later, and
         // Omar's later re-buy.
@@ -231,7 +231,13 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
         assert_eq!(hosting["short_code"]["code"], "HWAW-3TCE");
         assert_ne!(json(&data_dir, &["status"])["private"], Value::Null);
         assert_balances(&data_dir, RELEASES[4].balances);
-    }
+    };
+    // Each start waits for the last night's table to close.
+    std::thread::scope(|scope| {
+        for data_dir in [original, restored, imported] {
+            scope.spawn(move || check(data_dir));
+        }
+    });
 }
 
 /// Since 0.6.0, an export can be encrypted, and a night's record has latecomers and received chips.
