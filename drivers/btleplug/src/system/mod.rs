@@ -3,7 +3,8 @@
 //!
 //! Calls may hang when that service stops, and tasks of these libraries may die unnoticed. So
 //! every call has a timeout, and the adapters are checked every few seconds. If that check fails,
-//! the whole radio fails and its caller restarts it.
+//! the whole radio fails and its caller restarts it. A late start of a scan is reported, and
+//! then awaited until bluer gives up.
 
 mod central;
 #[cfg(target_os = "linux")]

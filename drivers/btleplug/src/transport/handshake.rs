@@ -75,7 +75,7 @@ impl Transport {
         }
         let channel = self.free_channel(&port.adapter)?;
         // The connection has ended the advertisement, which the next guest needs.
-        self.powered(&port.adapter)?.advertise_at = now;
+        self.powered(&port.adapter)?.resume_advertising(now);
         if let Some(attempt) = self.dials.take(port) {
             self.outputs.push_back(Output::DialFailed { endpoint: attempt.endpoint });
         }

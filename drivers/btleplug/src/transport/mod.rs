@@ -165,6 +165,8 @@ struct On {
     advertises: bool,
     is_advertising: bool,
     advertise_at: Time,
+    /// The time of the latest renewal for an accepted link, which may be pending.
+    resumes_at: Option<Time>,
     duty: Duty,
     /// The number of links after the previous input.
     links: usize,
@@ -351,6 +353,7 @@ impl Transport {
                     advertises,
                     is_advertising: false,
                     advertise_at: now,
+                    resumes_at: None,
                     duty,
                     links: 0,
                     expects_peer_until: now + EXPECT_PEER,

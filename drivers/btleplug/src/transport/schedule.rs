@@ -13,14 +13,30 @@ use crate::radio::{Adapter, Command, Role};
 /// Time for which an adapter expects a peer after its start, a guest's request or a lost link. A
 /// peer with a higher key waits to be dialled, so it has to be discovered soon.
 pub(super) const EXPECT_PEER: Duration = Duration::from_secs(30);
+/// The minimum time between two renewals for accepted links. A renewal briefly withdraws the
+/// advertisement, so a stranger could otherwise hide it by repeating hellos.
+const RESUME_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns whether a node reaches a quorum of validators: itself, its peers on any transport, and
-/// their peers. A relay knows no validators, and never does.
+/// for a full node their peers. A relay knows no validators, and never does.
 pub fn reaches_game(status: &Status) -> bool {
     let linked = status.peers.iter().filter_map(|peer| peer.validator);
     let relayed = status.relayed.iter().map(|peer| peer.validator);
     let reached: BTreeSet<u16> = linked.chain(relayed).chain(status.validator).collect();
     reached.len() >= usize::from(status.quorum.max(1))
+}
+
+impl On {
+    /// Schedules a renewal of the advertisement, as early as [`RESUME_INTERVAL`] allows.
+    pub(super) fn resume_advertising(&mut self, now: Time) {
+        let at = match self.resumes_at {
+            Some(pending) if pending > now => pending,
+            Some(last) => now.max(last + RESUME_INTERVAL),
+            None => now,
+        };
+        self.resumes_at = Some(at);
+        self.advertise_at = self.advertise_at.min(at);
+    }
 }
 
 impl Transport {

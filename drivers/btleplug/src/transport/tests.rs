@@ -327,6 +327,7 @@ fn repeated_hello_is_idempotent_and_new_nonce_relinks() {
 fn inbound_and_outbound_links_are_limited() {
     let mut rig = Rig::with(Policy { inbound: 2, outbound: 1, ..Profile::Desktop.policy() });
     assert!(rig.visit(&port("hci0", "A"), 1, 514).is_some());
+    rig.wait(2000);
     let hello = Packet::Hello { nonce: Nonce(2), most_bytes: 510 };
     let outputs = rig.get(&port("hci0", "B"), Role::Peripheral, &hello, 514);
     let withdrawn = Output::Radio(Command::Advertise { adapter: adapter("hci0"), data: None });
@@ -426,6 +427,18 @@ fn accepted_link_renews_the_advertisement_at_once() {
         outputs[2..],
         [Output::Radio(Command::Advertise { adapter: adapter("hci0"), data })]
     );
+}
+
+#[test]
+fn repeated_hellos_renew_the_advertisement_only_every_two_seconds() {
+    let mut rig = Rig::new();
+    let renews = |tenth: &u32| {
+        let hello = Packet::Hello { nonce: Nonce(*tenth), most_bytes: 510 };
+        let outputs = rig.get(&port("hci0", "AA"), Role::Peripheral, &hello, 514);
+        rig.now = rig.now + Duration::from_millis(100);
+        outputs.iter().any(|it| matches!(it, Output::Radio(Command::Advertise { .. })))
+    };
+    assert_eq!(Vec::from_iter((0..50).filter(renews)), [0, 20, 40]);
 }
 
 #[test]
