@@ -386,7 +386,14 @@ async fn files_of_every_row_are_whole_and_durable() {
         guest.prints("your name is").await;
     }
     host.prints("wants to validate").await;
-    computer.run("guest", &["network", "apply", "--withdraw"], &["application"]).await;
+    computer.run("guest", &["network", "apply", "--withdraw"], &[]).await;
+    // The node removes the file by itself, at any time after it has answered.
+    let application = Path::new("guest/application");
+    until("the application is durably removed", async || {
+        let is_gone = !computer.root.join(application).exists();
+        (is_gone && !computer.trace.unsynced().unwrap().contains(application)).then_some(())
+    })
+    .await;
     for switch in ["off", "on"] {
         computer.run("host", &["game", "key-copies", switch], &["key-copies.off"]).await;
     }
