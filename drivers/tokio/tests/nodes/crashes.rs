@@ -301,7 +301,7 @@ async fn first_night_survives_every_power_cut() {
     let made: serde_json::Value = computer.run("host", &create, &[]).await.parse().unwrap();
     computer.promise(|promise| promise.backup_height = Some(made["height"].as_u64().unwrap()));
     computer.stop([host]).await;
-    computer.assert_survives(3).await;
+    computer.assert_survives(16).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
