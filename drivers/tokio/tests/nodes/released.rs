@@ -232,7 +232,7 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
         assert_ne!(json(&data_dir, &["status"])["private"], Value::Null);
         assert_balances(&data_dir, RELEASES[4].balances);
     };
-    // Each start waits for the last night's table to close.
+    // Each start waits about twenty seconds before it hosts.
     std::thread::scope(|scope| {
         for data_dir in [original, restored, imported] {
             scope.spawn(move || check(data_dir));
