@@ -5,6 +5,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::Body;
+use bitcraps_protocol::wire::decode;
 use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::ticket::RoutedTicket;
 use flate2::read::GzDecoder;
@@ -221,6 +224,7 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
             [json!(["ines", 0, null]), json!(["bot-1", 400, null]), json!(["omar", 400, 1])]
         );
 
+        let height = json(&data_dir, &["store", "check"])["newest_block"].as_u64().unwrap();
         let web = free_place();
         let flags = ["--listen", "127.0.0.1:0", "--web", &web, "--lan", "off", "--private"];
         let mut host = command(&data_dir, &["--json", "host", "porch"]);
@@ -231,12 +235,27 @@ fn released_season_returns_whole_from_its_directory_backup_and_export() {
         assert_eq!(hosting["short_code"]["code"], "HWAW-3TCE");
         assert_ne!(json(&data_dir, &["status"])["private"], Value::Null);
         assert_balances(&data_dir, RELEASES[4].balances);
+        assert_block_was_requested(&data_dir, height);
     };
-    // Each start waits about twenty seconds before it hosts.
+    // A restored game waits twenty seconds for its friends' blocks.
     std::thread::scope(|scope| {
         for data_dir in [original, restored, imported] {
             scope.spawn(move || check(data_dir));
         }
+    });
+}
+
+/// Checks that a `host` which started at an old block has not waited for an idle one.
+fn assert_block_was_requested(data_dir: &Path, height: u64) {
+    let (client, runtime) = (Client::new(data_dir), tokio::runtime::Runtime::new().unwrap());
+    let unhex = |text: &str| bitcraps_api::unhex(text).unwrap();
+    block_until("the host's no-op is final", || {
+        let blocks = runtime.block_on(client.blocks(height)).unwrap().blocks;
+        let last: Header = decode(&unhex(&blocks[0].header), usize::MAX).unwrap();
+        let is_recent = bitcraps_host::clock::unix_ms() < last.time.as_millis() + 600_000;
+        let bodies = blocks[1..].iter().map(|it| Body::decode(&unhex(&it.body)).unwrap());
+        let mut sent = bodies.flat_map(|body| body.transactions.into_vec());
+        (is_recent || sent.any(|it| it.read().unwrap().does_nothing())).then_some(())
     });
 }
 

@@ -45,6 +45,9 @@ const STARTUP_MS: u64 = 60 * 1000;
 /// The time without a roll after which a start stops waiting for a table to close.
 const CLOSING_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a sole validator that has been off waits before it asks for a block. Until then, a
+/// friend's node can show that the data directory is an old copy.
+const FRIENDS_WAIT: Duration = Duration::from_secs(10);
 /// The interval between explanations of a delay.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of retries for a request that a starting node rejects as too early.
@@ -247,6 +250,8 @@ fn named_terms(host: &Host) -> GroupRenewal {
 /// Waits until the node has caught up and has rules with games. Returns the node's public key.
 async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
     let mut reported = Instant::now();
+    let mut is_explained = false;
+    let mut request_block_at = Some(reported + FRIENDS_WAIT);
     loop {
         let condition = client.condition().await?;
         let (rules, status) = (client.changes().await?.rules, &condition.status);
@@ -263,6 +268,13 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
                 )));
             }
         }
+        let is_outdated = !is_ready && status.validators == 1 && rules >= HOSTED;
+        if is_outdated && !std::mem::replace(&mut is_explained, true) {
+            aside("checking that no friend's node has newer blocks, which takes at least 10 s");
+        }
+        if request_block_at.take_if(|at| is_outdated && *at <= Instant::now()).is_some() {
+            request_block(client, &status.address).await;
+        }
         // `halt` reports missing validators.
         if reported.elapsed() >= PROGRESS_INTERVAL && absence::spare_votes(&condition) >= 0 {
             reported = Instant::now();
@@ -272,6 +284,14 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
             }
         }
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Causes a block, which brings block time up to date. An idle node makes its first after 20 s.
+async fn request_block(client: &Client, own_address: &str) {
+    let no_op = OperationRequest::Transfer { to: own_address.into(), amount: 1 };
+    if client.submit(no_op, false).await.is_err() {
+        aside("waiting for the next block, which takes up to 10 s");
     }
 }
 
