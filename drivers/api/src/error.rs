@@ -1,10 +1,11 @@
 //! API errors.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use core::time::Duration;
 
-use bitcraps_protocol::chain::Rejection;
+use bitcraps_protocol::chain::{Rejection, TransactionId};
 use bitcraps_protocol::event::CommandError;
 use bitcraps_protocol::keyring::RotationError;
 use bitcraps_protocol::light::Unavailable;
@@ -19,7 +20,7 @@ pub(crate) const NETWORK_BUSY: &str =
 /// The delay before a client should retry a request that was refused because of load.
 pub(crate) const RETRY_AFTER_MS: u64 = 1000;
 
-/// An API error. The request had no effect, unless the code is `failed`.
+/// An API error. Its `effect` says whether the request may take effect all the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{message}")]
 // Generated clients know the schema by this name.
@@ -36,6 +37,25 @@ pub struct RequestError {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "u64"))]
     retry_after_ms: Option<u64>,
+    /// Whether the request can have had an effect.
+    effect: Effect,
+    /// The id of the request's transaction, if one was signed and may have been sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "String"))]
+    id: Option<Box<str>>,
+}
+
+/// Whether a request that ended in an error can have had an effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Effect {
+    /// The request has had no effect and will have none, so it is safe to repeat.
+    None,
+    /// The request may have taken effect, or may still. Repeat it only with its idempotency key.
+    #[serde(other)]
+    Unknown,
 }
 
 /// A machine-readable error code.
@@ -72,7 +92,8 @@ pub enum Code {
 }
 
 impl RequestError {
-    /// Creates an error.
+    /// Creates an error. Its effect is unknown for [`Code::Failed`] and [`Code::Halted`], which can
+    /// interrupt a request, and none otherwise.
     pub fn new(code: Code, cause: impl Into<Cause>, message: impl Into<String>) -> Self {
         Self::of(code, cause.into(), message.into())
     }
@@ -92,11 +113,48 @@ impl RequestError {
         self.retry_after_ms.map(Duration::from_millis)
     }
 
+    /// Returns whether the request can have had an effect. Nodes before 0.7.0 do not say, so the
+    /// effect of their errors is unknown.
+    pub fn effect(&self) -> Effect {
+        self.effect
+    }
+
+    /// Returns the id of the request's transaction, if one was signed and may have been sent.
+    pub fn id(&self) -> Option<TransactionId> {
+        self.id.as_ref()?.parse().ok()
+    }
+
+    /// Marks the effect as unknown, and withdraws any advice to simply retry.
+    #[must_use]
+    pub fn uncertain(mut self, id: Option<TransactionId>) -> Self {
+        // That cause asks for a retry with the same idempotency key.
+        if !self.cause.is(CauseCode::NOT_FINAL) {
+            self.retry_after_ms = None;
+        }
+        if self.message == NETWORK_BUSY {
+            self.message = "the network is busy".into();
+        }
+        self.with_effect(Effect::Unknown, id)
+    }
+
+    /// Sets the effect and, if given, the transaction's id.
+    #[must_use]
+    pub fn with_effect(mut self, effect: Effect, id: Option<TransactionId>) -> Self {
+        self.effect = effect;
+        if let Some(id) = id {
+            self.id = Some(id.to_string().into());
+        }
+        self
+    }
+
     /// The part of [`new`](Self::new) that is compiled only once, which keeps the page small.
     fn of(code: Code, cause: Cause, message: String) -> Self {
         let is_backlog = cause.is(CauseCode::NO_ROOM) || cause.is(CauseCode::NONCE_TOO_FAR);
         let is_temporary = code == Code::Busy || code == Code::Refused && is_backlog;
-        Self { code, message, cause, retry_after_ms: is_temporary.then_some(RETRY_AFTER_MS) }
+        let retry_after_ms = is_temporary.then_some(RETRY_AFTER_MS);
+        let may_interrupt = matches!(code, Code::Failed | Code::Halted);
+        let effect = if may_interrupt { Effect::Unknown } else { Effect::None };
+        Self { code, message, cause, retry_after_ms, effect, id: None }
     }
 }
 
@@ -108,12 +166,16 @@ impl<'de> Deserialize<'de> for RequestError {
             message: String,
             cause: Option<Cause>,
             retry_after_ms: Option<u64>,
+            effect: Option<Effect>,
+            id: Option<Box<str>>,
         }
-        let Received { code, message, cause, retry_after_ms } =
+        let Received { code, message, cause, retry_after_ms, effect, id } =
             Received::deserialize(deserializer)?;
         let cause = cause.unwrap_or_else(|| crate::compat::cause_of(code, &message));
         let error = Self::of(code, cause, message);
-        Ok(Self { retry_after_ms: retry_after_ms.or(error.retry_after_ms), ..error })
+        // A node that sends the effect omits the hint on purpose.
+        let retry_after_ms = retry_after_ms.or(error.retry_after_ms.filter(|_| effect.is_none()));
+        Ok(Self { retry_after_ms, effect: effect.unwrap_or(Effect::Unknown), id, ..error })
     }
 }
 
@@ -165,13 +227,22 @@ impl From<QueryError> for RequestError {
 
 impl From<SubmitError> for RequestError {
     fn from(why: SubmitError) -> Self {
-        let cause = match why {
-            SubmitError::Refused(refusal) => return refusal.into(),
-            SubmitError::Unproven(none) => return none.into(),
-            SubmitError::Unnamed => CauseCode::PEERS_REFUSED,
-            SubmitError::Silence => CauseCode::PEERS_SILENT,
+        let is_uncertain = matches!(
+            why,
+            SubmitError::Silence
+                | SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. }))
+        );
+        let error = match why {
+            SubmitError::Refused(refusal) => refusal.into(),
+            SubmitError::Unproven(none) => none.into(),
+            SubmitError::Unnamed => {
+                Self::new(Code::Refused, CauseCode::PEERS_REFUSED, why.to_string())
+            }
+            SubmitError::Silence => {
+                Self::new(Code::Refused, CauseCode::PEERS_SILENT, why.to_string())
+            }
         };
-        Self::new(Code::Refused, cause, why.to_string())
+        if is_uncertain { error.uncertain(None) } else { error }
     }
 }
 
@@ -184,8 +255,9 @@ mod tests {
     #[test]
     fn unknown_cause_of_a_newer_node_is_kept_with_its_retry_hint() {
         let cause = json!({ "code": "moon_is_full", "value": "tonight" });
-        let sent =
-            json!({ "code": "refused", "message": "no", "cause": cause, "retry_after_ms": 5 });
+        let sent = json!({
+            "code": "refused", "message": "no", "cause": cause, "retry_after_ms": 5, "effect": "none"
+        });
         let mut extended = sent.clone();
         extended["cause"]["phase"] = 4.into();
         let error: RequestError = serde_json::from_value(extended).unwrap();
@@ -199,5 +271,26 @@ mod tests {
             assert_eq!(RequestError::new(Code::Failed, &rejection, "").retry_after(), None);
             assert!(RequestError::from(CommandError::Rejected(rejection)).retry_after().is_some());
         }
+    }
+
+    #[test]
+    fn missing_or_unfamiliar_effect_is_unknown() {
+        let mut sent = json!({ "code": "refused", "message": "no" });
+        assert_eq!(RequestError::deserialize(&sent).unwrap().effect(), Effect::Unknown);
+        sent["effect"] = "partial".into();
+        assert_eq!(RequestError::deserialize(&sent).unwrap().effect(), Effect::Unknown);
+    }
+
+    #[test]
+    fn uncertain_error_names_its_transaction_and_invites_no_retry() {
+        let id = bitcraps_protocol::wire::Hash([1; 32]);
+        let error = RequestError::from(CommandError::MempoolFull).uncertain(Some(id));
+        let sent = json!({
+            "code": "busy", "message": "the network is busy", "cause": { "code": "mempool_full" },
+            "effect": "unknown", "id": id.to_string()
+        });
+        assert_eq!(serde_json::to_value(&error).unwrap(), sent);
+        assert_eq!(RequestError::deserialize(&sent).unwrap(), error);
+        assert_eq!(error.id(), Some(id));
     }
 }

@@ -87,7 +87,7 @@ pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 #[doc(hidden)]
 pub use compat::*;
 pub use diagnosis::{DiagnosticView, DiceWaitView, StallView, TimeAheadView};
-pub use error::{Code, RequestError};
+pub use error::{Code, Effect, RequestError};
 pub use event::{EventLine, EventView, event};
 pub use game::{
     GameInvitationView, GameSummary, GameView, RankView, StandingsView, find_game, list_games,

@@ -9,7 +9,7 @@ use bitcraps_protocol::chain::{Rejection, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::Notice;
 
-use crate::Cause;
+use crate::{Cause, Effect};
 
 /// The maximum number of transactions, and of rolls, tracked. The oldest are evicted first.
 const CAPACITY: usize = 4096;
@@ -48,6 +48,7 @@ pub struct Outcomes {
 struct Entry {
     roll: Option<(TableId, Round)>,
     end: Option<Result<(Height, Option<TableId>), Rejection>>,
+    is_ruled_out: bool,
 }
 
 #[derive(Debug)]
@@ -114,6 +115,19 @@ impl Outcomes {
     /// Returns the cause of a transaction's failure, if it failed.
     pub fn cause(&self, id: TransactionId) -> Option<Cause> {
         self.rejection(id).map(Cause::from)
+    }
+
+    /// Returns whether a transaction can have had an effect, if it failed. A node that has skipped
+    /// blocks may find its nonce used without knowing by which transaction.
+    pub fn effect(&self, id: TransactionId) -> Option<Effect> {
+        let is_nonce_used = matches!(self.rejection(id)?, Rejection::NonceUsed { .. });
+        let is_open = is_nonce_used && !self.transactions.entries.get(&id)?.is_ruled_out;
+        Some(if is_open { Effect::Unknown } else { Effect::None })
+    }
+
+    /// Records that final blocks exclude a transaction, before or after its failure is noted.
+    pub fn rule_out(&mut self, id: TransactionId) {
+        self.transactions.entry(id).or_default().is_ruled_out = true;
     }
 
     /// Returns the chain's reason for a transaction's failure, if it failed.
@@ -215,5 +229,16 @@ mod tests {
         assert_eq!(outcomes.cause(id), None);
         outcomes.note(&Notice::Failed { id, rejection: Rejection::NoAccount });
         assert_eq!(outcomes.cause(id).unwrap().code, "no_account");
+        assert_eq!(outcomes.effect(id), Some(Effect::None));
+    }
+
+    #[test]
+    fn used_nonce_leaves_the_effect_unknown_until_ruled_out() {
+        let (mut outcomes, id) = (Outcomes::default(), Hash([1; 32]));
+        let rejection = Rejection::NonceUsed { next: bitcraps_protocol::chain::Nonce(1) };
+        outcomes.note(&Notice::Failed { id, rejection });
+        assert_eq!(outcomes.effect(id), Some(Effect::Unknown));
+        outcomes.rule_out(id);
+        assert_eq!(outcomes.effect(id), Some(Effect::None));
     }
 }

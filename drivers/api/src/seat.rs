@@ -18,7 +18,7 @@ use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
 use crate::table::{name, table_not_found};
-use crate::{Cause, Code, HostingView, RequestError, TransactionState, TransactionView};
+use crate::{Cause, Code, Effect, HostingView, RequestError, TransactionState, TransactionView};
 
 /// The maximum lag of the latest block time on an idle network: two block intervals plus a margin.
 const BLOCK_TIME_LAG_MS: u64 = 25_000;
@@ -124,6 +124,9 @@ pub struct PlayedView {
     /// The cause, if the transaction has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
+    /// If the transaction has failed, whether it may be in a block that this node has not seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
 }
 
 /// The result of a roll for this node's player.
@@ -148,12 +151,14 @@ impl PlayedView {
         let TransactionState::Failed { reason } = &self.transaction.state else { return None };
         let cause = self.cause.clone();
         let cause = cause.unwrap_or_else(|| crate::compat::cause_of(Code::Failed, reason));
-        Some(RequestError::new(Code::Failed, cause, reason))
+        let (effect, id) =
+            (self.effect.unwrap_or(Effect::Unknown), self.transaction.id.parse().ok());
+        Some(RequestError::new(Code::Failed, cause, reason).with_effect(effect, id))
     }
 
     /// Combines a transaction with its roll result, if known.
     pub fn new(transaction: TransactionView, roll: Option<RolledView>) -> Self {
-        Self { transaction, roll, cause: None }
+        Self { transaction, roll, cause: None, effect: None }
     }
 }
 

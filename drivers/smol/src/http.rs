@@ -321,8 +321,8 @@ mod tests {
         assert_eq!(
             String::from_utf8(written).unwrap(),
             "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Type: application/json\r\n\
-             Content-Length: 77\r\n\r\n{\"error\":{\"code\":\"not_found\",\"message\":\"no\",\
-             \"cause\":{\"code\":\"no_such_path\"}}}"
+             Content-Length: 93\r\n\r\n{\"error\":{\"code\":\"not_found\",\"message\":\"no\",\
+             \"cause\":{\"code\":\"no_such_path\"},\"effect\":\"none\"}}"
         );
     }
 }

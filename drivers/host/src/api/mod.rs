@@ -76,7 +76,7 @@ pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,
     TrustView, TrustedVerdict,
 };
-pub use bitcraps_api::{CauseCode, GatewayProblem, GatewayView, RouteView};
+pub use bitcraps_api::{CauseCode, Effect, GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_api::{DiagnosticView, DiceWaitView, StallView, TimeAheadView};
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
