@@ -28,6 +28,12 @@ const LONGEST: Duration = Duration::from_secs(15);
 /// network waits for a quorum, and this backoff would dominate that wait. Not used on radios,
 /// where every dial is expensive.
 const LONGEST_OF_VALIDATORS: Duration = Duration::from_secs(2);
+/// How long a guest without a link to a validator has that backoff too. Its host may be off for
+/// days.
+const HURRY_PERIOD: Duration = Duration::from_secs(15 * 60);
+/// The refusals after which a guest with enough other links does without a validator's. A single
+/// one may have been a crash.
+const MAX_REFUSALS: u32 = 2;
 /// The maximum backoff after repeated refusals, for nodes with enough links, so that a full node
 /// is not constantly dialled by everyone.
 const LONGEST_REST: Duration = Duration::from_secs(240);
@@ -51,6 +57,16 @@ pub(in crate::mesh) enum Ending {
     Closed(CloseReason),
 }
 
+/// The best that a node reaches over a link that works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reach {
+    Nobody,
+    /// Only nodes that are not validators.
+    Guests,
+    /// A validator, which may be the node itself.
+    Validator,
+}
+
 /// At most [`PLACES`] endpoints. Second-hand ones that failed or were never verified are evicted
 /// first.
 #[derive(Debug)]
@@ -58,6 +74,10 @@ pub(super) struct AddressBook {
     entries: BTreeMap<Endpoint, Entry>,
     /// Peers with the short backoff; see [`LONGEST_OF_VALIDATORS`].
     urgent: BTreeSet<PeerId>,
+    validators: BTreeSet<PeerId>,
+    reach: Reach,
+    /// When `reach` last changed.
+    reach_since: Time,
     /// Transports on which dials are expensive.
     radios: BTreeSet<u8>,
 }
@@ -80,6 +100,18 @@ pub(super) struct Entry {
     pub(super) rests_until: Time,
 }
 
+/// The backoff that applies to an endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Pace {
+    Normal,
+    /// Short, also after a short-lived link, which cannot be a refusal.
+    BetweenValidators,
+    /// Short, except after a refusal.
+    Alone,
+    /// The same, and counted from the start of a dial, so that no pause follows a connect timeout.
+    LostValidator,
+}
+
 /// The state of an entry before its link stalled.
 #[derive(Debug)]
 pub(super) struct Released {
@@ -98,7 +130,41 @@ enum State {
 
 impl AddressBook {
     pub(super) const fn new() -> Self {
-        Self { entries: BTreeMap::new(), urgent: BTreeSet::new(), radios: BTreeSet::new() }
+        Self {
+            entries: BTreeMap::new(),
+            urgent: BTreeSet::new(),
+            validators: BTreeSet::new(),
+            reach: Reach::Validator,
+            reach_since: Time::ZERO,
+            radios: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn set_validators(&mut self, peers: BTreeSet<PeerId>) {
+        self.validators = peers;
+    }
+
+    /// Has no effect on a relay, which does not know the validators.
+    pub(super) fn set_reach(&mut self, now: Time, reach: Reach) {
+        if reach != self.reach && !self.validators.is_empty() {
+            (self.reach, self.reach_since) = (reach, now);
+        }
+    }
+
+    /// Whether this is a validator's endpoint to which a guest without one should return, however
+    /// many other links it has. Those may all lead to guests that have lost the same host.
+    pub(super) fn is_lost_validator(&self, endpoint: &Endpoint, entry: &Entry) -> bool {
+        self.reach != Reach::Validator
+            && entry.refusals < MAX_REFUSALS
+            && entry.peer.is_some_and(|peer| self.validators.contains(&peer))
+            && self.is_cheap_and_trusted(endpoint, entry)
+    }
+
+    fn is_cheap_and_trusted(&self, endpoint: &Endpoint, entry: &Entry) -> bool {
+        // A transport is marked only by its first link.
+        let is_radio =
+            endpoint.transport == Endpoint::BLUETOOTH || self.is_expensive(endpoint.transport);
+        !is_radio && (entry.is_own || entry.is_proven)
     }
 
     /// Uses the short backoff for these peers, none of which refuses this node for lack of room.
@@ -118,10 +184,28 @@ impl AddressBook {
 
     /// Notes the end of a link or of a dial.
     fn end(&mut self, now: Time, endpoint: &Endpoint, ending: Ending, rng: &mut Rng) {
-        let may_hurry = !self.is_expensive(endpoint.transport);
-        let Some(entry) = self.entries.get_mut(endpoint) else { return };
-        let is_urgent = may_hurry && entry.peer.is_some_and(|peer| self.urgent.contains(&peer));
-        entry.end(now, ending, is_urgent, rng);
+        let Some(entry) = self.entries.get(endpoint) else { return };
+        let pace = self.pace(now, endpoint, entry);
+        if let Some(entry) = self.entries.get_mut(endpoint) {
+            entry.end(now, ending, pace, rng);
+        }
+    }
+
+    fn pace(&self, now: Time, endpoint: &Endpoint, entry: &Entry) -> Pace {
+        let is_urgent = entry.peer.is_some_and(|peer| self.urgent.contains(&peer));
+        let is_recent = now.since(self.reach_since) < HURRY_PERIOD;
+        if is_urgent && !self.is_expensive(endpoint.transport) {
+            Pace::BetweenValidators
+        } else if is_recent && self.is_lost_validator(endpoint, entry) {
+            Pace::LostValidator
+        } else if is_recent
+            && self.reach == Reach::Nobody
+            && self.is_cheap_and_trusted(endpoint, entry)
+        {
+            Pace::Alone
+        } else {
+            Pace::Normal
+        }
     }
 
     /// The endpoints whose entries satisfy `predicate`.
@@ -357,7 +441,15 @@ impl Entry {
         matches!(self.state, State::Linked { link: it, .. } if it == link)
     }
 
-    fn end(&mut self, now: Time, ending: Ending, is_urgent: bool, rng: &mut Rng) {
+    fn end(&mut self, now: Time, ending: Ending, pace: Pace, rng: &mut Rng) {
+        let waited = match self.state {
+            State::Dialled { until } if pace == Pace::LostValidator => {
+                DIAL.saturating_sub(until.since(now))
+            }
+            State::Idle { .. } | State::Dialled { .. } | State::Linked { .. } | State::Oneself => {
+                Duration::ZERO
+            }
+        };
         let lived = match self.state {
             State::Linked { since, .. } => now.since(since),
             State::Idle { .. } | State::Dialled { .. } | State::Oneself => Duration::ZERO,
@@ -365,8 +457,11 @@ impl Entry {
         if lived >= SUCCESS {
             (self.failures, self.refusals, self.rests_until) = (0, 0, now);
         }
-        let is_refusal = !is_urgent && lived > Duration::ZERO && lived < SUCCESS && self.was_met;
-        let longest = if is_urgent { LONGEST_OF_VALIDATORS } else { LONGEST };
+        let is_refusal = pace != Pace::BetweenValidators
+            && lived > Duration::ZERO
+            && lived < SUCCESS
+            && self.was_met;
+        let longest = if pace == Pace::Normal { LONGEST } else { LONGEST_OF_VALIDATORS };
         if is_refusal && matches!(ending, Ending::Lost | Ending::Closed(CloseReason::Full)) {
             let rest = LONGEST.saturating_mul(1 << self.refusals.min(16)).min(LONGEST_REST);
             self.refusals = self.refusals.saturating_add(1);
@@ -390,7 +485,7 @@ impl Entry {
                 return;
             }
         };
-        self.state = State::Idle { until: now + jittered(most, rng) };
+        self.state = State::Idle { until: now + jittered(most, rng).saturating_sub(waited) };
     }
 }
 
@@ -478,6 +573,57 @@ mod tests {
         let (unreachable, lost) = after(1, true);
         assert_within(unreachable, 15_000);
         assert_within(lost, 15_000);
+    }
+
+    /// A guest's book with the host's endpoint, to which it has dialled in vain.
+    fn without_host(at: &Endpoint, reach: Reach, is_own: bool, rng: &mut Rng) -> AddressBook {
+        let (mut book, now, host) = (AddressBook::new(), Time::ZERO, PeerId([1; 32]));
+        book.set_validators(BTreeSet::from([host]));
+        book.set_reach(now, reach);
+        book.heard(now, at.clone(), host, rng);
+        if is_own {
+            book.found(now, at.clone(), rng);
+        }
+        (0..20).for_each(|_| book.failed(now, at, rng));
+        book
+    }
+
+    #[test]
+    fn guest_without_a_validator_hurries_for_a_while_except_on_radios_and_hearsay() {
+        let rng = &mut Rng::new([1; 32]);
+        for (transport, reach, is_own, most) in [
+            (Endpoint::TCP, Reach::Nobody, true, 2_000),
+            (Endpoint::TCP, Reach::Guests, true, 2_000),
+            (Endpoint::TCP, Reach::Validator, true, 15_000),
+            (Endpoint::TCP, Reach::Nobody, false, 15_000),
+            (Endpoint::BLUETOOTH, Reach::Nobody, true, 15_000),
+        ] {
+            let at = Endpoint { transport, ..endpoint(0) };
+            let mut book = without_host(&at, reach, is_own, rng);
+            assert_within(waits(&book, Time::ZERO), most);
+            let later = Time::ZERO + HURRY_PERIOD;
+            book.set_reach(later, reach);
+            book.failed(later, &at, rng);
+            assert_within(waits(&book, later), 15_000);
+        }
+    }
+
+    #[test]
+    fn guest_redials_at_once_after_a_timeout_but_respects_refusals() {
+        let (at, rng) = (endpoint(0), &mut Rng::new([1; 32]));
+        let mut book = without_host(&at, Reach::Guests, true, rng);
+        book.dialled(Time::ZERO, &at);
+        let mut now = Time::ZERO + Duration::from_secs(5);
+        book.failed(now, &at, rng);
+        assert_eq!(waits(&book, now), Some(0));
+        for is_wanted in [true, false] {
+            book.linked(now, &at, LinkId(1));
+            book.met(LinkId(1), PeerId([1; 32]));
+            now = now + Duration::from_secs(2);
+            book.unlinked(now, LinkId(1), Ending::Lost, rng);
+            assert_within(waits(&book, now), 15_000);
+            assert_eq!(book.is_lost_validator(&at, &book.entries[&at]), is_wanted);
+        }
     }
 
     #[test]

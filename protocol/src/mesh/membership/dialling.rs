@@ -38,7 +38,10 @@ impl Membership {
                 entry.peer.is_none_or(|peer| !self.is_linked(peer) || stalled.contains(&peer))
             })
             .filter_map(|(endpoint, entry, from)| {
-                let preferred = self.prefers(now, entry, peers + dials, validators + dials)?;
+                let busy = peers + dials;
+                let preferred = (busy < self.most_sought()
+                    && self.book.is_lost_validator(endpoint, entry))
+                    || self.prefers(now, entry, busy, validators + dials)?;
                 let is_missed = entry.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
                 let rests = !needs_links && !is_missed;
                 let from = if rests { from.max(entry.rests_until) } else { from };

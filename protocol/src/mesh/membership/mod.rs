@@ -6,7 +6,8 @@
 //! books, and a new node is announced over a short random walk. Validators link with all other
 //! validators while there is room. A validator that hears others but not a particular one dials
 //! it, so that two clusters of nodes with full views reconnect. A validator keeps one link for
-//! a node that is not a validator, so that validators cannot close themselves off.
+//! a node that is not a validator, so that validators cannot close themselves off. Any other node,
+//! a *guest*, returns to the validators that it knows when it has lost its last link to one.
 
 mod absentees;
 mod address_book;
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use absentees::Absentees;
 pub(super) use address_book::ADDRESS_BOOK_BYTES;
 pub(super) use address_book::Ending;
-use address_book::{AddressBook, Released};
+use address_book::{AddressBook, Reach, Released};
 
 use super::Config;
 use super::budget::{Bucket, Rate};
@@ -261,6 +262,7 @@ impl Membership {
                         <= self.links_most + 1;
                 let hurry = if self.has_room_for_all { peers.clone() } else { BTreeSet::new() };
                 self.book.hurry(hurry);
+                self.book.set_validators(peers.clone());
                 self.absentees.elect(now, peers);
                 self.look_around(now);
             }
@@ -274,6 +276,8 @@ impl Membership {
             }
             Input::Tick => {}
         }
+        let reach = self.reach();
+        self.book.set_reach(now, reach);
         self.keep_time(now);
     }
 
@@ -314,6 +318,17 @@ impl Membership {
 
     fn is_validator(&self) -> bool {
         self.absentees.is_validator(self.own)
+    }
+
+    fn reach(&self) -> Reach {
+        let working = || self.neighbours.values().filter(|it| !it.is_stalled);
+        if self.is_validator() || working().any(|it| self.absentees.is_validator(it.peer)) {
+            Reach::Validator
+        } else if working().next().is_some() {
+            Reach::Guests
+        } else {
+            Reach::Nobody
+        }
     }
 
     /// How many peers are linked.

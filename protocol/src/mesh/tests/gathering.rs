@@ -130,6 +130,18 @@ fn validators_reconnect_after_repeated_partitions() {
 }
 
 #[test]
+fn guests_return_to_their_host_within_three_seconds_even_if_they_have_each_other() {
+    for guests in [1, 12] {
+        let mut crowd = gather(1 + guests, 1, Config::default());
+        crowd.stop(0);
+        crowd.pass(Duration::from_secs(40));
+        crowd.start(0);
+        crowd.pass(Duration::from_secs(3));
+        assert_eq!(crowd.neighbours()[0].len(), guests);
+    }
+}
+
+#[test]
 fn partitioned_validators_with_full_views_reconnect() {
     let mut crowd = gather(24, 24, Config { links: 5, ..Config::default() });
     let is_cut = |one: usize, other: usize| one % 2 != other % 2;

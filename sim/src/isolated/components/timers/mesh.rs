@@ -27,8 +27,7 @@ const HOP_MS: u64 = 5;
 
 pub(in crate::isolated::components) fn test(rng: &mut Rng) -> Result<()> {
     dials(rng)?;
-    redials(false, rng)?;
-    redials(true, rng)?;
+    (0..=2).try_for_each(|validators| redials(validators, rng))?;
     announcements(rng)?;
     datagrams(rng)
 }
@@ -48,13 +47,19 @@ fn dials(rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-/// A lost link is dialled again with a backoff, which starts anew after a stable link.
-fn redials(are_validators: bool, rng: &mut Rng) -> Result<()> {
+/// A lost link is dialled again with a backoff, which starts anew after a stable link. Of a
+/// single validator, the dialler is the guest.
+fn redials(validators: usize, rng: &mut Rng) -> Result<()> {
     let (mut wires, peers) = pair(rng);
     let wires = &mut wires;
-    let max_ms = if are_validators { MAX_VALIDATOR_BACKOFF_MS } else { MAX_BACKOFF_MS };
-    if are_validators {
-        input(wires, Input::Validators { peers: peers.iter().map(Identity::peer).collect() })?;
+    let max_ms = if validators > 0 { MAX_VALIDATOR_BACKOFF_MS } else { MAX_BACKOFF_MS };
+    if validators > 0 {
+        input(
+            wires,
+            Input::Validators {
+                peers: peers.iter().rev().take(validators).map(Identity::peer).collect(),
+            },
+        )?;
     }
     input(wires, Input::Discovered { endpoint: endpoint(1) })?;
     for failures in [11, 2] {
@@ -72,7 +77,9 @@ fn redials(are_validators: bool, rng: &mut Rng) -> Result<()> {
     let link = wires.link([0, 1], None)?;
     wires.wait_ms(100)?;
     wires.unlink(link)?;
-    expect_report(wires, 0, "the redial of a short-lived link", 0..=max_ms, is_dial)?;
+    // Only between validators can this be no refusal.
+    let bounds = if validators == 2 { 0..=max_ms } else { MAX_BACKOFF_MS / 2..=MAX_BACKOFF_MS };
+    expect_report(wires, 0, "the redial of a short-lived link", bounds, is_dial)?;
 
     let link = wires.link([0, 1], None)?;
     wires.wait_ms(STABLE_MS)?;
