@@ -273,3 +273,46 @@ test('a server whose address opens no WebSocket is dialled by name, on a local n
     'wss://craps.example/link',
   ]);
 });
+
+test('a page dials its server within 1.5 seconds of its return, after few failed WebSockets', async (context) => {
+  let now = 0;
+  /** @type {Socket[]} */
+  const sockets = [];
+  class Socket {
+    /** @type {(() => void) | null} */
+    onclose = null;
+    since = now;
+
+    constructor() {
+      sockets.push(this);
+    }
+
+    close() {}
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  for (const isBlackHole of [false, true]) {
+    const end = now + 45_000;
+    const links = new Links(new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/')), {
+      opened() {},
+      received() {},
+      closed() {},
+      peerAt: () => null,
+      prove: () => '',
+      blockTime: () => 0,
+      pendingSince: () => Infinity,
+      lacksKey: () => false,
+      probeServer: () => Promise.resolve(now >= end),
+    });
+    links.want(true);
+    for (; now <= end + 1500; now += STEP_MS) {
+      context.mock.timers.tick(STEP_MS);
+      if (!isBlackHole && now < end) sockets.at(-1)?.onclose?.();
+      await Promise.resolve();
+    }
+    links.want(false);
+    const dials = sockets.splice(0).map(({ since }) => since - end);
+    assert.ok(dials.length <= 5 && dials.some((time) => time >= 0), `dialled at ${dials.join()}`);
+  }
+});

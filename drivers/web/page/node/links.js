@@ -25,6 +25,7 @@ import { STALL_MS } from './stall.js';
  * @property {() => number} blockTime The time of the newest verified block, in milliseconds.
  * @property {() => number} pendingSince When the oldest transaction without an outcome was submitted, or `Infinity`.
  * @property {() => boolean} lacksKey Whether the page seems to lack a private network's key. Any node can claim that.
+ * @property {() => Promise<boolean>} [probeServer] Whether the page's server responds to an HTTP request.
  */
 
 /**
@@ -45,6 +46,8 @@ const HEAD_START_MS = 1000;
 const DIAL_TIMEOUT_MS = 10_000;
 /** The delay before a route is dialled again. It doubles up to a limit, which is lower while no link is up, unless access is denied. */
 const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
+/** The average interval between probes of a lost server, and how long they continue. */
+const [PROBE_MS, PROBE_PERIOD_MS] = [1000, 900_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
 /** The delay after a node has disconnected a page without the network's key. Its penalty takes that long to decay. */
@@ -83,6 +86,8 @@ export class Links {
   #isSearching = false;
   /** When the last search began. */
   #searchedAt = -Infinity;
+  /** The probes of a lost server. `checkedAt` is the start of the newest with a result. @type {{until: number, dueAt: number, checkedAt: number, isDown: boolean} | null} */
+  #outage = null;
 
   /** @param {import('./routes.js').Routes} routes @param {Owner} owner */
   constructor(routes, owner) {
@@ -136,7 +141,9 @@ export class Links {
     link.connection?.close();
     const at = performance.now();
     const earlier = link.isUp && at - link.since > STABLE_MS ? 0 : (this.#failures.get(link.route)?.count ?? 0);
-    this.#failures.set(link.route, { count: earlier + 1, at });
+    // A dial through a gateway waits for an absent node, so that time counts towards the delay.
+    const hasWaited = !link.isUp && link.route.door && !isHearsay(link.route);
+    this.#failures.set(link.route, { count: earlier + 1, at: hasWaited ? link.since : at });
     this.review();
   }
 
@@ -149,6 +156,7 @@ export class Links {
   /** Ends all retry delays, except those that prevent a ban. */
   hurry() {
     this.#failures = new WeakMap();
+    this.#outage = null;
     this.review();
   }
 
@@ -180,10 +188,14 @@ export class Links {
       links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
     const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
     const lacksKey = this.#owner.lacksKey();
+    const probeAt = this.#probeServer(now, up);
+    const down = probeAt < Infinity && this.#outage?.isDown ? server : null;
     const dueAt = (/** @type {Route} */ route) => {
       const { count, at } = this.#failures.get(route) ?? { count: 0, at: -Infinity };
-      const canWait = up.length > 0 || this.#refusals.get(route.url) === 'denied';
-      const usual = at + Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+      const isDown = down && !route.door && isSameNode(route, down);
+      const canWait = isDown || up.length > 0 || this.#refusals.get(route.url) === 'denied';
+      const backoff = Math.min(RETRY_MS * 2 ** (count - 1), canWait ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+      const usual = at + (isDown && route.url === down.url ? MAX_RETRY_MS : backoff);
       return lacksKey ? Math.max(usual, this.#disconnectedAt(route) + KEYLESS_RETRY_MS) : usual;
     };
     const [best] = free
@@ -192,11 +204,43 @@ export class Links {
       .sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
     const times = [
+      probeAt,
       this.#pendingDeadline(),
       ...free.map(dueAt),
       ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS]),
     ];
     this.review(Math.min(now + PROGRESS_CHECK_MS, ...times.filter((time) => time > now)) - now);
+  }
+
+  /**
+   * Probes a lost server, and dials it as soon as it is back. Frequent dials would be slower, because browsers delay a
+   * WebSocket by seconds after many have failed. Returns when the next probe is due.
+   *
+   * @param {number} now @param {Link[]} up
+   */
+  #probeServer(now, up) {
+    const { server } = this.#routes;
+    if (!server || !this.#failures.has(server) || up.some(({ route }) => isSameNode(route, server))) {
+      this.#outage = null;
+      return Infinity;
+    }
+    const outage = (this.#outage ??= { until: now + PROBE_PERIOD_MS, dueAt: now, checkedAt: now, isDown: false });
+    if (now >= outage.until) return Infinity;
+    if (now < outage.dueAt) return outage.dueAt;
+    outage.dueAt = now + PROBE_MS * (0.75 + Math.random() / 2);
+    void this.#owner.probeServer?.().then((responds) => {
+      if (outage !== this.#outage || now < outage.checkedAt) return;
+      outage.checkedAt = now;
+      if (!responds) outage.isDown = true;
+      if (!responds || !outage.isDown) return;
+      // An earlier dial may be far into TCP's backoff.
+      for (const [number, { route, isUp, since }] of this.#links) {
+        if (route === server && !isUp && since < now) this.#drop(number);
+      }
+      this.#failures.delete(server);
+      this.review();
+    });
+    return outage.dueAt;
   }
 
   /** Returns when a route's node last closed a link, on any of its routes. @param {Route} route */

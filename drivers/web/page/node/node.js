@@ -11,7 +11,7 @@ import { joinText } from '../text/join.js';
 import { Core, Refused, encode, load, random, unhex } from './core.js';
 import { KeySession } from './key-session.js';
 import { Links } from './links.js';
-import { ROOT, findServer } from './origin.js';
+import { ROOT, findServer, isServerUp } from './origin.js';
 import { OF_NETWORK, Profile } from './profile.js';
 import { connectByRelay } from './relay.js';
 import { Routes } from './routes.js';
@@ -102,6 +102,7 @@ export class PageNode extends EventTarget {
       pendingSince: () => Math.min(...[...this.#waiting.values()].map(({ since }) => since)),
       // A response disproves the claim, which the core never withdraws in a public network.
       lacksKey: () => this.condition.lacks_network_key && !this.#hasResponse,
+      probeServer: isServerUp,
     });
   }
 

@@ -50,13 +50,15 @@ async function fetchOnce(url) {
   }
 }
 
+const head = () =>
+  fetch(ROOT, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout?.(STALL_MS) }).catch(() => null);
+
+/** Whether the page's server may be up. A proxy reports that it is down with a status of 500 or more. */
+export const isServerUp = async () => ((await head())?.status ?? 500) < 500;
+
 /** Returns the page's ETag, which nodes and gateways compute from all its files. It is empty if there is none, and `null` without a response. */
 export async function servedVersion() {
-  const response = await fetch(ROOT, {
-    method: 'HEAD',
-    cache: 'no-store',
-    signal: AbortSignal.timeout?.(STALL_MS),
-  }).catch(() => null);
+  const response = await head();
   return response?.ok ? (response.headers.get('etag')?.replace(/^W\//, '') ?? '') : null;
 }
 
