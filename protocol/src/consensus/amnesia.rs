@@ -24,6 +24,7 @@ use crate::block::{ValidatorIndex, View};
 use crate::identity::{Context, Domain, Keypair, Signature};
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
+use crate::wire::signal::JumpOffer;
 use crate::wire::{Hash, encode};
 
 /// The state of this node's journal at startup, as reported by the driver.
@@ -108,8 +109,7 @@ impl ViewResponse {
         finalized: View,
         target: View,
     ) -> Self {
-        let mut nonce = Hash([0; 32]);
-        nonce.0[..8].copy_from_slice(&finalized.0.to_le_bytes());
+        let nonce = JumpOffer { finalized: finalized.0 }.nonce();
         let bytes = encode(&Signed::ViewResponse(voter, nonce, target));
         let signature = key.sign(Domain::Recovery, context, &bytes);
         Self { requester: voter, nonce, voter, view: target, signature }
@@ -117,7 +117,7 @@ impl ViewResponse {
 
     /// Returns the final view and the target, if this is an [`offer`](Self::offer).
     pub fn as_offer(&self) -> Option<(View, View)> {
-        let finalized = View(u64::from_le_bytes(*self.nonce.0.first_chunk()?));
+        let finalized = View(JumpOffer::of_nonce(self.nonce).finalized);
         (self.requester == self.voter).then_some((finalized, self.view))
     }
 

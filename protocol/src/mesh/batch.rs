@@ -24,6 +24,7 @@ use super::{Input, Mesh};
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::List;
+use crate::wire::signal::LinkSignal;
 
 /// The maximum time for which a message is held.
 pub(super) const DELAY: Duration = Duration::from_millis(4);
@@ -182,7 +183,12 @@ impl Mesh {
     fn announce_batches(&mut self, now: Time, link: LinkId) {
         let Some(known) = self.links.get_mut(&link) else { return };
         if !mem::replace(&mut known.batching.is_announced, true) {
-            self.push(now, link, Lane::Control, Packet::reads_batches().encode().into());
+            self.push(
+                now,
+                link,
+                Lane::Control,
+                Packet::of_signal(LinkSignal::ReadsBatches).encode().into(),
+            );
         }
     }
 

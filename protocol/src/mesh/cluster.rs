@@ -24,6 +24,7 @@ pub(crate) use crate::testing::keypair;
 pub(crate) use crate::testing::peer;
 use crate::time::Time;
 use crate::wire::limits::MESSAGE_BYTES;
+use crate::wire::signal::LinkSignal;
 use crate::wire::{Hash, List, assert_canonical};
 
 pub(crate) const NETWORK: NetworkId = Hash([7; 32]);
@@ -403,7 +404,7 @@ pub(crate) fn forged(choices: &mut Choices<'_>, bodies: &[Bytes]) -> Bytes {
                 Packet::Membership(MembershipMessage::Introduction { needs_link, reachable })
             }
         },
-        12 => Packet::reads_batches(),
+        12 => Packet::of_signal(LinkSignal::ReadsBatches),
         13 => {
             let packets = (0..choices.below(5)).map(|_| match choices.below(8) {
                 0 => Bytes::from(choices.bytes(8)),

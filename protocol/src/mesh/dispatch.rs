@@ -15,6 +15,7 @@ use crate::link::{CloseReason, Fault, LinkId};
 use crate::session::Outcome;
 use crate::time::Time;
 use crate::wire::List;
+use crate::wire::signal::LinkSignal;
 
 impl Mesh {
     pub(super) fn received(&mut self, now: Time, link: LinkId, frame: &Bytes) {
@@ -59,13 +60,14 @@ impl Mesh {
         if Packet::needs_answer(bytes) && !known.has_datagrams() {
             known.liveness.received(now);
         }
+        match packet.signal() {
+            Some(LinkSignal::Acknowledgement) => return known.liveness.acknowledged(),
+            Some(LinkSignal::LargeFollows) => return known.liveness.receiving(now),
+            Some(LinkSignal::ReadsBatches) => return self.on_reads_batches(now, link),
+            None => {}
+        }
         let input = match packet {
             Packet::Ping => return,
-            Packet::Announce(ids) if ids.is_empty() => return known.liveness.acknowledged(),
-            Packet::Graft(ids) if ids.is_empty() => return known.liveness.receiving(now),
-            Packet::Graft(ids) if ids[..] == [MessageId::READS_BATCHES] => {
-                return self.on_reads_batches(now, link);
-            }
             Packet::Batch(packets) => return self.on_batch(now, link, packets.into_vec()),
             Packet::Neighbours(named) if !self.affords(now, link, named.len()) => {
                 return self.fail(now, link, Fault::Flooding);

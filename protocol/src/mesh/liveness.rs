@@ -21,6 +21,7 @@ use super::{Lane, Mesh, membership};
 use crate::identity::PeerId;
 use crate::link::{CloseReason, LinkId};
 use crate::time::Time;
+use crate::wire::signal::LinkSignal;
 
 /// The maximum delay of an acknowledgement.
 const ACKNOWLEDGE: Duration = Duration::from_secs(1);
@@ -207,6 +208,11 @@ impl Mesh {
     }
 
     pub(super) fn acknowledge(&mut self, now: Time, link: LinkId) {
-        self.push(now, link, Lane::Control, Packet::acknowledgement().encode().into());
+        self.push(
+            now,
+            link,
+            Lane::Control,
+            Packet::of_signal(LinkSignal::Acknowledgement).encode().into(),
+        );
     }
 }

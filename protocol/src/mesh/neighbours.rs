@@ -7,7 +7,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::packet::{CircuitRole, LIST_OVERHEAD_BYTES, Packet, Shorthand};
+use super::CircuitRole;
+use super::packet::{LIST_OVERHEAD_BYTES, Packet, Shorthand};
 use crate::identity::PeerId;
 use crate::link::LinkId;
 use crate::time::Time;

@@ -1,5 +1,6 @@
 //! The messages that neighbours exchange in a session.
 
+use alloc::vec;
 use core::cmp::Ordering;
 
 use bytes::Bytes;
@@ -10,6 +11,7 @@ use super::membership::MembershipMessage;
 use super::{Attempt, PAYLOAD_BYTES};
 use crate::identity::PeerId;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
+use crate::wire::signal::{CircuitRole, LinkSignal, ZeroIds};
 use crate::wire::{DecodeError, List, decode, decode_slice, encode_exact};
 
 /// Packet overhead for a message, in bytes: the variant, an attempt and a length.
@@ -43,23 +45,12 @@ impl PartialOrd for Shorthand {
     }
 }
 
-/// A node's role in relayed circuits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CircuitRole {
-    /// It sends and receives circuit messages.
-    End = 0,
-    /// It forwards them. This cannot be inferred from its not having shown a network key: a
-    /// member's key may be late or outdated.
-    Relay = 1,
-}
-
 impl Shorthand {
     pub(super) const BYTES: usize = 8;
 
-    /// A reserved id that a node adds to its neighbour list to advertise its circuit role. It
-    /// sorts first, so it is never truncated, and older releases ignore it.
+    /// The reserved id with which a node advertises its circuit role.
     pub(super) const fn of_role(role: CircuitRole) -> Self {
-        Self([0, 0, 0, 0, 0, 0, 0, role as u8])
+        Self(role.neighbour())
     }
 
     #[inline]
@@ -101,25 +92,34 @@ pub(super) enum Packet {
     /// A message of the membership protocol.
     Membership(MembershipMessage),
     /// Encoded `Payload` and `Gossip` packets. Sent only to a peer that
-    /// [reads batches](Self::reads_batches).
+    /// [reads batches](LinkSignal::ReadsBatches).
     Batch(List<Bytes, BATCHED>),
 }
 
 impl Packet {
-    /// An acknowledgement: an empty announcement, which older releases ignore.
-    pub(super) fn acknowledgement() -> Self {
-        Self::Announce(List::default())
+    /// The packet that carries a signal.
+    pub(super) fn of_signal(signal: LinkSignal) -> Self {
+        let zeros = |count: usize| List::new(vec![MessageId::ZERO; count]).expect("one id fits");
+        match signal.ids() {
+            ZeroIds::Announce(count) => Self::Announce(zeros(count)),
+            ZeroIds::Graft(count) => Self::Graft(zeros(count)),
+        }
     }
 
-    /// The notice that a large message follows: an empty request, which older releases ignore.
-    pub(super) fn large_follows() -> Self {
-        Self::Graft(List::default())
-    }
-
-    /// The notice that the sender reads batches: a request for a message that does not exist, which
-    /// older releases ignore.
-    pub(super) fn reads_batches() -> Self {
-        Self::Graft(List::new([MessageId::READS_BATCHES].into()).expect("one id fits"))
+    /// The signal that this packet carries, if any.
+    pub(super) fn signal(&self) -> Option<LinkSignal> {
+        let (carrier, ids) = match self {
+            Self::Announce(ids) => (ZeroIds::Announce(ids.len()), ids),
+            Self::Graft(ids) => (ZeroIds::Graft(ids.len()), ids),
+            Self::Ping
+            | Self::Neighbours(_)
+            | Self::Payload(_)
+            | Self::Gossip { .. }
+            | Self::Prune(_)
+            | Self::Membership(_)
+            | Self::Batch(_) => return None,
+        };
+        LinkSignal::of_ids(carrier).filter(|_| ids.iter().all(|id| *id == MessageId::ZERO))
     }
 
     /// Whether an encoded packet is a `Payload` or `Gossip`.
@@ -191,8 +191,6 @@ impl Packet {
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec;
-
     use super::*;
 
     #[test]

@@ -10,6 +10,7 @@ mod bounded;
 mod canonical;
 mod hash;
 pub mod limits;
+pub(crate) mod signal;
 mod tags;
 
 use alloc::vec::Vec;

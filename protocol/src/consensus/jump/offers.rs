@@ -18,9 +18,11 @@ use crate::consensus::{
 use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::limits::VIEW_WINDOW;
+use crate::wire::signal::OPEN_OFFER_VIEW;
 
 /// The offer of release 0.5.0. It is unsigned, and names no target.
-pub(in crate::consensus) const OPEN_OFFER: Request = Request::Certificate { above: View(u64::MAX) };
+pub(in crate::consensus) const OPEN_OFFER: Request =
+    Request::Certificate { above: View(OPEN_OFFER_VIEW) };
 
 /// How long an offer counts unless it is repeated.
 pub(super) const LIFETIME: Duration = Duration::from_secs(30);

@@ -43,9 +43,8 @@ pub(in crate::mesh) struct MessageId {
 pub(in crate::mesh) const ID_BYTES: usize = 17;
 
 impl MessageId {
-    /// The id of no message. Requesting it announces that the sender reads batches.
-    pub(in crate::mesh) const READS_BATCHES: Self =
-        Self { body: BodyDigest([0; 16]), attempt: Attempt(0) };
+    /// The id of no message. Signals use it.
+    pub(in crate::mesh) const ZERO: Self = Self { body: BodyDigest([0; 16]), attempt: Attempt(0) };
 
     pub(in crate::mesh) fn of(attempt: Attempt, body: &[u8]) -> Self {
         let mut hasher = Hash::hasher("bitcraps 2026 gossip message");

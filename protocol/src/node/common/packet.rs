@@ -20,7 +20,8 @@ use crate::light;
 use crate::mesh::direct::DirectMessage;
 use crate::mesh::{Lane, PAYLOAD_BYTES, Serial};
 use crate::node::common::compact::Compact;
-use crate::wire::{DecodeError, Hash, List, decode, encode_exact};
+use crate::wire::signal::Probe;
+use crate::wire::{DecodeError, List, decode, encode_exact};
 
 /// The mesh series, numbered by view, of packets that advance the view. Each epoch has its own,
 /// because closing blocks and the next epoch's first blocks share view numbers.
@@ -33,19 +34,23 @@ pub(crate) const fn final_views(epoch: Epoch) -> u8 {
     views(epoch) + 1
 }
 
-/// Announces that the sender can read bucket slices. Older releases treat it as a request for an
-/// unknown snapshot and respond with `Gone`, which is ignored.
-pub(crate) const READS_SLICES: Packet =
-    Packet::AskPart { block: Hash([0; 32]), part: PartId::ROOT };
+/// Announces that the sender can read bucket slices.
+pub(crate) const READS_SLICES: Packet = probe(Probe::Slices);
 
-/// Asks whether the receiver accepts subscriptions; if so, it responds with
-/// [`Offer`](light::PushMessage::Offer). Older releases treat it like [`READS_SLICES`].
-pub(crate) const PUSH_PROBE: Packet = Packet::AskPart { block: Hash([1; 32]), part: PartId::ROOT };
+/// Requests an [`Offer`](light::PushMessage::Offer).
+pub(crate) const PUSH_PROBE: Packet = probe(Probe::Subscriptions);
 
 /// Requests the receiver's [`Directory`](light::PushMessage::Directory) and its later changes.
-/// Older releases treat it like [`READS_SLICES`].
-pub(crate) const DIRECTORY_PROBE: Packet =
-    Packet::AskPart { block: Hash([2; 32]), part: PartId::ROOT };
+pub(crate) const DIRECTORY_PROBE: Packet = probe(Probe::Directory);
+
+const fn probe(signal: Probe) -> Packet {
+    Packet::AskPart { block: signal.block(), part: PartId::ROOT }
+}
+
+/// The probe that a [`Packet::AskPart`] with these fields carries, if any.
+pub(crate) fn probe_in(block: BlockHash, part: PartId) -> Option<Probe> {
+    Probe::of_block(block).filter(|_| part == PartId::ROOT)
+}
 
 /// One message between two nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -22,18 +22,15 @@ use crate::event::{Fault, LinkId};
 use crate::identity::{Epoch, PeerId};
 use crate::mesh;
 use crate::node::common::packet::{Agreement, Packet};
+use crate::wire::signal::SupportedRules;
 pub(super) use tracker::Epochs;
-
-/// Views from here on are never reached. A request for a notarization of one announces the sender's
-/// capabilities: the view is `u64::MAX + 1` minus the newest rules version that it supports.
-const FIRST_GREETING_VIEW: u64 = u64::MAX - 255;
 
 /// This release's greeting: it understands [`Packet::InEpoch`] and [`rules::NEWEST`].
 const GREETING: Message = greeting(rules::NEWEST);
 
 /// The greeting of a release that supports rules up to `version`.
 pub(crate) const fn greeting(version: u32) -> Message {
-    Message::Request(Request::Notarization { at_least: View(u64::MAX - (version as u64 - 1)) })
+    Message::Request(Request::Notarization { at_least: View(SupportedRules(version).view()) })
 }
 
 impl Node {
@@ -80,8 +77,7 @@ impl Node {
         self.epochs.remove_link(link);
     }
 
-    fn on_greeting(&mut self, link: LinkId, view: View) {
-        let version = u32::from((u64::MAX - view.0) as u8) + 1;
+    fn on_greeting(&mut self, link: LinkId, version: u32) {
         self.consensus.note_supported_rules(self.now, link, version);
         // A circuit's greeting is only a hint, for a validator that has no link.
         let is_best = |peer: &PeerId| self.mesh.peer(link).is_some() || !self.mesh.is_linked(*peer);
@@ -111,9 +107,9 @@ impl Node {
     pub(super) fn on_agreement(&mut self, link: LinkId, epoch: Epoch, agreement: Agreement) {
         if let Agreement::Consensus(message) = &agreement {
             if let Message::Request(Request::Notarization { at_least }) = message
-                && at_least.0 >= FIRST_GREETING_VIEW
+                && let Some(SupportedRules(version)) = SupportedRules::of_view(at_least.0)
             {
-                return self.on_greeting(link, *at_least);
+                return self.on_greeting(link, version);
             }
             if let Message::Status(_) = message {
                 self.epochs.on_status(link, epoch);

@@ -22,9 +22,10 @@ use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
-use crate::node::common::packet::{DIRECTORY_PROBE, PUSH_PROBE, Packet, READS_SLICES};
+use crate::node::common::packet::{Packet, READS_SLICES, probe_in};
 use crate::receipt::Rolls;
 use crate::time::Time;
+use crate::wire::signal::Probe;
 use clients::LightClients;
 use directory::Directory;
 use fetcher::Fetcher;
@@ -232,14 +233,11 @@ impl Node {
         if !id.is_sound() {
             return self.penalise(link, Fault::Malformed);
         }
-        if (Packet::AskPart { block, part: id }) == READS_SLICES {
-            return self.sync.snapshots.add_slice_reader(link);
-        }
-        if (Packet::AskPart { block, part: id }) == PUSH_PROBE {
-            return self.offer_pushes(link);
-        }
-        if (Packet::AskPart { block, part: id }) == DIRECTORY_PROBE {
-            return self.on_directory_probe(link);
+        match probe_in(block, id) {
+            Some(Probe::Slices) => return self.sync.snapshots.add_slice_reader(link),
+            Some(Probe::Subscriptions) => return self.offer_pushes(link),
+            Some(Probe::Directory) => return self.on_directory_probe(link),
+            None => {}
         }
         let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
         let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
