@@ -21,14 +21,14 @@ use crate::journal::Entry;
 use crate::light::PushMessage;
 use crate::mesh::direct::{DirectMessage, cluster as direct};
 use crate::mesh::{PAYLOAD_BYTES, cluster as meshes};
-use crate::node::Packet;
+use crate::node::{Extension, Packet};
 use crate::receipt::{Receipt, model as receipts};
 use crate::wire::limits::{GENESIS_BYTES, MESSAGE_BYTES, TRANSACTION_BYTES};
 use crate::wire::{Hash, List, Text, armor, assert_canonical, dearmor, decode, encode};
 
 /// The types that the first byte of an input can select.
 const KINDS: [fn(&[u8]); 29] = [
-    |bytes| assert_canonical::<Packet>(bytes, PAYLOAD_BYTES),
+    node_message,
     |bytes| assert_canonical::<Entry>(bytes, MESSAGE_BYTES),
     |bytes| assert_canonical::<consensus::Message>(bytes, MESSAGE_BYTES),
     |bytes| assert_canonical::<SignedTransaction>(bytes, TRANSACTION_BYTES),
@@ -70,6 +70,14 @@ type Malleable = (u16, u32, u64, i64, u128, Option<bool>, Vec<u64>, char);
 pub fn wire(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     KINDS[usize::from(*kind) % KINDS.len()](bytes);
+}
+
+fn node_message(bytes: &[u8]) {
+    assert_canonical::<Packet>(bytes, PAYLOAD_BYTES);
+    if let Ok(extension) = Extension::decode(bytes) {
+        assert_eq!(extension.encode().to_vec(), bytes, "{extension:?} has two encodings");
+        assert!(Packet::decode(bytes).is_err(), "{extension:?} is also a packet");
+    }
 }
 
 /// Lists and texts, short enough that inputs reach their bounds.
@@ -145,6 +153,8 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         add(27, encode(&(list, text, vec![vec![length]; usize::from(length.min(2))])));
     };
     (0..=3).for_each(bounded);
+    add(0, Extension::listing(&["slices", "later"]).encode().to_vec());
+    add(0, Extension::Unknown { kind: 300, body: vec![7_u8, 8].into() }.encode().to_vec());
     add(28, encode(&super::light::sample_push()));
     add(22, encode::<Malleable>(&(300, 70_000, 1 << 40, -5, 1 << 100, None, vec![1, 300], 'é')));
     seeds

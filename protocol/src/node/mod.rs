@@ -41,6 +41,8 @@ pub use crate::consensus::JournalState;
 pub use crate::consensus::abstention::Abstention;
 pub use crate::consensus::branches::RESTORED_GAME;
 pub use crate::consensus::halt::{Halt, HaltCause};
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) use common::extension::Extension;
 pub use common::newcomer::{Introduction, OutdatedKeyError};
 pub use common::output::{LightOutput, QueryError, RequestId, SubmissionId, SubmitError};
 #[cfg(all(test, not(feature = "simulation")))]

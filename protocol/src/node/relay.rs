@@ -16,6 +16,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::common::extension::is_extension;
 use super::common::mesh_io::{FromMesh, FromPeer, mesh_input};
 use super::common::output::LightOutput;
 use super::common::packet::Packet;
@@ -288,6 +289,7 @@ impl Relay {
             // Members send requests until they know that this is a relay.
             (Ok(Packet::Sealed { .. }), None) => {}
             (Ok(_), _) => self.in_the_clear += 1,
+            (Err(_), None) if is_extension(&message) => self.in_the_clear += 1,
             (Err(malformed), _) => self.penalise(link, malformed.into()),
         }
     }

@@ -66,6 +66,8 @@ pub(crate) enum Probe {
     Subscriptions = 1,
     /// Requests the receiver's directory and its later changes.
     Directory = 2,
+    /// The sender reads extensions, and requests the receiver's capabilities.
+    Capabilities = 3,
 }
 
 impl Probe {
@@ -74,7 +76,7 @@ impl Probe {
     }
 
     pub(crate) fn of_block(block: Hash) -> Option<Self> {
-        let all = [Self::Slices, Self::Subscriptions, Self::Directory];
+        let all = [Self::Slices, Self::Subscriptions, Self::Directory, Self::Capabilities];
         all.into_iter().find(|it| it.block() == block)
     }
 }

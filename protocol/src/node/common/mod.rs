@@ -2,6 +2,7 @@
 
 pub(super) mod chat;
 pub(super) mod compact;
+pub(super) mod extension;
 pub(super) mod mesh_io;
 pub(super) mod newcomer;
 pub(super) mod output;

@@ -1,8 +1,8 @@
 //! The packets that nodes exchange over the mesh, and the routing rules of each.
 //!
-//! A new packet needs a variant of [`Packet`], a row in [`Packet::traits`], and a handler in
-//! `Node::dispatch`. The messages of subscriptions have their own type, [`light::PushMessage`]:
-//! they are unicast and sealed, and exchanged only with light nodes.
+//! [`Packet`] cannot grow, because older releases close a link on an unknown variant. A new message
+//! is an [extension](super::extension). The messages of subscriptions have their own type,
+//! [`light::PushMessage`]: they are unicast and sealed, and exchanged only with light nodes.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -42,6 +42,9 @@ pub(crate) const PUSH_PROBE: Packet = probe(Probe::Subscriptions);
 
 /// Requests the receiver's [`Directory`](light::PushMessage::Directory) and its later changes.
 pub(crate) const DIRECTORY_PROBE: Packet = probe(Probe::Directory);
+
+/// Requests the receiver's [capabilities](super::extension).
+pub(crate) const CAPABILITY_PROBE: Packet = probe(Probe::Capabilities);
 
 const fn probe(signal: Probe) -> Packet {
     Packet::AskPart { block: signal.block(), part: PartId::ROOT }

@@ -11,6 +11,7 @@ use crate::hooks::Hooks;
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::{Heard, KeyId, Keyring, Opened};
 use crate::mesh::Lane;
+use crate::node::common::extension::is_extension;
 use crate::node::common::packet::Packet;
 use crate::time::Time;
 use crate::wire::{Hash, encode};
@@ -76,6 +77,7 @@ pub(crate) fn unseal(keyring: &Keyring, now: Time, scope: Scope, message: Bytes)
         }
         Ok(packet) if packet.traits().is_sealed => Unsealed::Clear,
         Ok(_) => Unsealed::Open { message, key: None },
+        Err(_) if is_extension(&message) => Unsealed::Clear,
         Err(malformed) => Unsealed::Bad(malformed.into()),
     }
 }

@@ -19,6 +19,7 @@ use crate::keyring::KeyId;
 use crate::light::PushMessage;
 use crate::mesh::{self, Attempt, Lane, Serial, Work, direct};
 use crate::node::common::compact::{expand, shorten_by};
+use crate::node::common::extension::is_extension;
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{Agreement, Author, Packet, Traits};
 #[cfg(feature = "simulation")]
@@ -112,6 +113,12 @@ impl Node {
     fn receive(&mut self, delivery: Delivery) {
         let Delivery { link, message, gossip, key, .. } = delivery;
         self.privacy.begin_message(link, gossip.is_some() && key.is_some());
+        if is_extension(&message) {
+            return match gossip {
+                Some(_) => self.penalise(link, Fault::Unsolicited),
+                None => self.on_extension(link, &message),
+            };
+        }
         match PushMessage::decode(&message) {
             Some(Ok(_)) if gossip.is_some() => return self.penalise(link, Fault::Unsolicited),
             // An excluded member could otherwise subscribe during the old key's grace period.

@@ -4,6 +4,7 @@
 //! no block bodies, does not vote and relays nothing.
 
 mod chat;
+mod extensions;
 mod outbox;
 mod queries;
 mod receive;

@@ -9,6 +9,7 @@ use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
 use crate::light::{FollowError, PushMessage};
 use crate::mesh::{self, direct};
+use crate::node::common::extension::is_extension;
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::{DIRECTORY_PROBE, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, learn_ends, unseal};
@@ -76,6 +77,9 @@ impl LightNode {
     }
 
     fn on_message(&mut self, link: LinkId, message: &Bytes) {
+        if is_extension(message) {
+            return self.on_extension(link, message);
+        }
         match PushMessage::decode(message) {
             Some(Ok(message)) => return self.on_push_message(link, message),
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
@@ -111,6 +115,8 @@ impl LightNode {
                 self.on_rotation(link, heard);
             }
             Ok(Packet::Ends(ends)) => self.on_ends(link, &ends),
+            Ok(Packet::AskPart { block, part }) => self.on_part_request(link, block, part),
+            Ok(Packet::Part { block, .. }) => self.on_part(link, block),
             Ok(Packet::Sealed { .. }) => self.saw_unknown_key = true,
             // Full nodes send other packets until they know that this is a light node.
             Ok(_) => {}

@@ -96,6 +96,31 @@ fn halves_that_each_rotated_the_key_agree_again_through_a_relay() {
 }
 
 #[test]
+fn extensions_are_sealed_and_cross_a_relay() {
+    let mut net = Network::private(halves);
+    net.start_all(0..4);
+    net.start_relay(6);
+    net.run_for(5 * SECOND);
+    let unknown = crate::node::Extension::Unknown { kind: 999, body: Bytes::new() }.encode();
+    let (direct, first_circuit) = (net.hosts[0].links[&1], LinkId(u64::MAX));
+    for link in [direct, first_circuit] {
+        let ask = |net: &mut Network| {
+            let now = net.now;
+            let results = ["slices", "directory"]
+                .map(|name| net.node_mut(0).probe_capability(now, link, name));
+            net.perform_actions(0);
+            results
+        };
+        // A fault would close the link, or silence the circuit for the probe.
+        net.deliver(0, Event::Tick);
+        net.node_mut(0).send(link, Lane::Control, true, unknown.clone());
+        assert_eq!(ask(&mut net), [None, None]);
+        net.run_for(Duration::from_millis(50));
+        assert_eq!(ask(&mut net), [Some(true), Some(link == direct)]);
+    }
+}
+
+#[test]
 fn direct_messages_cross_a_relay() {
     let mut net = Network::private(halves);
     net.start_all(0..4);

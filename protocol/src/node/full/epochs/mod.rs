@@ -78,6 +78,10 @@ impl Node {
     }
 
     fn on_greeting(&mut self, link: LinkId, version: u32) {
+        if self.circuits.route(link).is_some() {
+            // A circuit can outlast its peer's restart with another release.
+            self.forget_capabilities(link);
+        }
         self.consensus.note_supported_rules(self.now, link, version);
         // A circuit's greeting is only a hint, for a validator that has no link.
         let is_best = |peer: &PeerId| self.mesh.peer(link).is_some() || !self.mesh.is_linked(*peer);

@@ -3,6 +3,7 @@
 
 mod clients;
 mod directory;
+mod extensions;
 mod fetcher;
 mod proofs;
 mod recovery;
@@ -11,6 +12,7 @@ pub(crate) mod snapshots;
 mod subscribers;
 mod writer;
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
@@ -22,6 +24,7 @@ use crate::diagnostic::{CatchUpStep, Diagnostic};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
+use crate::node::common::extension::{Names, PeerCapabilities};
 use crate::node::common::packet::{Packet, READS_SLICES, probe_in};
 use crate::receipt::Rolls;
 use crate::time::Time;
@@ -45,6 +48,8 @@ pub(crate) struct StateSync {
     clients: LightClients,
     subscribers: Subscribers,
     directory: Directory,
+    /// The open links and circuits that this node has probed.
+    capabilities: BTreeMap<LinkId, PeerCapabilities>,
 }
 
 impl StateSync {
@@ -56,8 +61,8 @@ impl StateSync {
     ) -> Self {
         let proofs = ProofCache::new(founders, hooks.clone());
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
-        let (writer, clients, subscribers, directory) = Default::default();
-        Self { snapshots, writer, fetcher, proofs, clients, subscribers, directory }
+        let (writer, clients, subscribers, directory, capabilities) = Default::default();
+        Self { snapshots, writer, fetcher, proofs, clients, subscribers, directory, capabilities }
     }
 
     pub(crate) fn deadline(&self) -> Option<Time> {
@@ -237,6 +242,7 @@ impl Node {
             Some(Probe::Slices) => return self.sync.snapshots.add_slice_reader(link),
             Some(Probe::Subscriptions) => return self.offer_pushes(link),
             Some(Probe::Directory) => return self.on_directory_probe(link),
+            Some(Probe::Capabilities) => return self.list_capabilities(link),
             None => {}
         }
         let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
@@ -296,6 +302,10 @@ impl Node {
     }
 
     pub(super) fn on_part(&mut self, link: LinkId, block: BlockHash, answer: PartAnswer) {
+        if block == Probe::Capabilities.block() {
+            // An older release has taken the probe for a request.
+            self.on_capabilities(link, Names::default());
+        }
         self.drive_download(download::Input::Answered { link, block, answer });
     }
 
@@ -305,6 +315,7 @@ impl Node {
         self.sync.clients.remove(link);
         self.sync.subscribers.remove(link);
         self.sync.directory.remove(link);
+        self.forget_capabilities(link);
     }
 
     fn drive_download(&mut self, input: download::Input) {

@@ -1,0 +1,129 @@
+//! Extensions: the messages that are newer than release 0.6.0 (`docs/formats.md`).
+//!
+//! They are unicast and sealed. An unknown kind is charged and ignored. Older releases close the
+//! link instead, so a node sends an extension only as a response, or to a peer that has listed the
+//! capability for it. It probes for that list when it first needs a capability.
+
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use super::packet::PACKET_BYTES;
+use crate::time::Time;
+use crate::wire::{DecodeError, List, Text, decode, encode_exact};
+
+/// The first byte of an extension. No other message starts with it.
+const TAG: u8 = 126;
+/// The kind of [`Extension::Capabilities`].
+const CAPABILITIES: u16 = 0;
+
+const MAX_NAMES: usize = 64;
+const NAME_BYTES: usize = 32;
+/// The maximum size of encoded [`Names`].
+const NAMES_BYTES: usize = 1 + MAX_NAMES * (1 + NAME_BYTES);
+/// The number of bytes that cost the sender's link a further unit of work.
+const BYTES_PER_WORK: usize = 4096;
+/// The minimum interval between probes. A throttled peer or a relay may drop one.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The names of capabilities, which may include unknown ones.
+pub(crate) type Names = List<Text<NAME_BYTES>, MAX_NAMES>;
+
+/// A message that older releases cannot decode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Extension {
+    /// What the sender serves on this link; the response to a probe.
+    Capabilities(Names),
+    /// A message of a later release.
+    Unknown { kind: u16, body: Bytes },
+}
+
+impl Extension {
+    /// The list of this node's capabilities.
+    pub(crate) fn listing(names: &[&str]) -> Self {
+        let names = names.iter().map(|name| Text::new(*name).expect("our names are short"));
+        Self::Capabilities(List::new(names.collect()).expect("our names are few"))
+    }
+
+    pub(crate) fn encode(&self) -> Bytes {
+        let (kind, body) = match self {
+            Self::Capabilities(names) => (CAPABILITIES, encode_exact(names)),
+            Self::Unknown { kind, body } => (*kind, body.clone()),
+        };
+        encode_exact(&(TAG, kind, body))
+    }
+
+    /// Decodes a message from a peer.
+    pub(crate) fn decode(message: &[u8]) -> Result<Self, DecodeError> {
+        match decode::<(u8, u16, Bytes)>(message, PACKET_BYTES)? {
+            (TAG, CAPABILITIES, body) => decode(&body, NAMES_BYTES).map(Self::Capabilities),
+            (TAG, kind, body) => Ok(Self::Unknown { kind, body }),
+            _ => Err(DecodeError::Undecodable),
+        }
+    }
+}
+
+/// Whether a message claims to be an extension.
+pub(crate) const fn is_extension(message: &[u8]) -> bool {
+    matches!(message, [TAG, ..])
+}
+
+/// The work charged for an extension of any kind. Handlers charge for what they do besides.
+pub(crate) const fn base_cost(message: &[u8]) -> u64 {
+    1 + (message.len() / BYTES_PER_WORK) as u64
+}
+
+/// What a node knows about the capabilities of the peer at one link.
+#[derive(Debug, Default)]
+pub(crate) struct PeerCapabilities {
+    names: Option<Names>,
+    next_probe: Time,
+}
+
+impl PeerCapabilities {
+    /// Whether the peer has a capability; `None` until it has responded.
+    pub(crate) fn has(&self, name: &str) -> Option<bool> {
+        self.names.as_ref().map(|names| names.iter().any(|it| **it == *name))
+    }
+
+    /// Whether a probe is due. If so, records it as sent.
+    pub(crate) fn take_probe(&mut self, now: Time) -> bool {
+        let is_due = self.names.is_none() && self.next_probe <= now;
+        if is_due {
+            self.next_probe = now + PROBE_INTERVAL;
+        }
+        is_due
+    }
+
+    pub(crate) fn set(&mut self, names: Names) {
+        self.names = Some(names);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn extension_encodings_are_unchanged() {
+        let unknown = Extension::Unknown { kind: 300, body: Bytes::from_static(&[7, 8]) };
+        let golden: [(Extension, &[u8]); 3] = [
+            (Extension::listing(&[]), &[0x7e, 0, 1, 0]),
+            (Extension::listing(&["a", "bc"]), &[0x7e, 0, 6, 2, 1, 0x61, 2, 0x62, 0x63]),
+            (unknown, &[0x7e, 0xac, 2, 2, 7, 8]),
+        ];
+        for (extension, bytes) in golden {
+            assert_eq!(extension.encode().to_vec(), bytes.to_vec());
+            assert_eq!(Extension::decode(bytes), Ok(extension));
+        }
+    }
+
+    #[test]
+    fn the_longest_list_decodes_and_a_longer_one_does_not() {
+        for (count, bytes, is_valid) in [(64, 32, true), (65, 1, false), (1, 33, false)] {
+            let body = encode_exact(&alloc::vec!["x".repeat(bytes); count]);
+            let message = Extension::Unknown { kind: CAPABILITIES, body }.encode();
+            assert_eq!(Extension::decode(&message).is_ok(), is_valid);
+        }
+    }
+}

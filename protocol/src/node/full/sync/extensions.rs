@@ -1,0 +1,65 @@
+//! The full node's side of [extensions](crate::node::common::extension).
+
+use crate::event::LinkId;
+use crate::mesh::{Lane, Work};
+use crate::node::common::extension::{Extension, Names, base_cost};
+use crate::node::common::packet::CAPABILITY_PROBE;
+use crate::node::full::Node;
+use crate::time::Time;
+
+/// The capabilities that a full node lists on a link, and on a circuit.
+const ON_LINKS: &[&str] = &["directory", "slices", "subscriptions"];
+const ON_CIRCUITS: &[&str] = &["slices"];
+
+impl Node {
+    /// Returns whether the peer at a link or circuit has a capability. If that is not known yet,
+    /// probes the peer and returns `None`; ask again later.
+    #[doc(hidden)]
+    pub fn probe_capability(&mut self, now: Time, link: LinkId, name: &str) -> Option<bool> {
+        self.now = now;
+        if self.actions.is_halted() {
+            return None;
+        }
+        let result = self.peer_supports(link, name);
+        self.run_until_idle();
+        result
+    }
+
+    /// Like [`probe_capability`](Self::probe_capability), while an event is being handled.
+    pub(crate) fn peer_supports(&mut self, link: LinkId, name: &str) -> Option<bool> {
+        self.peer_at(link).filter(|_| !self.privacy.is_stranger(link))?;
+        let known = self.sync.capabilities.entry(link).or_default();
+        let result = known.has(name);
+        if known.take_probe(self.now) {
+            self.unicast(link, &CAPABILITY_PROBE);
+        }
+        result
+    }
+
+    pub(super) fn list_capabilities(&mut self, link: LinkId) {
+        let names = if self.mesh.peer(link).is_some() { ON_LINKS } else { ON_CIRCUITS };
+        self.send(link, Lane::Sync, true, Extension::listing(names).encode());
+    }
+
+    pub(crate) fn on_extension(&mut self, link: LinkId, message: &[u8]) {
+        if self.mesh.is_throttled(self.now, link, Work::Requests) {
+            return;
+        }
+        self.charge(link, base_cost(message));
+        match Extension::decode(message) {
+            Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
+            Ok(Extension::Unknown { .. }) => {}
+            Err(malformed) => self.penalise(link, malformed.into()),
+        }
+    }
+
+    pub(super) fn on_capabilities(&mut self, link: LinkId, names: Names) {
+        if let Some(known) = self.sync.capabilities.get_mut(&link) {
+            known.set(names);
+        }
+    }
+
+    pub(crate) fn forget_capabilities(&mut self, link: LinkId) {
+        self.sync.capabilities.remove(&link);
+    }
+}

@@ -1,0 +1,75 @@
+//! The light node's side of [extensions](crate::node::common::extension).
+
+use super::LightNode;
+use crate::block::BlockHash;
+use crate::chain::PartId;
+use crate::event::LinkId;
+use crate::mesh::{Lane, Work};
+use crate::node::common::extension::{Extension, Names, base_cost};
+use crate::node::common::packet::{CAPABILITY_PROBE, probe_in};
+use crate::time::Time;
+use crate::wire::signal::Probe;
+
+impl LightNode {
+    /// As `Node::probe_capability`.
+    #[doc(hidden)]
+    pub fn probe_capability(&mut self, now: Time, link: LinkId, name: &str) -> Option<bool> {
+        self.now = now;
+        if self.halted.is_some() {
+            return None;
+        }
+        let result = self.peer_supports(link, name);
+        self.run_until_idle();
+        result
+    }
+
+    /// Whether a peer has a capability. If that is not known yet, probes it and returns `None`.
+    pub(super) fn peer_supports(&mut self, link: LinkId, name: &str) -> Option<bool> {
+        let known = &mut self.peers.get_mut(&link)?.capabilities;
+        let result = known.has(name);
+        if known.take_probe(self.now) {
+            self.unicast(link, &CAPABILITY_PROBE);
+        }
+        result
+    }
+
+    pub(super) fn on_extension(&mut self, link: LinkId, message: &[u8]) {
+        if !self.try_charge(link, base_cost(message)) {
+            return;
+        }
+        match Extension::decode(message) {
+            Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
+            Ok(Extension::Unknown { .. }) => {}
+            Err(malformed) => self.penalise(link, malformed.into()),
+        }
+    }
+
+    /// Responds to a probe. A light node serves nothing.
+    pub(super) fn on_part_request(&mut self, link: LinkId, block: BlockHash, part: PartId) {
+        if probe_in(block, part) == Some(Probe::Capabilities) && self.try_charge(link, 1) {
+            self.send(link, Lane::Sync, true, Extension::Capabilities(Names::default()).encode());
+        }
+    }
+
+    /// Notes an older release, which takes the probe for a request.
+    pub(super) fn on_part(&mut self, link: LinkId, block: BlockHash) {
+        if block == Probe::Capabilities.block() {
+            self.on_capabilities(link, Names::default());
+        }
+    }
+
+    fn on_capabilities(&mut self, link: LinkId, names: Names) {
+        if let Some(peer) = self.peers.get_mut(&link) {
+            peer.capabilities.set(names);
+        }
+    }
+
+    /// Charges a link for a message. Returns `false` if the link is throttled.
+    fn try_charge(&mut self, link: LinkId, work: u64) -> bool {
+        let has_room = !self.mesh.is_throttled(self.now, link, Work::Requests);
+        if has_room {
+            self.mesh.charge(self.now, link, Work::Requests, work);
+        }
+        has_room
+    }
+}
