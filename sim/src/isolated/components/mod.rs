@@ -14,6 +14,7 @@ mod coins;
 mod deals;
 mod dense;
 mod downloads;
+mod extensions;
 pub(super) mod fixture;
 mod gossip;
 mod headers;
@@ -79,6 +80,7 @@ pub(super) const GROUPS: [&[Test]; 6] = [
         ("full mempool", mempool::full),
         ("deals", deals::test),
         ("relay", relays::relay),
+        ("extensions", extensions::test),
         ("key sync requests", key_sync::requester),
         ("outbound pacing", outbound::test),
         ("growth of bodies", leading::growth),
