@@ -8,6 +8,7 @@ use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::encode;
 use bytes::Bytes;
 
 use super::rules::{Act, Audience, Mutation};
@@ -15,6 +16,8 @@ use super::{Hostile, PAYING_PUPPETS, dealing, flooding, forge};
 
 /// Maximum number of delayed messages. Further ones are sent at once.
 const WAITING: usize = 1_024;
+/// The first byte of an extension.
+const EXTENSION_TAG: u8 = 126;
 
 impl Hostile {
     pub(super) fn act(
@@ -103,6 +106,12 @@ impl Hostile {
                 if rng.below(2) == 0 {
                     // A valid beginning, so that decoding continues.
                     bytes.splice(0..0, outgoing.message[..outgoing.message.len() / 2].to_vec());
+                }
+                // First as an unknown kind of extension, because the gossip closes the links.
+                let kind = u16::MAX - rng.below(60_000) as u16;
+                for link in self.audience(Audience::One, packet, rng) {
+                    let message = Bytes::from(encode(&(EXTENSION_TAG, kind, &bytes)));
+                    self.inner[0].release(now, Outgoing { to: To::Link(link), message });
                 }
                 let to = To::Everybody { attempt: Attempt::default() };
                 self.inner[0].release(now, Outgoing { to, message: Bytes::from(bytes) });

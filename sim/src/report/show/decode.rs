@@ -105,6 +105,9 @@ impl<'a> Decoder<'a> {
     }
 }
 
+/// The first byte of an extension.
+const EXTENSION_TAG: u8 = 126;
+
 impl Payload {
     /// Describes the payload.
     pub(super) fn content(&self) -> Content {
@@ -114,7 +117,10 @@ impl Payload {
                 (_, Some(Ok(message))) => describe::push_message(&message),
                 (Err(_), _) => Content {
                     topic: Topic::Other,
-                    summary: "Malformed message".to_owned(),
+                    summary: match bytes.first() {
+                        Some(&EXTENSION_TAG) => "Extension".to_owned(),
+                        _ => "Malformed message".to_owned(),
+                    },
                     fields: bytes.iter().take(64).map(|byte| format!("{byte:02x} ")).collect(),
                 },
             },
