@@ -174,7 +174,12 @@ impl Body {
         Leaves { count: leaves.len(), levels: merkle::levels(leaves), positions }
     }
 
-    fn leaves(&self) -> Vec<Hash> {
+    /// The root of a body with these leaves.
+    pub(crate) fn root_of(leaves: &[Hash]) -> Hash {
+        merkle::root(leaves)
+    }
+
+    pub(crate) fn leaves(&self) -> Vec<Hash> {
         self.items().map(|item| item.leaf()).collect()
     }
 }

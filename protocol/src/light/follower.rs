@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::{Found, HeaderChain, Query, Response, Unavailable};
+use super::{BlockLeaves, Found, HeaderChain, Query, Response, Unavailable};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
 use crate::consensus::branches::{
@@ -319,6 +319,43 @@ impl Follower {
         }
         self.extend(header_chain);
         Ok(())
+    }
+
+    /// Verifies the leaves of the blocks from `from` on. Returns whether they are known to be on
+    /// this node's chain, for which some need a sender that `is_validator`.
+    pub(crate) fn check_leaves(
+        &self,
+        from: Height,
+        page: &BlockLeaves,
+        is_validator: bool,
+    ) -> Result<bool, Fault> {
+        let HeaderChain { headers, finalization } = &page.header_chain;
+        let is_whole = page.header_chain.is_linked() && page.is_complete(from);
+        let last = headers.last().filter(|_| is_whole).ok_or(Fault::BadBlock)?;
+        if let Some(known) = self.header(last.height) {
+            return Ok(known == last);
+        }
+        // Former validators have nothing to lose by signing other blocks.
+        let is_usable = last.epoch == self.epoch() || last.epoch < self.epoch() && is_validator;
+        let Some(tip) = self.tip().filter(|_| is_usable) else { return Ok(false) };
+        let epoch = last.epoch.0 as usize;
+        let start = epoch.checked_sub(1).and_then(|before| self.ends.get(before));
+        let members = match start.and_then(Decided::as_end) {
+            Some(closing) => closing.validators.to_vec(),
+            None => self.genesis.validators.iter().map(|card| card.address.peer).collect(),
+        };
+        let context = Context { epoch: last.epoch, ..self.context };
+        let signers = ValidatorSet::new(members, &context);
+        let signers = signers.with_hooks(self.validators.hooks().clone());
+        finalization.verify(&signers, &context, |_: &_| false).or(Err(Fault::BadCertificate))?;
+        let end = self.ends.get(epoch).and_then(Decided::as_end);
+        if is_closing_header(last, start) || end.is_some_and(|end| last.height > end.height) {
+            return Ok(false);
+        }
+        // A restore abandons blocks whose certificates stay valid.
+        let is_across_jump = is_jump(last.view, tip.view) || is_jump(tip.view, last.view);
+        let is_trusted = is_validator && self.validators.faults() == 0;
+        Ok(!conflicts(tip, last) && (is_trusted || !is_across_jump))
     }
 
     /// Appends the verified headers that are above the tip.

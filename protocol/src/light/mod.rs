@@ -13,6 +13,7 @@
 //! follower requests these ends in order until it knows the signers of the latest headers.
 
 mod follower;
+mod leaves;
 mod push;
 mod recent;
 mod settlement;
@@ -35,6 +36,7 @@ use crate::wire::List;
 
 pub(crate) use follower::FollowError;
 pub use follower::{Follower, HEADERS, Proven, Verified, VerifyError};
+pub(crate) use leaves::{BlockLeaves, LeafList};
 pub use push::{DIRECTORY_ENTRIES, EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
 pub(crate) use push::{PUSHED_RECEIPTS, is_page_endpoint};
 pub use recent::Recent;

@@ -44,7 +44,9 @@ pub use crate::consensus::halt::{Halt, HaltCause};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use common::extension::Extension;
 pub use common::newcomer::{Introduction, OutdatedKeyError};
-pub use common::output::{LightOutput, QueryError, RequestId, SubmissionId, SubmitError};
+pub use common::output::{
+    LightEvent, LightOutput, QueryError, RequestId, SubmissionId, SubmitError,
+};
 #[cfg(all(test, not(feature = "simulation")))]
 pub(crate) use common::packet::Packet;
 #[cfg(feature = "simulation")]

@@ -2,11 +2,15 @@
 //! that skips one verification accepts it.
 
 use bitcraps_protocol::block::{Closing, Header, Height, Parent, View};
-use bitcraps_protocol::chain::{Body, PartAnswer, PartId, State, StateEntry, StateKey, TableId};
+use bitcraps_protocol::chain::{
+    Body, PartAnswer, PartId, Rejection, State, StateEntry, StateKey, TableId,
+};
 use bitcraps_protocol::consensus::{
     Aggregate, Block, Certificate, Certified, Decided, Justification, Message, Quorum, Status,
 };
-use bitcraps_protocol::light::{Found, HeaderChain, Query, Response, SubmitStatus};
+use bitcraps_protocol::light::{
+    Found, HeaderChain, Query, Reason, RejectReason, Response, SubmitStatus,
+};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::List;
@@ -36,6 +40,11 @@ impl Hostile {
             )),
             Packet::Ends(ends) => Packet::Ends(List::new(forger.fork(ends, heard, rng)?).ok()?),
             Packet::Light(answer) => Packet::Light(forger.light_answer(answer, state, rng)?),
+            // It has relayed the transaction all the same.
+            Packet::Reaction { id, .. } if id.0[0] % 2 == 0 => {
+                let reason = Reason::of(&RejectReason::Rejected(Rejection::NothingToTransfer));
+                Packet::Reaction { id: *id, reaction: SubmitStatus::Refused(reason) }
+            }
             Packet::Reaction { id, .. } => {
                 let mut other = Body::decode(&[0; 4]).ok()?;
                 other.rolls = List::new(vec![TableId(0)]).ok()?;

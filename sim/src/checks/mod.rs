@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
-use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
+use bitcraps_protocol::chain::{Genesis, Operation, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
@@ -199,6 +199,17 @@ impl Checks {
     pub fn submitted(&mut self, now: Time, node: usize, id: CommandId, command: &Command) {
         self.unattended.commanded(id, command);
         let verdict = self.oracle.submitted(node, id, command);
+        self.judge(now, node, verdict);
+    }
+
+    /// Records that a light node's player has submitted an operation.
+    pub(crate) fn attempted(&mut self, node: usize, operation: &Operation) {
+        self.oracle.attempted(node, operation);
+    }
+
+    /// Checks that an operation whose refusal a light node has confirmed never takes effect.
+    pub(crate) fn refused(&mut self, now: Time, node: usize, id: CommandId, operation: &Operation) {
+        let verdict = self.oracle.refused(node, id, operation);
         self.judge(now, node, verdict);
     }
 

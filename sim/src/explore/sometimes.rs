@@ -137,6 +137,7 @@ const MORE_STATES: &[&str] = &[
     "honest peer paced: frames",
     "honest peer paced: announcements",
     // Scaled-down limits.
+    "light node confirmed a refusal",
     "light node sent a burst",
     "light node's frames held",
     "hostile player re-signed a transaction",

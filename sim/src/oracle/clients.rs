@@ -25,6 +25,8 @@ pub(super) struct Clients {
     rolls: BTreeMap<(TableId, Round), Roll>,
     /// Transactions that a node has reported as failed.
     failed: BTreeMap<TransactionId, (usize, Rejection)>,
+    /// Operations whose refusal a light node has confirmed, and that it has not signed again.
+    refused: BTreeMap<TransactionId, (usize, Hash)>,
     waiting: BTreeMap<Height, Vec<(usize, Notice)>>,
 }
 
@@ -68,6 +70,9 @@ impl Clients {
         for executed in &effects.executed {
             let (id, operation) = (executed.id, fingerprint(&executed.transaction.operation));
             self.included.insert(id, Included { height, operation, opened: executed.opened });
+            if let Some((node, _)) = self.refused.get(&id) {
+                return Err((*node, was_refused(id, height)));
+            }
             if let Some((node, rejection)) = self.failed.get(&id) {
                 return Err((*node, took_effect(id, rejection, height)));
             }
@@ -104,6 +109,23 @@ impl Clients {
 
     pub(super) fn has_state(&mut self, node: usize) {
         self.nodes.entry(node).or_default().is_full = true;
+    }
+
+    /// Records an operation at a light node, which may sign a refused transaction again.
+    pub(super) fn attempted(&mut self, node: usize, operation: &Operation) {
+        let attempt = (node, fingerprint(operation));
+        self.refused.retain(|_, refused| *refused != attempt);
+    }
+
+    /// Records that a light node has reported an operation as refused for certain.
+    pub(super) fn refused(
+        &mut self,
+        node: usize,
+        id: CommandId,
+        operation: &Operation,
+    ) -> Result<(), String> {
+        self.refused.insert(id, (node, fingerprint(operation)));
+        self.included.get(&id).map_or(Ok(()), |it| Err(was_refused(id, it.height)))
     }
 
     pub(super) fn submitted(
@@ -163,9 +185,9 @@ impl Clients {
                     Rejection::NonceUsed { .. } => client.is_full && !client.has_skipped,
                     // The host can make a claim valid again (`protocol/docs/games.md`, "Node policy").
                     Rejection::Game(_) if client.claims.contains(id) => false,
-                    // A light node repeats its neighbours' refusals, which nobody can prove.
+                    // A light node has no no-op with which to confirm a claim's refusal.
                     // Whoever signs for itself may have sent a rival with the same nonce.
-                    _ => client.is_full && !is_foreign,
+                    _ => !is_foreign && (client.is_full || !client.claims.contains(id)),
                 };
                 if !is_definite {
                     return Ok(());
@@ -262,6 +284,10 @@ impl Clients {
 
 fn fingerprint(operation: &Operation) -> Hash {
     hash("simulated command", operation)
+}
+
+fn was_refused(id: TransactionId, height: Height) -> String {
+    format!("command {id:?} is reported as refused, but is final at height {height}")
 }
 
 fn took_effect(id: TransactionId, rejection: &Rejection, height: Height) -> String {

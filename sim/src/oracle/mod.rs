@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height, Parent};
-use bitcraps_protocol::chain::{Genesis, State};
+use bitcraps_protocol::chain::{Genesis, Operation, State};
 use bitcraps_protocol::consensus::Block;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
@@ -255,6 +255,19 @@ impl Oracle {
 
     pub(crate) fn restarted(&mut self, node: usize, height: Height) {
         self.clients.restarted(node, height);
+    }
+
+    pub(crate) fn attempted(&mut self, node: usize, operation: &Operation) {
+        self.clients.attempted(node, operation);
+    }
+
+    pub(crate) fn refused(
+        &mut self,
+        node: usize,
+        id: CommandId,
+        operation: &Operation,
+    ) -> Result<(), Finding> {
+        self.clients.refused(node, id, operation).map_err(|why| (Check::Client, why))
     }
 
     pub(crate) fn submitted(

@@ -10,7 +10,9 @@ use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Query};
-use bitcraps_protocol::node::{LightNode, LightOutput, RequestId, SubmissionId, SubmitError};
+use bitcraps_protocol::node::{
+    LightEvent, LightNode, LightOutput, RequestId, SubmissionId, SubmitError,
+};
 use bitcraps_protocol::receipt::Trust;
 use bitcraps_protocol::wire::List;
 use bytes::Bytes;
@@ -78,6 +80,9 @@ impl World {
     pub(super) fn submit_light(&mut self, index: usize, command: Command) -> Option<CommandError> {
         self.subscribe(index);
         let query = self.query_for(index, &command);
+        if let Command::Operate(operation) = &command {
+            self.checks.attempted(index, operation);
+        }
         let it = &mut self.places[index];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return None };
@@ -191,8 +196,9 @@ impl World {
         self.believe_headers(index);
         self.believe_pushes(index);
         while let Some(Process::Light(node)) = &mut self.places[index].process
-            && let Some(output) = node.poll_output()
+            && let Some(event) = node.poll_event()
         {
+            let Some(output) = self.check_event(index, event) else { continue };
             match output {
                 LightOutput::Action(action) => self.execute(index, action),
                 LightOutput::Keep(bytes) => {
@@ -210,6 +216,36 @@ impl World {
                 }
             }
         }
+    }
+
+    /// Checks what a light node says about a refusal. Returns the output that remains to be executed.
+    fn check_event(&mut self, node: usize, event: LightEvent) -> Option<LightOutput> {
+        match &event {
+            LightEvent::Refused {
+                submission: Some(submission), id, is_confirmed: true, ..
+            } => {
+                self.count("light node confirmed a refusal");
+                let open = &self.places[node].client.submissions;
+                // An equal operation that is queued can become the same transaction.
+                if let Some(command @ Command::Operate(operation)) = open.get(submission)
+                    && open.values().filter(|other| *other == command).count() == 1
+                    && !self.has_branches()
+                {
+                    self.checks.refused(self.now, node, *id, operation);
+                }
+            }
+            LightEvent::Refused { submission, id, .. } => {
+                self.count("light node left a refusal unconfirmed");
+                if submission.is_none() {
+                    // The player moves on, without having been told that it has failed.
+                    self.places[node].commands.remove(id);
+                    return None;
+                }
+            }
+            LightEvent::Resolved(notice) => self.believe_notice(node, notice),
+            _ => {}
+        }
+        event.into_output()
     }
 
     /// Checks the headers that a light node has accepted since the last call.

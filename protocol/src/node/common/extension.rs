@@ -4,18 +4,26 @@
 //! link instead, so a node sends an extension only as a response, or to a peer that has listed the
 //! capability for it. It probes for that list when it first needs a capability.
 
+use alloc::boxed::Box;
 use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::packet::PACKET_BYTES;
+use crate::block::Height;
+use crate::light::BlockLeaves;
 use crate::time::Time;
 use crate::wire::{DecodeError, List, Text, decode, encode_exact};
 
 /// The first byte of an extension. No other message starts with it.
 const TAG: u8 = 126;
-/// The kind of [`Extension::Capabilities`].
+// The kinds.
 const CAPABILITIES: u16 = 0;
+const ASK_LEAVES: u16 = 1;
+const LEAVES: u16 = 2;
+
+/// The capability of responding to [`Extension::AskLeaves`].
+pub(crate) const BLOCK_LEAVES: &str = "block-leaves";
 
 const MAX_NAMES: usize = 64;
 const NAME_BYTES: usize = 32;
@@ -34,6 +42,10 @@ pub(crate) type Names = List<Text<NAME_BYTES>, MAX_NAMES>;
 pub(crate) enum Extension {
     /// What the sender serves on this link; the response to a probe.
     Capabilities(Names),
+    /// Requests the leaves of the final blocks from this height on.
+    AskLeaves(Height),
+    /// The response. It has no page if the sender cannot prove the first block.
+    Leaves { from: Height, page: Option<Box<BlockLeaves>> },
     /// A message of a later release.
     Unknown { kind: u16, body: Bytes },
 }
@@ -48,6 +60,8 @@ impl Extension {
     pub(crate) fn encode(&self) -> Bytes {
         let (kind, body) = match self {
             Self::Capabilities(names) => (CAPABILITIES, encode_exact(names)),
+            Self::AskLeaves(from) => (ASK_LEAVES, encode_exact(from)),
+            Self::Leaves { from, page } => (LEAVES, encode_exact(&(from, page))),
             Self::Unknown { kind, body } => (*kind, body.clone()),
         };
         encode_exact(&(TAG, kind, body))
@@ -57,6 +71,10 @@ impl Extension {
     pub(crate) fn decode(message: &[u8]) -> Result<Self, DecodeError> {
         match decode::<(u8, u16, Bytes)>(message, PACKET_BYTES)? {
             (TAG, CAPABILITIES, body) => decode(&body, NAMES_BYTES).map(Self::Capabilities),
+            (TAG, ASK_LEAVES, body) => decode(&body, PACKET_BYTES).map(Self::AskLeaves),
+            (TAG, LEAVES, body) => {
+                decode(&body, PACKET_BYTES).map(|(from, page)| Self::Leaves { from, page })
+            }
             (TAG, kind, body) => Ok(Self::Unknown { kind, body }),
             _ => Err(DecodeError::Undecodable),
         }
@@ -107,7 +125,9 @@ mod tests {
     #[test]
     fn extension_encodings_are_unchanged() {
         let unknown = Extension::Unknown { kind: 300, body: Bytes::from_static(&[7, 8]) };
-        let golden: [(Extension, &[u8]); 3] = [
+        let golden: [(Extension, &[u8]); 5] = [
+            (Extension::AskLeaves(Height(5)), &[0x7e, 1, 1, 5]),
+            (Extension::Leaves { from: Height(5), page: None }, &[0x7e, 2, 2, 5, 0]),
             (Extension::listing(&[]), &[0x7e, 0, 1, 0]),
             (Extension::listing(&["a", "bc"]), &[0x7e, 0, 6, 2, 1, 0x61, 2, 0x62, 0x63]),
             (unknown, &[0x7e, 0xac, 2, 2, 7, 8]),

@@ -2,8 +2,48 @@
 
 use bytes::Bytes;
 
-use crate::event::{Action, CommandError, CommandId};
+use crate::chain::Rejection;
+use crate::event::{Action, CommandError, CommandId, Notice};
 use crate::light::{Proven, Unavailable};
+
+/// An event of a light node, for its driver. Unlike a [`LightOutput`], it says whether a refused
+/// transaction can still become final.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LightEvent {
+    /// Any other output. A submission that fails here was never signed.
+    Output(LightOutput),
+    /// A signed transaction was refused.
+    #[non_exhaustive]
+    Refused {
+        /// The submission that this answers; `None` if it was reported as accepted.
+        submission: Option<SubmissionId>,
+        /// The transaction's ID.
+        id: CommandId,
+        /// The reason, as a peer gave it.
+        error: SubmitError,
+        /// Whether the transaction is ruled out. If not, [`Resolved`](Self::Resolved) may follow.
+        is_confirmed: bool,
+    },
+    /// The [`Done`](Notice::Done) or [`Failed`](Notice::Failed) after an unconfirmed refusal.
+    Resolved(Notice),
+}
+
+impl LightEvent {
+    /// Converts it for a driver that takes every refusal as the last word.
+    pub fn into_output(self) -> Option<LightOutput> {
+        Some(match self {
+            Self::Output(output) => output,
+            Self::Refused { submission: Some(submission), error, .. } => {
+                LightOutput::Submitted { submission, answer: Err(error) }
+            }
+            Self::Refused { submission: None, id, error, .. } => {
+                LightOutput::Action(Action::Notify(error.into_failure(id)))
+            }
+            Self::Resolved(_) => return None,
+        })
+    }
+}
 
 /// An output of a light node or a relay, for its driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,8 +80,8 @@ pub struct RequestId(pub u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SubmissionId(pub u64);
 
-/// The reason why a light node's transaction was not accepted. Refusals are claims by peers and
-/// cannot be verified.
+/// The reason why a light node's transaction was not accepted. [`LightEvent::Refused`] says
+/// whether it can still become final.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// Refused for a reason that a full node would give its own player.
@@ -59,6 +99,18 @@ pub enum SubmitError {
          the bet, the round and your balance"
     )]
     Silence,
+}
+
+impl SubmitError {
+    pub(crate) const fn rejection(&self) -> Option<&Rejection> {
+        let Self::Refused(CommandError::Rejected(rejection)) = self else { return None };
+        Some(rejection)
+    }
+
+    /// Converts it to the result of a transaction. A refusal without a rejection is due to a limit.
+    pub(crate) fn into_failure(self, id: CommandId) -> Notice {
+        Notice::Failed { id, rejection: self.rejection().cloned().unwrap_or(Rejection::NoRoom) }
+    }
 }
 
 /// The reason why a query returned no proof.

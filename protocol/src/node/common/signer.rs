@@ -70,11 +70,15 @@ impl Signer {
         &self,
         pending: &VerifiedTransaction,
     ) -> Option<(TransactionId, SignedTransaction)> {
+        Some((pending.id(), self.no_op_for(pending)?.signed().clone()))
+    }
+
+    /// Signs the no-op of [`withdrawal`](Self::withdrawal).
+    pub(crate) fn no_op_for(&self, pending: &VerifiedTransaction) -> Option<VerifiedTransaction> {
         let original = pending.transaction();
         (original.sender.peer == self.peer() && !original.does_nothing()).then(|| {
             let operation = Operation::Transfer { to: self.address, amount: Chips(1) };
-            let no_op = Transaction { operation, ..original.clone() };
-            (pending.id(), no_op.sign(&self.keypair, self.network).signed().clone())
+            Transaction { operation, ..original.clone() }.sign(&self.keypair, self.network)
         })
     }
 }

@@ -23,6 +23,7 @@ impl Node {
                     Some(Entry::Decided(decided)) => Some(decided),
                     Some(_) | None => None,
                 };
+                self.gather_leaves(height, decided.as_ref());
                 self.serve_deferred_queries(height, decided.as_ref());
                 self.consensus.handle(self.now, consensus::Input::Loaded { height, decided });
             }

@@ -1,11 +1,12 @@
 //! The light node's side of [extensions](crate::node::common::extension).
 
 use super::LightNode;
-use crate::block::BlockHash;
+use crate::block::{BlockHash, Height};
 use crate::chain::PartId;
-use crate::event::LinkId;
+use crate::event::{Fault, LinkId};
+use crate::light::BlockLeaves;
 use crate::mesh::{Lane, Work};
-use crate::node::common::extension::{Extension, Names, base_cost};
+use crate::node::common::extension::{BLOCK_LEAVES, Extension, Names, base_cost};
 use crate::node::common::packet::{CAPABILITY_PROBE, probe_in};
 use crate::time::Time;
 use crate::wire::signal::Probe;
@@ -39,6 +40,8 @@ impl LightNode {
         }
         match Extension::decode(message) {
             Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
+            Ok(Extension::Leaves { from, page }) => self.on_leaves(link, from, page.as_deref()),
+            Ok(Extension::AskLeaves(_)) => self.penalise(link, Fault::Unsolicited),
             Ok(Extension::Unknown { .. }) => {}
             Err(malformed) => self.penalise(link, malformed.into()),
         }
@@ -61,6 +64,24 @@ impl LightNode {
     fn on_capabilities(&mut self, link: LinkId, names: Names) {
         if let Some(peer) = self.peers.get_mut(&link) {
             peer.capabilities.set(names);
+            let serves_leaves = peer.capabilities.has(BLOCK_LEAVES) == Some(true);
+            self.outbox.on_capability(self.now, link, serves_leaves);
+        }
+    }
+
+    fn on_leaves(&mut self, link: LinkId, from: Height, page: Option<&BlockLeaves>) {
+        // Ignore late responses.
+        if !self.outbox.needs_leaves(from) {
+            return;
+        }
+        let is_validator = self.is_validator_link(link);
+        match page.map(|page| (self.follower.check_leaves(from, page, is_validator), page)) {
+            Some((Ok(true), page)) => {
+                self.follower.validators().hooks().count("light node searched blocks");
+                self.outbox.on_leaves(page);
+            }
+            Some((Ok(false), _)) | None => self.outbox.on_missing_leaves(self.now, link),
+            Some((Err(fault), _)) => self.penalise(link, fault),
         }
     }
 

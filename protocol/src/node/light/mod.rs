@@ -18,8 +18,9 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::common::chat::Messenger;
+use super::common::extension::{BLOCK_LEAVES, Extension};
 use super::common::mesh_io::mesh_input;
-use super::common::output::{LightOutput, QueryError, RequestId, SubmissionId};
+use super::common::output::{LightEvent, LightOutput, QueryError, RequestId, SubmissionId};
 use super::common::packet::{Packet, Traits};
 use super::common::sealing::{Scope, replay_epochs, seal};
 use super::common::signer::{Signer, nonce_gap};
@@ -133,7 +134,7 @@ pub struct LightNode {
     keyring: Keyring,
     /// Whether peers use a network key that this node does not have.
     saw_unknown_key: bool,
-    outputs: VecDeque<LightOutput>,
+    outputs: VecDeque<LightEvent>,
 }
 
 impl LightNode {
@@ -305,9 +306,14 @@ impl LightNode {
         self.outbox.withdrawals()
     }
 
-    /// Returns the next output for the driver.
-    pub fn poll_output(&mut self) -> Option<LightOutput> {
+    /// Returns the next event for the driver.
+    pub fn poll_event(&mut self) -> Option<LightEvent> {
         self.outputs.pop_front()
+    }
+
+    /// Like [`poll_event`](Self::poll_event), but does not tell unconfirmed refusals from others.
+    pub fn poll_output(&mut self) -> Option<LightOutput> {
+        core::iter::from_fn(|| self.poll_event()).find_map(LightEvent::into_output)
     }
 
     /// Returns when the next [`Event::Tick`] is due; always later than the last call.
@@ -450,8 +456,13 @@ impl LightNode {
                 }
                 outbox::Output::RequestHeaders(link) => self.request_headers(link),
                 outbox::Output::Submitted(submission, answer) => {
-                    self.outputs.push_back(LightOutput::Submitted { submission, answer });
+                    self.output(LightOutput::Submitted { submission, answer });
                 }
+                outbox::Output::Probe(link) => _ = self.peer_supports(link, BLOCK_LEAVES),
+                outbox::Output::RequestLeaves(link, from) => {
+                    self.send(link, Lane::Control, true, Extension::AskLeaves(from).encode());
+                }
+                outbox::Output::Report(event) => self.outputs.push_back(event),
                 outbox::Output::Notify(notice) => self.notify(notice),
                 // A proof of inclusion may be valid on the peer's branch.
                 outbox::Output::Penalise(link, Fault::BadBlock)
@@ -480,7 +491,11 @@ impl LightNode {
     }
 
     fn act(&mut self, action: Action) {
-        self.outputs.push_back(LightOutput::Action(action));
+        self.output(LightOutput::Action(action));
+    }
+
+    fn output(&mut self, output: LightOutput) {
+        self.outputs.push_back(LightEvent::Output(output));
     }
 
     fn notify(&mut self, notice: Notice) {

@@ -446,7 +446,7 @@ impl LightNode {
         // A header does not include the number of transactions.
         self.notify(Notice::Finalized { height, view, hash, time, transactions: 0 });
         if let Some(kept) = self.follower.kept() {
-            self.outputs.push_back(LightOutput::Keep(kept.into()));
+            self.output(LightOutput::Keep(kept.into()));
         }
     }
 
@@ -460,7 +460,7 @@ impl LightNode {
                     self.subscriber.report_receipt(query, proven);
                 }
             }
-            None => self.outputs.push_back(LightOutput::Answer { question: request, answer }),
+            None => self.output(LightOutput::Answer { question: request, answer }),
         }
     }
 

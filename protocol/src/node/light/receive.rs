@@ -24,7 +24,7 @@ impl LightNode {
             FromMesh::Peer(FromPeer::Up { link, peer }) => {
                 self.add_peer(link);
                 self.subscriber.add_peer(self.now, link);
-                self.outbox.link_up(link);
+                self.outbox.link_up(link, peer.peer);
                 self.messenger.handle(self.now, direct::Input::LinkUp { link, peer: peer.peer });
                 self.notify(Notice::PeerUp { peer: peer.peer, link });
                 // The first request also identifies this node as a light node.

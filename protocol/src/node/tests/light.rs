@@ -1,5 +1,7 @@
 //! Light nodes that play and pay through full nodes.
 
+mod outcomes;
+
 use proptest::prelude::*;
 
 use super::*;
@@ -168,7 +170,7 @@ fn refusal_is_reported_and_does_not_block() {
     };
     let rejection = Rejection::NoSuchTable { table: TABLE };
     assert_eq!(net.operate(seat), Err(SubmitError::Refused(CommandError::Rejected(rejection))));
-    assert!(net.now < begins + SECOND, "a refusal takes no longer than two messages");
+    assert!(net.now < begins + SECOND, "a refusal takes no longer than a block");
     net.play(pay(&net, 500));
     assert_eq!(net.chips(LIGHT), 0);
 }

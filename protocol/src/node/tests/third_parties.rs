@@ -69,10 +69,13 @@ fn a_light_node_with_several_peers_causes_no_penalty() {
 #[test]
 fn a_light_node_over_budget_is_refused_and_stays_linked() {
     let mut net = with_light_node(|it| it.allowance.work = Rate { burst: 990, per_second: 500 });
-    for accepted in [20, 40] {
+    for before in [0, 40] {
         submit_burst(&mut net, 40);
-        assert_no_penalties(&mut net, 5 * SECOND);
-        assert_eq!(used_nonce(&net), accepted);
+        assert_no_penalties(&mut net, SECOND);
+        assert_eq!(used_nonce(&net), before + 20);
+        // It cannot trust the refusals, and sends those transactions again.
+        assert_no_penalties(&mut net, 9 * SECOND);
+        assert_eq!(used_nonce(&net), before + 40);
     }
 }
 

@@ -10,8 +10,8 @@ use crate::journal::Beginnings;
 use crate::keyring::StoredKeys;
 use crate::light::Proven;
 use crate::node::{
-    JournalState, LightNode, LightOutput, Node, QueryError, Relay, RequestId, SubmissionId,
-    SubmitError,
+    JournalState, LightEvent, LightNode, LightOutput, Node, QueryError, Relay, RequestId,
+    SubmissionId, SubmitError,
 };
 use crate::time::Time;
 
@@ -36,6 +36,8 @@ pub struct Host {
     pub(crate) light: Option<LightNode>,
     /// The results of a light node's submissions.
     pub(crate) submitted: BTreeMap<SubmissionId, Result<CommandId, SubmitError>>,
+    /// The transactions whose refusal a light node has reported as unconfirmed.
+    pub(crate) unconfirmed: Vec<CommandId>,
     /// The results of a light node's queries.
     pub(crate) answers: BTreeMap<RequestId, Result<Proven, QueryError>>,
     /// The number of records that survive a crash.
@@ -60,6 +62,7 @@ impl Host {
             relay: None,
             light: None,
             submitted: BTreeMap::new(),
+            unconfirmed: Vec::new(),
             answers: BTreeMap::new(),
             durable: 0,
             journal_state: JournalState::Known,
@@ -106,7 +109,17 @@ impl Host {
             return Some(action);
         }
         loop {
-            match self.light.as_mut()?.poll_output()? {
+            let event = self.light.as_mut()?.poll_event()?;
+            if let LightEvent::Resolved(notice) = event {
+                return Some(Action::Notify(notice));
+            }
+            if let LightEvent::Refused { submission, id, is_confirmed: false, .. } = event {
+                self.unconfirmed.push(id);
+                if submission.is_none() {
+                    continue;
+                }
+            }
+            match event.into_output()? {
                 LightOutput::Action(action) => return Some(action),
                 LightOutput::Submitted { submission, answer } => {
                     let earlier = self.submitted.insert(submission, answer);

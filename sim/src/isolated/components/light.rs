@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::block::{Header, View};
-use bitcraps_protocol::chain::{Body, Nonce, Rejection, SignedTransaction, StateKey};
+use bitcraps_protocol::chain::{Body, Nonce, PartAnswer, Rejection, SignedTransaction, StateKey};
 use bitcraps_protocol::consensus::Message;
 use bitcraps_protocol::event::{Action, CloseReason, Command, CommandError, Fault, LinkId, Notice};
 use bitcraps_protocol::light::{
@@ -55,6 +55,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     test.block(None)?;
     test.wait_ms(500)?;
     test.refusals(rng).context("refusals")?;
+    test.false_refusal().context("a false refusal")?;
     test.rival().context("a rival transaction")?;
     test.expiry().context("expiry")?;
     test.silence(rng).context("a silent neighbour")?;
@@ -85,21 +86,27 @@ impl Test {
         Ok(())
     }
 
-    /// One neighbour that accepts is enough. A refusal by all is reported, and its nonce is reused.
+    /// One neighbour that accepts is enough. A refusal by all is reported once a no-op is final.
     fn refusals(&mut self, rng: &mut Rng) -> Result<()> {
         let (refusal, liar) = (Rejection::NothingToTransfer, rng.below(2) as usize);
         let refused = self.operate(1)?;
         self.react(liar, &refused, refuse(refusal.clone()))?;
         same("after one refusal", self.told(), vec![])?;
         self.react(1 - liar, &refused, refuse(refusal.clone()))?;
+        self.wait_ms(250)?;
+        same("after two", self.told(), vec![])?;
+        let no_op = self.offered[liar].pop().context("no no-op is sent")?;
+        ensure!(no_op.read()?.does_nothing(), "a refused transaction is sent again");
+        same("the nonce of the no-op", no_op.read()?.nonce, refused.read()?.nonce)?;
+        self.finalize(liar, &no_op)?;
         same(
-            "after two",
+            "after the no-op",
             self.told(),
             vec![Told::Refused(CommandError::Rejected(refusal.clone()))],
         )?;
 
         let signed = self.operate(2)?;
-        same("the nonce after a refusal", signed.read()?.nonce, refused.read()?.nonce)?;
+        same("the nonce after a no-op", signed.read()?.nonce.0, refused.read()?.nonce.0 + 1)?;
         self.react(liar, &signed, refuse(refusal))?;
         self.react(1 - liar, &signed, SubmitStatus::Taken)?;
         self.wait_ms(3_000)?;
@@ -112,11 +119,25 @@ impl Test {
         ensure!(self.offered[liar].contains(&signed), "an evicted transaction is not resubmitted");
         same("after an eviction", self.told(), vec![])?;
 
-        let (header, body) = self.block(Some(&signed))?;
+        let height = self.finalize(liar, &signed)?;
+        same("after a proof of inclusion", self.told(), vec![Told::Done(height)])
+    }
+
+    /// Neighbours that refuse a transaction and relay it all the same cannot make it look refused.
+    fn false_refusal(&mut self) -> Result<()> {
+        let signed = self.operate(7)?;
+        (0..2).try_for_each(|it| self.react(it, &signed, refuse(Rejection::NothingToTransfer)))?;
+        let height = self.finalize(0, &signed)?;
+        same("reported", self.told(), vec![Told::Accepted, Told::Done(height)])
+    }
+
+    /// Includes a transaction in a block, and has a neighbour prove that. Returns the height.
+    fn finalize(&mut self, from: usize, signed: &SignedTransaction) -> Result<u64> {
+        let (header, body) = self.block(Some(signed))?;
         let proof = body.prove(0).context("the block is empty")?;
-        self.react(liar, &signed, SubmitStatus::Final { height: header.height, proof })?;
+        self.react(from, signed, SubmitStatus::Final { height: header.height, proof })?;
         self.wait_ms(500)?;
-        same("after a proof of inclusion", self.told(), vec![Told::Done(header.height.0)])
+        Ok(header.height.0)
     }
 
     /// A transaction whose nonce another one has used is not done, if a neighbour says so.
@@ -216,6 +237,11 @@ impl Test {
                     match packet {
                         Packet::Transaction(signed) => self.offered[at].push(signed),
                         Packet::AskLight(request) => self.answer(link, request)?,
+                        // The neighbours are of release 0.6.0, and list no capabilities.
+                        Packet::AskPart { block, .. } if self.rig.closed(link).is_none() => {
+                            self.rig
+                                .unicast(link, &Packet::Part { block, answer: PartAnswer::Gone })?;
+                        }
                         _ => {}
                     }
                 }

@@ -1,14 +1,14 @@
 //! The full node's side of [extensions](crate::node::common::extension).
 
-use crate::event::LinkId;
+use crate::event::{Fault, LinkId};
 use crate::mesh::{Lane, Work};
-use crate::node::common::extension::{Extension, Names, base_cost};
+use crate::node::common::extension::{BLOCK_LEAVES, Extension, Names, base_cost};
 use crate::node::common::packet::CAPABILITY_PROBE;
 use crate::node::full::Node;
 use crate::time::Time;
 
 /// The capabilities that a full node lists on a link, and on a circuit.
-const ON_LINKS: &[&str] = &["directory", "slices", "subscriptions"];
+const ON_LINKS: &[&str] = &[BLOCK_LEAVES, "directory", "slices", "subscriptions"];
 const ON_CIRCUITS: &[&str] = &["slices"];
 
 impl Node {
@@ -48,6 +48,12 @@ impl Node {
         self.charge(link, base_cost(message));
         match Extension::decode(message) {
             Ok(Extension::Capabilities(names)) => self.on_capabilities(link, names),
+            Ok(Extension::AskLeaves(from)) if self.mesh.peer(link).is_some() => {
+                self.serve_leaves(link, from);
+            }
+            Ok(Extension::AskLeaves(_) | Extension::Leaves { .. }) => {
+                self.penalise(link, Fault::Unsolicited);
+            }
             Ok(Extension::Unknown { .. }) => {}
             Err(malformed) => self.penalise(link, malformed.into()),
         }

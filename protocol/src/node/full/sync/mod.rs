@@ -5,6 +5,7 @@ mod clients;
 mod directory;
 mod extensions;
 mod fetcher;
+mod leaves;
 mod proofs;
 mod recovery;
 mod serve_light;
@@ -50,6 +51,8 @@ pub(crate) struct StateSync {
     directory: Directory,
     /// The open links and circuits that this node has probed.
     capabilities: BTreeMap<LinkId, PeerCapabilities>,
+    /// The responses to requests for leaves that are being read, at most one per link.
+    pages: BTreeMap<LinkId, leaves::Page>,
 }
 
 impl StateSync {
@@ -61,8 +64,18 @@ impl StateSync {
     ) -> Self {
         let proofs = ProofCache::new(founders, hooks.clone());
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
-        let (writer, clients, subscribers, directory, capabilities) = Default::default();
-        Self { snapshots, writer, fetcher, proofs, clients, subscribers, directory, capabilities }
+        let (writer, clients, subscribers, directory, capabilities, pages) = Default::default();
+        Self {
+            snapshots,
+            writer,
+            fetcher,
+            proofs,
+            clients,
+            subscribers,
+            directory,
+            capabilities,
+            pages,
+        }
     }
 
     pub(crate) fn deadline(&self) -> Option<Time> {
@@ -315,6 +328,7 @@ impl Node {
         self.sync.clients.remove(link);
         self.sync.subscribers.remove(link);
         self.sync.directory.remove(link);
+        self.sync.pages.remove(&link);
         self.forget_capabilities(link);
     }
 

@@ -1,5 +1,6 @@
 //! A light node's transactions in flight. The outbox signs each with the next nonce, sends it to
-//! every peer, and tracks it until its result is known (`results.rs`, `effects.rs`).
+//! every peer, and tracks it until its result is known (`results.rs`, `refusals.rs`, `search.rs`,
+//! `effects.rs`).
 //!
 //! The account is queried when there is something to sign and nothing is pending; later nonces
 //! count up from it. A transaction is signed only after its predecessor has been accepted by a peer
@@ -7,7 +8,10 @@
 //! respond to transactions, one at a time.
 
 mod effects;
+mod refusals;
 mod results;
+mod search;
+mod sent;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -15,18 +19,21 @@ use core::time::Duration;
 
 use crate::block::Height;
 use crate::chain::{
-    Meta, Nonce, Operation, Proof, Rejection, SignedTransaction, StateEntry, StateKey, Transaction,
-    TransactionId, VerifiedTransaction,
+    Meta, Nonce, Operation, Rejection, SignedTransaction, StateEntry, StateKey, TransactionId,
+    VerifiedTransaction,
 };
+use crate::craps::Chips;
 use crate::event::{CommandError, Fault, LinkId, Notice};
 use crate::identity::PeerId;
 use crate::ledger::Account;
-use crate::light::{Follower, Proven, Query, Reason, RejectReason};
-use crate::node::common::output::{QueryError, SubmissionId, SubmitError};
+use crate::light::{Follower, Proven, Query};
+use crate::node::common::output::{LightEvent, QueryError, SubmissionId, SubmitError};
 use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
 use crate::time::Time;
 use crate::wire::limits;
 use effects::Effects;
+use search::Search;
+use sent::{MAX_RESEND_INTERVAL, Report, Sent};
 
 /// The maximum number of transactions in flight.
 const MAX_PENDING: usize = 64;
@@ -34,10 +41,8 @@ const MAX_PENDING: usize = 64;
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The time that an operation may wait to be signed.
 const SIGNING_TIMEOUT: Duration = Duration::from_secs(20);
-/// The initial interval for resending to peers that have not responded. It doubles each time.
-const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
-/// The limit of that interval.
-const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
+/// The time that peers have to accept or refuse a transaction.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay of all queries after one has failed.
 const QUERY_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The interval for rechecking the account, in case a peer never reports the result.
@@ -52,6 +57,12 @@ pub(crate) enum Output {
     Prove(Query),
     /// Request newer headers from a peer.
     RequestHeaders(LinkId),
+    /// Ask a peer for its capabilities.
+    Probe(LinkId),
+    /// Request the leaves of the blocks from this height on.
+    RequestLeaves(LinkId, Height),
+    /// Report a refusal, or the result that follows an unconfirmed one.
+    Report(LightEvent),
     /// Report whether a submission was accepted.
     Submitted(SubmissionId, Result<TransactionId, SubmitError>),
     /// Report a transaction's result.
@@ -65,7 +76,7 @@ pub(crate) enum Output {
 pub(crate) struct Outbox {
     signer: Signer,
     now: Time,
-    peers: BTreeSet<LinkId>,
+    peers: BTreeMap<LinkId, Peer>,
     /// Operations that are not signed yet, oldest first.
     unsigned: VecDeque<Unsigned>,
     sent: BTreeMap<TransactionId, Sent>,
@@ -74,6 +85,7 @@ pub(crate) struct Outbox {
     /// The pending queries.
     queries: BTreeSet<Query>,
     effects: Effects,
+    search: Search,
     /// Why the last query failed, and when to start new ones.
     last_error: QueryError,
     query_at: Time,
@@ -114,24 +126,12 @@ struct ProvenAccount {
     account: Option<Account>,
 }
 
-#[derive(Debug)]
-struct Sent {
-    transaction: VerifiedTransaction,
-    /// Set until acceptance or refusal has been reported.
-    submission: Option<SubmissionId>,
-    since: Time,
-    /// The newest known height at that time.
-    height: Height,
-    /// The peers that it was sent to, each with its response, if any.
-    statuses: BTreeMap<LinkId, Option<Result<(), Reason>>>,
-    resend_at: Time,
-    interval: Duration,
-    /// Whether no other transaction was signed here with its nonce.
-    has_unique_nonce: bool,
-    /// Peers' proofs of inclusion, held until the block's header is known.
-    proofs: BTreeMap<LinkId, (Height, Proof)>,
-    /// When its nonce was first seen as used. Peers then get time to prove by which transaction.
-    nonce_used_at: Option<Time>,
+/// A connected full node.
+#[derive(Clone, Copy, Debug)]
+struct Peer {
+    id: PeerId,
+    /// `None` until it has listed its capabilities.
+    serves_leaves: Option<bool>,
 }
 
 impl Outbox {
@@ -139,12 +139,13 @@ impl Outbox {
         Self {
             signer,
             now,
-            peers: BTreeSet::new(),
+            peers: BTreeMap::new(),
             unsigned: VecDeque::new(),
             sent: BTreeMap::new(),
             accounts: BTreeMap::new(),
             queries: BTreeSet::new(),
             effects: Effects::default(),
+            search: Search::default(),
             last_error: QueryError::TooSlow,
             query_at: now,
             headers_at: now,
@@ -162,7 +163,8 @@ impl Outbox {
 
     /// Whether anything in flight depends on new blocks.
     pub(crate) fn is_busy(&self) -> bool {
-        !(self.unsigned.is_empty() && self.sent.is_empty() && self.effects.is_empty())
+        !(self.unsigned.is_empty() && self.effects.is_empty())
+            || self.sent.values().any(|sent| !sent.is_dormant())
     }
 
     /// When to [`advance`](Self::advance) if nothing else happens.
@@ -181,6 +183,10 @@ impl Outbox {
         operation: Operation,
     ) -> Result<SubmissionId, CommandError> {
         let submission = self.next_id()?;
+        if !self.is_busy() {
+            // Dormant transactions keep an account that may be outdated.
+            self.accounts.clear();
+        }
         self.unsigned.push_back(Unsigned {
             submission,
             operation,
@@ -197,11 +203,13 @@ impl Outbox {
         transaction: VerifiedTransaction,
     ) -> Result<SubmissionId, CommandError> {
         let submission = self.next_id()?;
-        if self.sent.contains_key(&transaction.id()) {
+        if let Some(sent) = self.sent.get_mut(&transaction.id()).filter(|it| !it.is_dormant()) {
+            sent.report = sent.submission().map_or(Report::Accepted, Report::Due);
             self.outputs.push_back(Output::Submitted(submission, Ok(transaction.id())));
             return Ok(submission);
         }
-        self.track(now, height, submission, transaction);
+        let sent = Sent::new(transaction, Report::Due(submission), now, height);
+        self.track(Sent { is_presigned: true, ..sent });
         Ok(submission)
     }
 
@@ -214,7 +222,8 @@ impl Outbox {
     }
 
     fn next_id(&mut self) -> Result<SubmissionId, CommandError> {
-        if self.unsigned.len() + self.sent.len() + self.effects.openings() >= MAX_PENDING {
+        let sent = self.sent.values().filter(|sent| !sent.is_dormant()).count();
+        if self.unsigned.len() + sent + self.effects.openings() >= MAX_PENDING {
             return Err(CommandError::MempoolFull);
         }
         let submission = self.next;
@@ -224,7 +233,8 @@ impl Outbox {
 
     /// See [`Node::withdrawals`](crate::node::Node::withdrawals).
     pub(crate) fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
-        self.sent.values().filter_map(|sent| self.signer.withdrawal(&sent.transaction)).collect()
+        let pending = self.sent.values().filter(|sent| !sent.is_refused());
+        pending.filter_map(|sent| self.signer.withdrawal(&sent.transaction)).collect()
     }
 
     /// Whether a peer has accepted this transaction.
@@ -234,15 +244,16 @@ impl Outbox {
     }
 
     /// Adds a connected full node.
-    pub(crate) fn link_up(&mut self, link: LinkId) {
-        self.peers.insert(link);
+    pub(crate) fn link_up(&mut self, link: LinkId, id: PeerId) {
+        self.peers.insert(link, Peer { id, serves_leaves: None });
     }
 
     /// Removes a peer and its responses.
     pub(crate) fn link_down(&mut self, link: LinkId) {
         self.peers.remove(&link);
+        self.on_missing_leaves(self.now, link);
         for sent in self.sent.values_mut() {
-            sent.statuses.remove(&link);
+            sent.is_exposed |= sent.statuses.remove(&link).is_some();
             sent.proofs.remove(&link);
         }
     }
@@ -283,6 +294,7 @@ impl Outbox {
                     Some(StateEntry::Table(entry)) => Some(&**entry),
                     _ => None,
                 };
+                self.check_rounds(*table, height, entry);
                 let notices = self.effects.on_table(*table, height, entry);
                 self.outputs.extend(notices.into_iter().map(Output::Notify));
             }
@@ -311,7 +323,8 @@ impl Outbox {
     pub(crate) fn advance(&mut self, now: Time, follower: &Follower) {
         self.now = now;
         self.check_proofs(follower);
-        self.compare_nonces();
+        self.compare_nonces(follower.height());
+        self.drive_search();
         self.apply_statuses(follower.height());
         self.report_openings();
         self.sign_queued(follower);
@@ -321,19 +334,23 @@ impl Outbox {
             if !follower.lacks_end() {
                 self.fail_unsupported(rules);
             }
-            self.send_to_peers(rules);
+            self.send_to_peers(follower, rules);
         }
         self.request_proofs(follower);
     }
 
     /// Fails all submissions, because the node has halted.
     pub(crate) fn halt(&mut self) {
-        let unsigned = core::mem::take(&mut self.unsigned).into_iter().map(|it| it.submission);
-        let sent = core::mem::take(&mut self.sent).into_values().filter_map(|it| it.submission);
-        for submission in unsigned.chain(sent) {
-            let answer = Err(SubmitError::Refused(CommandError::Halted));
-            self.outputs.push_back(Output::Submitted(submission, answer));
+        let error = SubmitError::Refused(CommandError::Halted);
+        for Unsigned { submission, .. } in core::mem::take(&mut self.unsigned) {
+            self.outputs.push_back(Output::Submitted(submission, Err(error.clone())));
         }
+        for id in self.ids() {
+            if self.sent.get(&id).is_some_and(|sent| sent.submission().is_some()) {
+                self.report_unconfirmed(&id, error.clone());
+            }
+        }
+        self.sent.clear();
         self.effects = Effects::default();
     }
 
@@ -343,11 +360,7 @@ impl Outbox {
         while let Some(Unsigned { submission, deadline, .. }) = self.unsigned.front() {
             let (submission, deadline) = (*submission, *deadline);
             let of_own = |sent: &&Sent| sent.transaction.transaction().sender.peer == own;
-            let is_clear = self
-                .sent
-                .values()
-                .filter(of_own)
-                .all(|it| it.is_accepted() || it.submission.is_none());
+            let is_clear = self.sent.values().filter(of_own).all(Sent::admits_successor);
             let known = self.accounts.get(&own).filter(|_| is_clear && !self.peers.is_empty());
             let Some(ProvenAccount { account, .. }) = known else {
                 if self.now < deadline {
@@ -365,80 +378,100 @@ impl Outbox {
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
+            if let Some(rejection) = self.unaffordable(&operation, &account, follower) {
+                let answer = Err(SubmitError::Refused(rejection.into()));
+                self.outputs.push_back(Output::Submitted(submission, answer));
+                continue;
+            }
             self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
             let (nonce, height) = (self.next_nonce(account.nonce), follower.height());
-            let transaction = self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS);
-            self.track(self.now, height, submission, transaction);
+            // A refused operation that is repeated at the same height must be another transaction.
+            let refused = self.sent.values().filter(|it| it.slot() == (own, nonce));
+            let taken: Vec<_> = refused.map(|it| it.transaction.transaction().expires.0).collect();
+            let mut lifetime = EXPIRES_AFTER_BLOCKS;
+            while taken.contains(&height.0.saturating_add(lifetime)) && lifetime > 0 {
+                lifetime -= 1;
+            }
+            let transaction = self.signer.sign(operation, nonce, height, lifetime);
+            self.track(Sent::new(transaction, Report::Due(submission), self.now, height));
         }
+    }
+
+    /// Refuses to spend from an account that has just been proved empty, unless the peers' refusal
+    /// would be believed. Such an account cannot sign a valid no-op.
+    fn unaffordable(
+        &self,
+        operation: &Operation,
+        account: &Account,
+        follower: &Follower,
+    ) -> Option<Rejection> {
+        let (Operation::Transfer { amount, .. }
+        | Operation::Bet { amount, .. }
+        | Operation::Fund { amount, .. }
+        | Operation::OpenTable { bank: amount, .. }) = operation
+        else {
+            return None;
+        };
+        let known = self.accounts.get(&self.signer.peer())?;
+        let is_current =
+            known.height == follower.height() && self.sent.values().all(Sent::is_dormant);
+        let is_believed = self.peers.values().all(|peer| peer.is_trusted(follower));
+        let error = account.covers(*amount).err()?;
+        (account.balance == Chips(0) && is_current && !is_believed).then(|| error.into())
     }
 
     /// Returns the next free nonce after `used` and the pending ones.
     pub(crate) fn next_nonce(&self, used: Nonce) -> Nonce {
-        let pending = self.sent.values().map(|it| it.transaction.transaction());
-        let own = pending.filter(|it| it.sender.peer == self.signer.peer());
-        let last = own.map(|it| it.nonce).max().unwrap_or_default().max(used);
+        let pending = self.sent.values().filter(|it| !it.is_refused()).map(Sent::slot);
+        let own = pending.filter(|(sender, _)| *sender == self.signer.peer());
+        let last = own.map(|(_, nonce)| nonce).max().unwrap_or_default().max(used);
         let is_near = self.abandoned.0 <= used.0.saturating_add(limits::NONCE_GAP / 2);
         let last = if is_near { last.max(self.abandoned) } else { last };
         Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap))
     }
 
-    fn track(
-        &mut self,
-        now: Time,
-        height: Height,
-        submission: SubmissionId,
-        transaction: VerifiedTransaction,
-    ) {
-        let Transaction { sender, nonce, .. } = transaction.transaction();
-        let of_nonce = |other: &Sent| {
-            let other = other.transaction.transaction();
-            (other.sender.peer, other.nonce) == (sender.peer, *nonce)
-        };
-        let mut has_unique_nonce = true;
-        for other in self.sent.values_mut().filter(|other| of_nonce(other)) {
-            (other.has_unique_nonce, has_unique_nonce) = (false, false);
+    fn track(&mut self, mut sent: Sent) {
+        let (sender, nonce) = sent.slot();
+        for other in self.sent.values_mut().filter(|other| other.slot() == (sender, nonce)) {
+            (other.has_unique_nonce, sent.has_unique_nonce) = (false, false);
         }
-        if sender.peer == self.signer.peer() {
-            has_unique_nonce &= *nonce > self.last_signed;
-            self.last_signed = self.last_signed.max(*nonce);
+        if sender == self.signer.peer() {
+            sent.has_unique_nonce &= nonce > self.last_signed;
+            self.last_signed = self.last_signed.max(nonce);
         }
-        let sent = Sent {
-            submission: Some(submission),
-            since: now,
-            height,
-            statuses: BTreeMap::new(),
-            resend_at: now,
-            interval: MIN_RESEND_INTERVAL,
-            has_unique_nonce,
-            proofs: BTreeMap::new(),
-            nonce_used_at: None,
-            transaction,
-        };
-        self.sent.insert(sent.transaction.id(), sent);
+        if let Some(known) = self.accounts.get(&sender).filter(|it| it.used_nonce() < nonce) {
+            sent.note_unused(known.height);
+        }
+        let id = sent.transaction.id();
+        sent.is_exposed = self.sent.contains_key(&id);
+        self.sent.insert(id, sent);
+    }
+
+    fn ids(&self) -> Vec<TransactionId> {
+        self.sent.keys().copied().collect()
     }
 
     /// Sends transactions to the peers that lack them, in nonce order, because each is validated
     /// after its predecessors. Those that need later `rules` are held back: a peer on an older
     /// release would ban this node for them.
-    fn send_to_peers(&mut self, rules: u32) {
-        let supported = self.sent.values_mut().filter(|sent| sent.is_supported(rules));
-        let mut order: Vec<&mut Sent> = supported.collect();
+    fn send_to_peers(&mut self, follower: &Follower, rules: u32) {
+        // Once its nonce is used, sending a refused transaction only asks for a proof.
+        let is_wanted =
+            |it: &&mut Sent| it.is_supported(rules) && (!it.is_refused() || it.used.is_some());
+        let mut order: Vec<&mut Sent> = self.sent.values_mut().filter(is_wanted).collect();
         order.sort_by_key(|sent| sent.transaction.transaction().nonce);
         for sent in order {
             let is_due = self.now >= sent.resend_at;
-            for link in &self.peers {
-                let is_silent = sent.statuses.get(link).is_some_and(Option::is_none);
-                // An accepted transaction that was evicted for lack of room is submitted again.
-                let reason = sent
-                    .statuses
-                    .get(link)
-                    .and_then(|response| response.as_ref()?.as_ref().err()?.read());
-                let is_evicted = sent.submission.is_none()
-                    && matches!(
-                        reason,
-                        Some(RejectReason::MempoolFull | RejectReason::Rejected(Rejection::NoRoom))
-                    );
-                if !sent.statuses.contains_key(link) || (is_due && (is_silent || is_evicted)) {
+            for (link, peer) in &self.peers {
+                let (is_sent, is_repeat) = match sent.statuses.get(link) {
+                    None => (true, false),
+                    Some(None) => (is_due, true),
+                    Some(Some(Err(reason))) => (is_due && sent.is_worth_repeating(reason), true),
+                    Some(Some(Ok(()))) => continue,
+                };
+                if is_sent {
+                    // A peer may refuse one copy, and accept the next.
+                    sent.is_exposed |= is_repeat || !peer.is_trusted(follower);
                     sent.statuses.entry(*link).or_insert(None);
                     self.outputs.push_back(Output::Send(*link, sent.transaction.signed().clone()));
                 }
@@ -458,10 +491,14 @@ impl Outbox {
         for sent in self.sent.values() {
             let sender = sent.transaction.transaction().sender.peer;
             senders.insert(sender);
-            let interval =
-                if sent.is_accepted() { ACCOUNT_REFRESH_INTERVAL } else { POLL_INTERVAL };
-            let is_old =
-                |known: &ProvenAccount| known.height < height && self.now >= known.at + interval;
+            let is_patient = sent.is_accepted() || sent.is_dormant();
+            let interval = if is_patient { ACCOUNT_REFRESH_INTERVAL } else { POLL_INTERVAL };
+            let round_passed = sent.refusal.as_ref().and_then(|refusal| refusal.round_passed);
+            let is_old = |known: &ProvenAccount| {
+                known.height < height && self.now >= known.at + interval
+                    || Some(known.height) < round_passed
+            };
+            needed.extend(sent.table_to_check(height).map(StateKey::Table).map(Query::Entry));
             let known = self.accounts.get(&sender);
             if known.map_or(self.now >= sent.since + POLL_INTERVAL, is_old) {
                 needed.insert(Query::Entry(StateKey::Account(sender)));
@@ -483,26 +520,16 @@ impl Outbox {
     }
 }
 
-impl Sent {
-    const fn is_supported(&self, rules: u32) -> bool {
-        self.transaction.transaction().operation.min_rules() <= rules
+impl Peer {
+    /// Whether it is a validator of a network that tolerates no faulty one.
+    fn is_trusted(&self, follower: &Follower) -> bool {
+        let validators = follower.validators();
+        validators.faults() == 0 && validators.index(&self.id).is_some()
     }
+}
 
-    /// Whether a peer has accepted it.
-    fn is_accepted(&self) -> bool {
-        self.statuses.values().any(|response| matches!(response, Some(Ok(()))))
-    }
-
-    /// The first reason that a peer gave for refusing it.
-    fn reject_reason(&self) -> Option<SubmitError> {
-        let mut reasons =
-            self.statuses.values().filter_map(|response| response.as_ref()?.as_ref().err());
-        let reason = reasons.next()?;
-        Some(match reason.read() {
-            Some(RejectReason::Rejected(rejection)) => SubmitError::Refused(rejection.into()),
-            Some(RejectReason::MempoolFull) => SubmitError::Refused(CommandError::MempoolFull),
-            Some(RejectReason::TooManyTables) => SubmitError::Refused(CommandError::TooManyTables),
-            None => SubmitError::Unnamed,
-        })
+impl ProvenAccount {
+    fn used_nonce(&self) -> Nonce {
+        self.account.unwrap_or_default().nonce
     }
 }

@@ -1,30 +1,19 @@
 //! Determines the result of each transaction in flight.
 //!
-//! A transaction is final if a peer proves that a final block includes it. Without such a proof,
-//! the account's proven nonce decides: the transaction is final if its nonce was the last one used
-//! and no other transaction was signed with it. A refusal cannot be proved. In case it is false,
-//! the next transaction reuses the nonce, so at most one of the two can take effect.
+//! A transaction is final if a peer proves that a final block includes it. It has failed if proofs
+//! show that no block has included it, and that none can. If its nonce is used and no peer can prove
+//! by which transaction, it fails with [`Rejection::NonceUsed`], which leaves its effect open.
 
 use alloc::vec::Vec;
-use core::time::Duration;
 
-use super::{Outbox, Output, POLL_INTERVAL, ProvenAccount};
+use super::sent::{MIN_RESEND_INTERVAL, Report, Sent, UsedNonce};
+use super::{Outbox, Output, POLL_INTERVAL, ProvenAccount, STATUS_TIMEOUT};
 use crate::block::Height;
 use crate::chain::{Item, Nonce, Operation, Rejection, Transaction, TransactionId};
-use crate::event::{CommandError, Fault, LinkId, Notice};
-use crate::ledger::Account;
-use crate::light::{Follower, SubmitStatus};
-use crate::node::common::output::SubmitError;
+use crate::event::{Fault, LinkId, Notice};
+use crate::light::{Follower, RejectReason, SubmitStatus};
+use crate::node::common::output::{LightEvent, SubmitError};
 use crate::wire::limits;
-
-/// The time that peers have to accept or refuse a transaction.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time that peers which never respond have to include a transaction in a block.
-const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
-/// The time that silent peers have to prove which transaction used a nonce. It covers a resend.
-const PROOF_TIMEOUT: Duration = Duration::from_secs(20);
-/// The number of blocks that must pass in that time before the transaction counts as skipped.
-const MIN_MISSED_BLOCKS: u64 = 2;
 
 impl Outbox {
     /// Records a peer's response to a transaction.
@@ -41,6 +30,9 @@ impl Outbox {
             return;
         }
         self.has_statuses = true;
+        // The peer has, or has had, a copy to relay.
+        sent.is_exposed |= !matches!(&status, SubmitStatus::Refused(reason)
+            if !matches!(reason.read(), Some(RejectReason::Rejected(Rejection::NonceUsed { .. }))));
         match status {
             SubmitStatus::Taken => *response = Some(Ok(())),
             SubmitStatus::Refused(reason) => *response = Some(Err(reason)),
@@ -57,7 +49,7 @@ impl Outbox {
         for (id, sent) in &mut self.sent {
             sent.proofs.retain(|link, (height, proof)| {
                 let Some(header) = follower.header(*height) else {
-                    // For blocks that are too old, the nonce decides.
+                    // Older blocks are left to the search.
                     let is_ahead = *height > follower.height();
                     behind = behind.or(is_ahead.then_some(*link));
                     return is_ahead;
@@ -78,54 +70,70 @@ impl Outbox {
         proved.into_iter().for_each(|(id, height)| self.finish(&id, height));
     }
 
-    /// Resolves transactions from their senders' proven nonces.
-    pub(super) fn compare_nonces(&mut self) {
-        for id in self.sent.keys().copied().collect::<Vec<_>>() {
+    /// Resolves transactions from their senders' proven nonces. `tip` is the newest known height.
+    pub(super) fn compare_nonces(&mut self, tip: Height) {
+        for id in self.ids() {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
-            let Transaction { sender, nonce, expires, operation } = sent.transaction.transaction();
-            let (nonce, expires) = (*nonce, *expires);
-            let Some(ProvenAccount { height, account, .. }) = self.accounts.get(&sender.peer)
-            else {
+            let (sender, nonce) = sent.slot();
+            let Transaction { expires, ref operation, .. } = *sent.transaction.transaction();
+            let Some(known) = self.accounts.get(&sender) else { continue };
+            // A removed account no longer shows which nonces it has used.
+            if known.account.is_none() && operation.needs_account() {
                 continue;
-            };
-            let created = (!operation.needs_account()).then(Account::default);
-            let Some(account) = account.or(created) else { continue };
-            let (height, used) = (*height, account.nonce);
-            // The transaction may have been signed elsewhere.
-            if sender.peer == self.signer.peer() {
-                self.inherited.get_or_insert(Nonce(used.0.saturating_add(limits::NONCE_GAP)));
             }
-            if used < nonce {
-                if height > expires {
-                    self.fail(&id, Rejection::Expired { expires });
+            let (height, last) = (known.height, known.used_nonce());
+            // The transaction may have been signed elsewhere.
+            if sender == self.signer.peer() {
+                self.inherited.get_or_insert(Nonce(last.0.saturating_add(limits::NONCE_GAP)));
+            }
+            if last < nonce {
+                sent.note_unused(height);
+                let round_passed = sent.refusal.as_ref().and_then(|refusal| refusal.round_passed);
+                if height > expires || round_passed.is_some_and(|passed| passed <= height) {
+                    self.rule_out(&id, Rejection::Expired { expires });
                 }
                 continue;
             }
-            let is_last = used == nonce && sent.has_unique_nonce;
-            let may_collide = sender.peer == self.signer.peer() && Some(nonce) <= self.inherited;
-            if is_last && sent.proofs.is_empty() && !may_collide {
-                self.finish(&id, height);
-                continue;
-            }
-            // Another transaction may have used this nonce or a later one; a peer can prove which.
-            let nonce_used_at = *sent.nonce_used_at.get_or_insert_with(|| {
+            let used = *sent.used.get_or_insert_with(|| {
+                // Sending it again asks for a proof.
                 sent.statuses.clear();
-                self.now
+                (sent.resend_at, sent.interval) = (self.now, MIN_RESEND_INTERVAL);
+                UsedNonce { at: self.now, height: tip.min(expires) }
             });
-            // An earlier process may have used it. Only peers that never respond leave no choice
-            // but to assume that it has not.
-            let needs_proof = may_collide && self.has_statuses;
-            let is_unanswered = is_last && needs_proof && sent.reject_reason().is_none();
-            let timeout = if is_unanswered { PROOF_TIMEOUT } else { STATUS_TIMEOUT };
-            if self.now < nonce_used_at + timeout {
-                continue;
-            }
-            if is_last && !needs_proof {
-                self.finish(&id, height);
-            } else {
-                self.fail(&id, Rejection::NonceUsed { next: Nonce(used.0.saturating_add(1)) });
+            let is_searched = sent.searched >= used.height;
+            if is_searched && sent.is_absent_below {
+                self.rule_out(&id, nonce_used(last));
+            } else if is_searched && self.now >= used.at + STATUS_TIMEOUT
+                || !self.has_statuses
+                    && sender == self.signer.peer()
+                    && Some(nonce) > self.inherited
+            {
+                self.resolve_without_proof(&id);
             }
         }
+    }
+
+    /// Resolves a transaction whose nonce is used, when no peer can prove by which. It is final if
+    /// nothing else can have been signed with that nonce, short of a second device with the key.
+    pub(super) fn resolve_without_proof(&mut self, id: &TransactionId) {
+        let Some(sent) = self.sent.get(id) else { return };
+        let (sender, nonce) = sent.slot();
+        let (Some(used), Some(known)) = (sent.used, self.accounts.get(&sender)) else { return };
+        let last = known.used_nonce();
+        let may_collide = sent.is_presigned || Some(nonce) <= self.inherited;
+        // Peers that never respond leave no choice but to assume that nothing has collided.
+        // That is too bold for a retry from an earlier process, and for the no-op of a fresh read.
+        let is_retry = sender == self.signer.peer() && sent.is_presigned && !sent.is_absent_below;
+        let needs_proof = may_collide && (self.has_statuses || is_retry)
+            || sent.transaction.transaction().does_nothing();
+        if last == nonce && sent.has_unique_nonce && !needs_proof {
+            return self.finish(id, used.height);
+        }
+        let error = SubmitError::Refused(nonce_used(last).into());
+        if sent.submission().is_some() {
+            self.report_unconfirmed(id, error.clone());
+        }
+        self.fail(id, error);
     }
 
     /// Fails the transactions that need later `rules`. The proof of a sender's account shows that
@@ -136,60 +144,7 @@ impl Outbox {
             !sent.is_supported(rules) && self.accounts.contains_key(sender)
         });
         for id in unsupported.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.fail(&id, Rejection::OldRules);
-        }
-    }
-
-    /// Reports the peers' acceptance or refusal of each transaction.
-    pub(super) fn apply_statuses(&mut self, height: Height) {
-        for id in self.sent.keys().copied().collect::<Vec<_>>() {
-            let Some(sent) = self.sent.get_mut(&id) else { continue };
-            let is_late = self.now >= sent.since + STATUS_TIMEOUT;
-            let all_responded =
-                self.peers.iter().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
-            if sent.is_accepted() {
-                self.accept(&id);
-            } else if let Some(reject_reason) =
-                sent.reject_reason().filter(|_| all_responded || is_late)
-            {
-                match (reject_reason, sent.submission) {
-                    // The proven nonce will show whether this transaction itself used it.
-                    (
-                        SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed {
-                            ..
-                        })),
-                        _,
-                    ) if !is_late || sent.submission.is_none() => {}
-                    (reject_reason, Some(submission)) => {
-                        self.sent.remove(&id);
-                        self.outputs.push_back(Output::Submitted(submission, Err(reject_reason)));
-                    }
-                    (SubmitError::Refused(CommandError::Rejected(rejection)), None)
-                        if rejection != Rejection::NoRoom =>
-                    {
-                        self.fail(&id, rejection);
-                    }
-                    // Other peers may still accept it.
-                    (
-                        SubmitError::Refused(_)
-                        | SubmitError::Unproven(_)
-                        | SubmitError::Unnamed
-                        | SubmitError::Silence,
-                        None,
-                    ) => {}
-                }
-            } else if self.now >= sent.since + INCLUSION_TIMEOUT {
-                // Peers of an older release never respond, even when they refuse.
-                let was_skipped = height.0 >= sent.height.0.saturating_add(MIN_MISSED_BLOCKS);
-                match sent.submission {
-                    Some(submission) if was_skipped && !sent.statuses.is_empty() => {
-                        self.abandon(&id);
-                        let answer = Err(SubmitError::Silence);
-                        self.outputs.push_back(Output::Submitted(submission, answer));
-                    }
-                    Some(_) | None => self.accept(&id),
-                }
-            }
+            self.rule_out(&id, Rejection::OldRules);
         }
     }
 
@@ -202,61 +157,72 @@ impl Outbox {
         self.outputs.extend(notices.into_iter().map(Output::Notify));
     }
 
-    fn abandon(&mut self, id: &TransactionId) {
-        let Some(sent) = self.sent.remove(id) else { return };
-        let Transaction { sender, nonce, .. } = sent.transaction.transaction();
-        if sender.peer == self.signer.peer() {
-            self.abandoned = self.abandoned.max(*nonce);
-        }
-    }
-
-    fn accept(&mut self, id: &TransactionId) {
+    pub(super) fn accept(&mut self, id: &TransactionId) {
         let Some(sent) = self.sent.get_mut(id) else { return };
-        let Some(submission) = sent.submission.take() else { return };
-        if sent.transaction.transaction().sender.peer == self.signer.peer() {
+        // A no-op has skipped the gap like any other transaction.
+        if sent.slot().0 == self.signer.peer() {
             self.nonce_gap = 0;
         }
-        self.outputs.push_back(Output::Submitted(submission, Ok(*id)));
+        if let Some(submission) = sent.submission() {
+            sent.report = Report::Accepted;
+            self.outputs.push_back(Output::Submitted(submission, Ok(*id)));
+        }
     }
 
     /// Completes a transaction that is final.
-    fn finish(&mut self, id: &TransactionId, height: Height) {
+    pub(super) fn finish(&mut self, id: &TransactionId, height: Height) {
         self.accept(id);
         let Some(sent) = self.sent.remove(id) else { return };
-        let Transaction { sender, nonce, operation, .. } = sent.transaction.transaction();
-        if let Some(ProvenAccount { account, .. }) = self.accounts.get_mut(&sender.peer) {
+        let (transaction, (sender, nonce)) = (sent.transaction.transaction(), sent.slot());
+        if let Some(ProvenAccount { account, .. }) = self.accounts.get_mut(&sender) {
             // A claim creates its sender's account.
             let account = account.get_or_insert_default();
-            account.nonce = account.nonce.max(*nonce);
+            account.nonce = account.nonce.max(nonce);
         }
-        let done = self.effects.on_final(*id, height, sent.transaction.transaction());
-        self.outputs.extend(done.map(Output::Notify));
-        if let Operation::Roll { table, round } = operation {
-            self.effects.on_rolled(*table, *round);
+        if let Some(done) = self.effects.on_final(*id, height, transaction) {
+            self.report_result(&sent, done);
+        }
+        if let Operation::Roll { table, round } = transaction.operation {
+            self.effects.on_rolled(table, round);
         }
         // Transactions with the same nonce can no longer become final.
-        let rivals = self.sent.iter().filter(|(_, other)| {
-            let other = other.transaction.transaction();
-            (other.sender.peer, other.nonce) == (sender.peer, *nonce)
-        });
-        let rejection = if sent.transaction.transaction().does_nothing() {
-            Rejection::Withdrawn
-        } else {
-            Rejection::NonceUsed { next: Nonce(nonce.0.saturating_add(1)) }
-        };
-        for rival in rivals.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.fail(&rival, rejection.clone());
+        let rejection =
+            if transaction.does_nothing() { Rejection::Withdrawn } else { nonce_used(nonce) };
+        for rival in self.ids() {
+            if self.sent.get(&rival).is_some_and(|it| it.slot() == (sender, nonce)) {
+                self.rule_out(&rival, rejection.clone());
+            }
         }
     }
 
+    /// Fails a transaction that blocks exclude: with the peers' reason if they have refused it, and
+    /// otherwise with `rejection`.
+    fn rule_out(&mut self, id: &TransactionId, rejection: Rejection) {
+        let refusal = self.sent.get_mut(id).and_then(|sent| sent.refusal.take());
+        self.fail(id, refusal.map_or(SubmitError::Refused(rejection.into()), |it| it.error));
+    }
+
     /// Fails a transaction that can no longer become final.
-    fn fail(&mut self, id: &TransactionId, rejection: Rejection) {
+    pub(super) fn fail(&mut self, id: &TransactionId, error: SubmitError) {
         let Some(sent) = self.sent.remove(id) else { return };
-        self.outputs.push_back(match sent.submission {
-            Some(submission) => {
-                Output::Submitted(submission, Err(SubmitError::Refused(rejection.into())))
-            }
-            None => Output::Notify(Notice::Failed { id: *id, rejection }),
+        let submission = sent.submission();
+        if submission.is_some() {
+            let event = LightEvent::Refused { submission, id: *id, error, is_confirmed: true };
+            self.outputs.push_back(Output::Report(event));
+        } else {
+            self.report_result(&sent, error.into_failure(*id));
+        }
+    }
+
+    fn report_result(&mut self, sent: &Sent, result: Notice) {
+        self.outputs.push_back(match sent.report {
+            Report::Due(_) | Report::Accepted => Output::Notify(result),
+            Report::Unconfirmed => Output::Report(LightEvent::Resolved(result)),
+            Report::Never => return,
         });
     }
+}
+
+const fn nonce_used(Nonce(last): Nonce) -> Rejection {
+    Rejection::NonceUsed { next: Nonce(last.saturating_add(1)) }
 }

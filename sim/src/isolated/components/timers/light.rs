@@ -78,14 +78,15 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// A silent neighbour delays the result of a submission only for a while.
+    /// A silent neighbour delays the result of a submission only for a while, and so does a no-op
+    /// that never becomes final.
     fn statuses(&mut self) -> Result<()> {
         self.rig.connect(&self.script.members[2])?;
         let id = self.submit()?;
         let reason = Reason::of(&RejectReason::Rejected(Rejection::NothingToTransfer));
         let refusal = Packet::Reaction { id, reaction: SubmitStatus::Refused(reason) };
         self.rig.unicast(self.link, &refusal)?;
-        expect(&mut self.rig, "a refusal beside a silent neighbour", exactly(2_000), has_result)?;
+        expect(&mut self.rig, "an unconfirmed refusal", exactly(2_000 + 2_000), has_result)?;
         self.submit()?;
         expect(&mut self.rig, "a submission to silent neighbours", exactly(25_000), has_result)
     }

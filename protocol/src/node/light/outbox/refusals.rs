@@ -1,0 +1,174 @@
+//! Confirms refusals before they are reported (`docs/outcomes.md`).
+//!
+//! A peer that refuses a transaction may be behind, or may lie and submit it later. A refusal is
+//! therefore believed only from validators of which none may be faulty. Otherwise a block has to
+//! rule the transaction out: a no-op uses its nonce, or its round passes. If that takes too long,
+//! the refusal is reported as unconfirmed, and the transaction stays tracked.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::sent::{MAX_RESEND_INTERVAL, Report, Sent};
+use super::{MAX_PENDING, Outbox, Output, STATUS_TIMEOUT};
+use crate::block::Height;
+use crate::chain::{Rejection, TableEntry, TableId, TransactionId};
+use crate::craps::TableError;
+use crate::event::CommandError;
+use crate::node::common::output::{LightEvent, SubmitError};
+use crate::time::Time;
+
+/// The time that a block has to confirm a refusal before it is reported.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
+/// The delay of a no-op that is probably not needed, because the round has passed.
+const NO_OP_DELAY: Duration = Duration::from_secs(1);
+/// The time that peers which never respond have to include a transaction in a block.
+const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
+/// The number of blocks that must pass in that time before the transaction counts as skipped.
+const MIN_MISSED_BLOCKS: u64 = 2;
+
+/// A refusal that no block has confirmed yet.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub(super) error: SubmitError,
+    report_at: Time,
+    no_op_at: Time,
+    no_op_interval: Duration,
+    /// The height at which the round of its table was last checked.
+    checked: Height,
+    /// A height at which the round of its operation had passed.
+    pub(super) round_passed: Option<Height>,
+}
+
+impl Outbox {
+    /// Acts on the peers' acceptance or refusal of each transaction.
+    pub(super) fn apply_statuses(&mut self, height: Height) {
+        for id in self.ids() {
+            let Some(sent) = self.sent.get_mut(&id) else { continue };
+            let is_late = self.now >= sent.since + STATUS_TIMEOUT;
+            let all_responded =
+                self.peers.keys().all(|it| matches!(sent.statuses.get(it), Some(Some(_))));
+            if sent.is_accepted() {
+                self.accept(&id);
+            } else if sent.refusal.is_some() {
+                self.confirm_refusal(&id, height);
+            } else if let Some(error) =
+                sent.reject_reason().filter(|_| sent.used.is_none() && (all_responded || is_late))
+            {
+                sent.is_exposed |= !all_responded;
+                self.on_refused(&id, error);
+                self.confirm_refusal(&id, height);
+            } else if self.now >= sent.since + INCLUSION_TIMEOUT {
+                // Peers of release 0.1.0 never respond, even when they refuse.
+                let was_skipped = height.0 >= sent.height.0.saturating_add(MIN_MISSED_BLOCKS)
+                    && !(self.has_statuses || sent.statuses.is_empty() || sent.used.is_some());
+                if was_skipped && sent.submission().is_some() {
+                    self.abandon(&id);
+                } else {
+                    self.accept(&id);
+                }
+            }
+        }
+    }
+
+    fn on_refused(&mut self, id: &TransactionId, error: SubmitError) {
+        let Some(sent) = self.sent.get_mut(id) else { return };
+        let rejection = error.rejection();
+        let is_overload = error == SubmitError::Refused(CommandError::MempoolFull)
+            || rejection == Some(&Rejection::NoRoom);
+        if !sent.is_exposed || sent.report == Report::Never {
+            return self.fail(id, error);
+        }
+        if is_overload || sent.report == Report::Accepted && rejection.is_none() {
+            // A no-op would find no room either. It is sent again, and other peers may accept it.
+            return self.accept(id);
+        }
+        let transaction = sent.transaction.transaction();
+        if transaction.sender.peer != self.signer.peer() || !transaction.operation.needs_account() {
+            // No no-op can replace a claim or another account's transaction.
+            if sent.report == Report::Accepted {
+                return self.fail(id, error);
+            }
+            self.report_unconfirmed(id, error);
+            self.sent.remove(id);
+            return;
+        }
+        let can_wait = matches!(rejection, Some(Rejection::Table(TableError::WrongRound { .. })));
+        sent.refusal = Some(Refusal {
+            error,
+            report_at: self.now + CONFIRMATION_TIMEOUT,
+            no_op_at: self.now + if can_wait { NO_OP_DELAY } else { Duration::ZERO },
+            no_op_interval: CONFIRMATION_TIMEOUT,
+            checked: Height(0),
+            round_passed: None,
+        });
+    }
+
+    /// Sends a no-op for a refused transaction, and reports the refusal, if either is due.
+    fn confirm_refusal(&mut self, id: &TransactionId, height: Height) {
+        let Some(slot) = self.sent.get(id).map(Sent::slot) else { return };
+        let has_rival = self.sent.values().any(|it| it.slot() == slot && !it.is_refused());
+        let Some(sent) = self.sent.get_mut(id) else { return };
+        let Some(refusal) = &mut sent.refusal else { return };
+        let error = (self.now >= refusal.report_at).then(|| refusal.error.clone());
+        if self.now >= refusal.no_op_at && !has_rival && sent.used.is_none() {
+            refusal.no_op_at = self.now + refusal.no_op_interval;
+            refusal.no_op_interval = (refusal.no_op_interval * 2).min(MAX_RESEND_INTERVAL);
+            let no_op = self.signer.no_op_for(&sent.transaction);
+            if let Some(no_op) = no_op.filter(|it| !self.sent.contains_key(&it.id())) {
+                self.track(Sent::new(no_op, Report::Never, self.now, height));
+            }
+        }
+        if let Some(error) = error {
+            self.report_unconfirmed(id, error);
+        }
+    }
+
+    /// Reports a refusal that may be false, unless one has been reported.
+    pub(super) fn report_unconfirmed(&mut self, id: &TransactionId, error: SubmitError) {
+        let is_awaited = |it: &&mut Sent| matches!(it.report, Report::Due(_) | Report::Accepted);
+        let Some(sent) = self.sent.get_mut(id).filter(is_awaited) else { return };
+        let submission = sent.submission();
+        sent.report = Report::Unconfirmed;
+        let event = LightEvent::Refused { submission, id: *id, error, is_confirmed: false };
+        self.outputs.push_back(Output::Report(event));
+        let dormant: Vec<_> = self.sent.values().filter(|it| it.is_dormant()).collect();
+        let oldest = dormant.iter().min_by_key(|it| it.since).map(|it| it.transaction.id());
+        if let Some(oldest) = oldest.filter(|_| dormant.len() > MAX_PENDING) {
+            self.sent.remove(&oldest);
+        }
+    }
+
+    /// Gives up on a transaction that silent peers have left out of their blocks.
+    fn abandon(&mut self, id: &TransactionId) {
+        self.report_unconfirmed(id, SubmitError::Silence);
+        let slot = self.sent.remove(id).map(|sent| sent.slot());
+        if let Some((_, nonce)) = slot.filter(|(sender, _)| *sender == self.signer.peer()) {
+            self.abandoned = self.abandoned.max(nonce);
+        }
+    }
+
+    /// Notes the refused transactions whose round has passed, according to a table's proof.
+    pub(super) fn check_rounds(&mut self, id: TableId, height: Height, entry: Option<&TableEntry>) {
+        for sent in self.sent.values_mut() {
+            if let Some((table, Some(round))) = sent.transaction.transaction().operation.place()
+                && let Some(refusal) = sent.refusal.as_mut().filter(|_| table == id)
+            {
+                // A table that has closed is not queried again.
+                refusal.checked = if entry.is_some() { height } else { Height(u64::MAX) };
+                if entry.is_some_and(|entry| entry.table.round() > round) {
+                    refusal.round_passed.get_or_insert(height);
+                }
+            }
+        }
+    }
+}
+
+impl Sent {
+    /// The table whose proof at `height` may confirm its refusal.
+    pub(super) fn table_to_check(&self, height: Height) -> Option<TableId> {
+        let refusal = self.refusal.as_ref()?;
+        let (table, round) = self.transaction.transaction().operation.place()?;
+        let is_open = refusal.round_passed.is_none() && self.used.is_none();
+        (is_open && round.is_some() && refusal.checked < height).then_some(table)
+    }
+}

@@ -1,0 +1,165 @@
+//! A transaction that has been sent, with what peers have said about it.
+
+use alloc::collections::BTreeMap;
+use core::time::Duration;
+
+use super::refusals::Refusal;
+use crate::block::Height;
+use crate::chain::{Nonce, Proof, Rejection, VerifiedTransaction};
+use crate::event::{CommandError, LinkId};
+use crate::identity::PeerId;
+use crate::light::{Reason, RejectReason};
+use crate::node::common::output::{SubmissionId, SubmitError};
+use crate::node::common::signer::EXPIRES_AFTER_BLOCKS;
+use crate::time::Time;
+
+/// The initial interval for resending to peers that have not responded. It doubles each time.
+pub(super) const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
+/// The limit of that interval.
+pub(super) const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
+
+#[derive(Debug)]
+pub(super) struct Sent {
+    pub(super) transaction: VerifiedTransaction,
+    pub(super) report: Report,
+    pub(super) since: Time,
+    /// The newest known height at that time.
+    pub(super) height: Height,
+    /// The peers that it was sent to, each with its response, if any.
+    pub(super) statuses: BTreeMap<LinkId, Option<Result<(), Reason>>>,
+    pub(super) resend_at: Time,
+    pub(super) interval: Duration,
+    /// Whether no other transaction was signed here with its nonce.
+    pub(super) has_unique_nonce: bool,
+    /// Whether it was signed before its submission, perhaps long ago.
+    pub(super) is_presigned: bool,
+    /// Whether a copy may survive its refusal by all peers.
+    pub(super) is_exposed: bool,
+    pub(super) refusal: Option<Refusal>,
+    /// Peers' proofs of inclusion, held until the block's header is known.
+    pub(super) proofs: BTreeMap<LinkId, (Height, Proof)>,
+    /// Set once its nonce is known to be used.
+    pub(super) used: Option<UsedNonce>,
+    /// The height above which it is searched for.
+    pub(super) searched: Height,
+    /// Whether it is proved absent up to that height. Otherwise the search began at an estimate.
+    pub(super) is_absent_below: bool,
+}
+
+/// What the driver has been told about a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Report {
+    /// Nothing yet.
+    Due(SubmissionId),
+    Accepted,
+    /// That it was refused, but may still become final.
+    Unconfirmed,
+    /// It is the outbox's own no-op, of which the driver is told nothing.
+    Never,
+}
+
+/// The finding that a transaction's nonce is used, by itself or by another.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct UsedNonce {
+    pub(super) at: Time,
+    /// The highest block that can include the transaction.
+    pub(super) height: Height,
+}
+
+impl Sent {
+    pub(super) fn new(
+        transaction: VerifiedTransaction,
+        report: Report,
+        now: Time,
+        height: Height,
+    ) -> Self {
+        let expires = transaction.transaction().expires;
+        Self {
+            transaction,
+            report,
+            since: now,
+            height,
+            statuses: BTreeMap::new(),
+            resend_at: now,
+            interval: MIN_RESEND_INTERVAL,
+            has_unique_nonce: true,
+            is_presigned: false,
+            is_exposed: false,
+            refusal: None,
+            proofs: BTreeMap::new(),
+            used: None,
+            searched: Height(expires.0.saturating_sub(EXPIRES_AFTER_BLOCKS)),
+            is_absent_below: false,
+        }
+    }
+
+    /// Its sender and nonce. Of the transactions that share them, at most one becomes final.
+    pub(super) const fn slot(&self) -> (PeerId, Nonce) {
+        let transaction = self.transaction.transaction();
+        (transaction.sender.peer, transaction.nonce)
+    }
+
+    pub(super) const fn submission(&self) -> Option<SubmissionId> {
+        match self.report {
+            Report::Due(submission) => Some(submission),
+            Report::Accepted | Report::Unconfirmed | Report::Never => None,
+        }
+    }
+
+    pub(super) const fn is_supported(&self, rules: u32) -> bool {
+        self.transaction.transaction().operation.min_rules() <= rules
+    }
+
+    /// Whether a peer has accepted it.
+    pub(super) fn is_accepted(&self) -> bool {
+        self.statuses.values().any(|response| matches!(response, Some(Ok(()))))
+    }
+
+    /// Whether it is tracked only until a block confirms its refusal. Its nonce is free.
+    pub(super) fn is_refused(&self) -> bool {
+        self.refusal.is_some() && !self.is_accepted()
+    }
+
+    /// Whether the next transaction may be signed. It could overtake one that waits for room.
+    pub(super) fn admits_successor(&self) -> bool {
+        let awaits_room = self.refusal.is_none() && self.reject_reason().is_some();
+        self.is_accepted() || self.submission().is_none() && !awaits_room
+    }
+
+    /// Whether nobody waits for it, so that it causes no polling.
+    pub(super) fn is_dormant(&self) -> bool {
+        self.report == Report::Unconfirmed && self.is_refused() && self.used.is_none()
+    }
+
+    /// Notes the proof that its nonce was unused at `height`.
+    pub(super) fn note_unused(&mut self, height: Height) {
+        self.searched = if self.is_absent_below { self.searched.max(height) } else { height };
+        self.is_absent_below = true;
+    }
+
+    /// The first reason that a peer gave for refusing it. A used nonce is none, because the
+    /// transaction itself may have used it.
+    pub(super) fn reject_reason(&self) -> Option<SubmitError> {
+        self.statuses.values().find_map(|response| {
+            Some(SubmitError::Refused(match response.as_ref()?.as_ref().err()?.read() {
+                Some(RejectReason::Rejected(Rejection::NonceUsed { .. })) => return None,
+                Some(RejectReason::Rejected(rejection)) => rejection.into(),
+                Some(RejectReason::MempoolFull) => CommandError::MempoolFull,
+                Some(RejectReason::TooManyTables) => CommandError::TooManyTables,
+                None => return Some(SubmitError::Unnamed),
+            }))
+        })
+    }
+
+    /// Whether a peer's refusal may pass, so that it is sent the transaction again.
+    pub(super) fn is_worth_repeating(&self, reason: &Reason) -> bool {
+        match reason.read() {
+            // Its rival may be only pending.
+            Some(RejectReason::Rejected(Rejection::NonceUsed { .. })) => self.used.is_none(),
+            Some(RejectReason::MempoolFull | RejectReason::Rejected(Rejection::NoRoom)) => {
+                self.report == Report::Accepted
+            }
+            Some(RejectReason::Rejected(_) | RejectReason::TooManyTables) | None => false,
+        }
+    }
+}

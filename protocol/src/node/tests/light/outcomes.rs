@@ -1,0 +1,255 @@
+//! What a light node reports when replies are lost, or refusals may be false.
+
+use super::*;
+use crate::craps::TableError;
+use crate::event::Fault;
+use crate::light::{BlockLeaves, HeaderChain};
+
+/// The usual game: one validator, to which a light node with 500 chips is linked.
+fn game() -> Network {
+    let mut net = Network::validators(1).players(LIGHT).build();
+    net.start(0);
+    net.await_dice_key();
+    net.start_light(LIGHT, [7; 32]);
+    net.pay(0, LIGHT, 500);
+    net
+}
+
+fn to_host(net: &Network, amount: u64) -> Operation {
+    Operation::Transfer { to: net.address(0), amount: Chips(amount) }
+}
+
+fn account(net: &Network) -> crate::ledger::Account {
+    net.node(0).state().account(&net.peer(LIGHT)).unwrap()
+}
+
+fn too_few(have: u64, need: u64) -> Rejection {
+    Rejection::InsufficientFunds { have: Chips(have), need: Chips(need) }
+}
+
+fn grow(net: &mut Network, blocks: usize) {
+    for _ in 0..blocks {
+        net.execute(0, to_host(net, 1));
+    }
+}
+
+/// Pays 100 chips, and cuts the light node off before any reply. Returns the payment's height.
+fn pay_without_reply(net: &mut Network) -> (SubmissionId, Height) {
+    let submission = net.submit_light(Command::Operate(to_host(net, 100)));
+    net.wait_until(MINUTE, |net| !net.light(LIGHT).withdrawals().is_empty());
+    let id = net.light(LIGHT).withdrawals()[0].0;
+    net.wait_until(MINUTE, |net| net.node(0).is_waiting(&id));
+    net.disconnect(LIGHT);
+    net.wait_until(MINUTE, |net| account(net).balance == Chips(400));
+    (submission, net.node(0).header().height)
+}
+
+#[test]
+fn payment_whose_reply_is_lost_is_proved_after_many_blocks_or_a_restart() {
+    let outages: [fn(&mut Network); 2] = [
+        |net| grow(net, 100),
+        |net| {
+            net.run_for(MINUTE);
+            net.crash(0);
+            net.start(0);
+            grow(net, 100);
+        },
+    ];
+    for outage in outages {
+        let mut net = game();
+        let (submission, height) = pay_without_reply(&mut net);
+        outage(&mut net);
+        net.link_up(LIGHT);
+        let start = net.now;
+        let id = net.answer(submission).unwrap();
+        assert_eq!(net.end(id), height);
+        assert!(net.now.since(start) < 2 * SECOND);
+    }
+}
+
+#[test]
+fn search_outlasts_a_lost_link_at_any_moment() {
+    for millis in (200..=600).step_by(100) {
+        let mut net = game();
+        let (submission, height) = pay_without_reply(&mut net);
+        grow(&mut net, 70);
+        net.link_up(LIGHT);
+        net.run_for(Duration::from_millis(millis));
+        // The link is dead, which the light node has yet to notice.
+        let link = net.hosts[0].links.remove(&LIGHT).unwrap();
+        net.deliver(0, Event::LinkDown { link });
+        net.any_may_close = true;
+        net.run_for(7 * SECOND);
+        net.disconnect(LIGHT);
+        net.run_for(MINUTE);
+        net.link_up(LIGHT);
+        let id = net.answer(submission).unwrap();
+        assert_eq!(net.end(id), height, "{millis} ms");
+    }
+}
+
+#[test]
+fn repeat_of_an_unconfirmed_payment_is_another_transaction() {
+    let mut net = Network::with_light(500);
+    net.play(to_host(&net, 1));
+    net.run_for(SECOND);
+    [2, 3].into_iter().for_each(|index| net.crash(index));
+    // With all chips promised, the no-op is refused too, and the nonce stays free.
+    net.operate(to_host(&net, 499)).unwrap();
+    (0..2).for_each(|_| assert!(net.operate(to_host(&net, 5)).is_err()));
+    let [first, second] = net.hosts[LIGHT].unconfirmed[..] else { panic!("two are unconfirmed") };
+    assert_ne!(first, second);
+}
+
+#[test]
+fn payment_of_an_earlier_epoch_is_proved() {
+    let mut net = game();
+    let (submission, height) = pay_without_reply(&mut net);
+    grow(&mut net, 70);
+    let epoch = net.node(0).status().epoch;
+    let change = Change { leave: none(), join: none(), rules: None };
+    net.execute(0, Operation::Propose { change: change.into() });
+    net.wait_until(MINUTE, |net| net.node(0).header().epoch > epoch);
+    net.link_up(LIGHT);
+    let id = net.answer(submission).unwrap();
+    assert_eq!(net.end(id), height);
+}
+
+#[test]
+fn stored_payment_is_found_by_the_next_process_and_its_rival_is_not() {
+    let mut net = game();
+    net.play(to_host(&net, 1));
+    let nonce = Nonce(account(&net).nonce.0 + 1);
+    let lifetime = crate::node::EXPIRES_AFTER_BLOCKS;
+    let [paid, rival] =
+        [10, 20].map(|it| net.light(LIGHT).presign(to_host(&net, it), nonce, lifetime));
+    net.crash(LIGHT);
+    // It is beyond the first page.
+    grow(&mut net, 70);
+    net.submit_elsewhere(paid.clone());
+    grow(&mut net, 70);
+    net.start_light(LIGHT, [8; 32]);
+    let submission = net.submit_light(Command::Submit(rival));
+    let used = Rejection::NonceUsed { next: Nonce(nonce.0 + 1) };
+    assert_eq!(net.answer(submission), Err(SubmitError::Refused(used.into())));
+    let submission = net.submit_light(Command::Submit(paid.clone()));
+    assert_eq!(net.answer(submission), Ok(paid.id()));
+    assert_eq!(Some(net.end(paid.id())), net.done(0, paid.id()));
+}
+
+#[test]
+fn outcome_stays_unknown_if_the_blocks_are_pruned() {
+    let mut net = game();
+    let (submission, height) = pay_without_reply(&mut net);
+    grow(&mut net, 70);
+    let label = Label::Block(height);
+    let record = net.hosts[0].journal.iter_mut().find(|record| record.label == label);
+    record.unwrap().bytes.clear();
+    net.link_up(LIGHT);
+    let start = net.now;
+    let error = net.answer(submission).unwrap_err();
+    assert!(matches!(error.rejection(), Some(Rejection::NonceUsed { .. })), "{error}");
+    assert_eq!(net.hosts[LIGHT].unconfirmed.len(), 1);
+    assert!(net.now.since(start) < 6 * SECOND);
+}
+
+#[test]
+fn refusal_needs_a_no_op_unless_a_sole_validator_makes_it() {
+    for (mut net, no_ops) in [(game(), 0), (Network::with_light(500), 1)] {
+        net.play(to_host(&net, 1));
+        net.run_for(SECOND);
+        let (start, nonce) = (net.now, account(&net).nonce);
+        let refusal = SubmitError::Refused(too_few(499, 500).into());
+        assert_eq!(net.operate(to_host(&net, 500)), Err(refusal));
+        assert!(net.now.since(start) < SECOND / 2);
+        net.run_for(SECOND);
+        assert_eq!(account(&net).nonce.0, nonce.0 + no_ops);
+        assert_eq!(net.hosts[LIGHT].unconfirmed, []);
+    }
+}
+
+#[test]
+fn refusal_without_a_quorum_is_unconfirmed_until_blocks_decide() {
+    for is_relayed in [false, true] {
+        let mut net = Network::with_light(500);
+        net.play(to_host(&net, 1));
+        net.run_for(SECOND);
+        let nonce = Nonce(account(&net).nonce.0 + 1);
+        let signed = net.light(LIGHT).presign(to_host(&net, 600), nonce, 1_000);
+        let id = signed.id();
+        [2, 3].into_iter().for_each(|index| net.crash(index));
+        // The view times out, so that no leader proposes the no-op.
+        net.run_for(MINUTE);
+        let start = net.now;
+        let submission = net.submit_light(Command::Submit(signed.clone()));
+        assert_eq!(net.answer(submission), Err(SubmitError::Refused(too_few(499, 600).into())));
+        assert_eq!(net.hosts[LIGHT].unconfirmed, [id]);
+        assert!(net.now.since(start) < 3 * SECOND);
+
+        // The no-op is lost, and the payment becomes valid.
+        net.linked = |one, other| one != LIGHT && other != LIGHT;
+        [0, 1].into_iter().for_each(|index| net.crash(index));
+        net.start_all(0..4);
+        net.pay(0, LIGHT, 500);
+        if is_relayed {
+            net.submit_elsewhere(signed);
+        }
+        net.run_for(SECOND);
+        net.connect(LIGHT, 0);
+        let result = match net.done(0, id) {
+            Some(height) => Notice::Done { id, height, table: None },
+            None => Notice::Failed { id, rejection: too_few(499, 600) },
+        };
+        assert_eq!(matches!(result, Notice::Done { .. }), is_relayed);
+        net.wait_until(MINUTE, |net| net.hosts[LIGHT].notices.contains(&result));
+    }
+}
+
+#[test]
+fn player_without_chips_gets_plain_refusals() {
+    let mut net = Network::with_light(500);
+    net.open_table();
+    net.play(Operation::Sit { table: TABLE });
+    let (table, round) = (TABLE, net.round());
+    net.play(Operation::Bet { table, round, bet: "pass".parse().unwrap(), amount: Chips(5) });
+    net.roll_as_light();
+    net.run_for(SECOND);
+    net.play(to_host(&net, account(&net).balance.0));
+    net.run_for(SECOND);
+    assert_eq!(net.operate(to_host(&net, 5)), Err(SubmitError::Refused(too_few(0, 5).into())));
+    let late = Rejection::Table(TableError::WrongRound { current: net.round() });
+    assert_eq!(
+        net.operate(Operation::Roll { table, round }),
+        Err(SubmitError::Refused(late.into()))
+    );
+    assert_eq!(net.hosts[LIGHT].unconfirmed, []);
+}
+
+#[test]
+fn forged_leaves_are_a_fault() {
+    let mut net = game();
+    let (_, height) = pay_without_reply(&mut net);
+    grow(&mut net, 70);
+    net.link_up(LIGHT);
+    net.run_for(SECOND);
+    let label = Label::Block(height);
+    let record = net.hosts[0].journal.iter().find(|record| record.label == label).unwrap();
+    let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes) else {
+        panic!("{label:?} is no block");
+    };
+    let (header, finalization) = (decided.block.header, decided.finalization.unwrap());
+    let leaves = crate::chain::Body::decode(&decided.block.body).unwrap().leaves();
+    let check = |from, header: crate::block::Header, leaves: &[Hash]| {
+        let mut finalization = finalization.clone();
+        finalization.block = header.hash();
+        let header_chain = HeaderChain { headers: List::new(vec![header]).unwrap(), finalization };
+        let leaves = List::new(vec![List::new(leaves.to_vec()).unwrap()]).unwrap();
+        net.light(LIGHT).follower().check_leaves(from, &BlockLeaves { header_chain, leaves }, false)
+    };
+    assert_eq!(check(height, header, &leaves), Ok(true));
+    assert_eq!(check(height.next(), header, &leaves), Err(Fault::BadBlock));
+    assert_eq!(check(height, header, &[]), Err(Fault::BadBlock));
+    let mut empty = header;
+    empty.commitments.transactions = crate::chain::Body::root_of(&[]);
+    assert_eq!(check(height, empty, &[]), Err(Fault::BadCertificate));
+}
