@@ -13,13 +13,13 @@ use core::future::{Future, poll_fn};
 use core::task::Poll;
 use core::time::Duration;
 
-use bitcraps_api::{Cause, EventView, Outcome, Outcomes, RequestError};
+use bitcraps_api::{Cause, Effect, EventView, Outcome, Outcomes, RequestError};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
 use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::light::{Proven, Query};
-use bitcraps_protocol::node::{QueryError, SubmitError};
+use bitcraps_protocol::node::QueryError;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
@@ -41,7 +41,7 @@ pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
 pub(crate) enum Request {
     Proof(Query, Slot<Result<Proven, QueryError>>),
-    Command(Box<Command>, Slot<Result<CommandId, SubmitError>>),
+    Command(Box<Command>, Slot<Result<CommandId, RequestError>>),
     Subscribe(Vec<StateKey>, Option<TableId>),
 }
 
@@ -177,7 +177,7 @@ impl Bridge {
         &self,
         command: Command,
         roll: Option<(TableId, Round)>,
-    ) -> Result<CommandId, SubmitError> {
+    ) -> Result<CommandId, RequestError> {
         let slot = Slot::default();
         self.0.borrow_mut().requests.push_back(Request::Command(Box::new(command), slot.clone()));
         let id = filled(&slot).await?;
@@ -194,9 +194,10 @@ impl Bridge {
         .await
     }
 
-    /// Returns the cause of a transaction's failure, if it failed.
-    pub(crate) fn cause(&self, id: TransactionId) -> Option<Cause> {
-        self.0.borrow().outcomes.cause(id)
+    /// Returns the cause and the effect of a transaction's failure, if it failed.
+    pub(crate) fn failure(&self, id: TransactionId) -> Option<(Cause, Effect)> {
+        let outcomes = &self.0.borrow().outcomes;
+        outcomes.cause(id).zip(outcomes.effect(id))
     }
 
     /// Sleeps for `pause`. A zero duration yields to other events.

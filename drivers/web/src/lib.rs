@@ -32,6 +32,7 @@ mod request;
 mod routes;
 mod scene;
 mod setup;
+mod submissions;
 #[cfg(test)]
 mod tests;
 mod tool;

@@ -23,9 +23,7 @@ use bitcraps_protocol::event::{
 };
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::mesh;
-use bitcraps_protocol::node::{
-    LightNode, LightOutput, LightSetup, QueryError, RequestId, SubmissionId, SubmitError,
-};
+use bitcraps_protocol::node::{LightNode, LightOutput, LightSetup, QueryError, RequestId};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::List;
@@ -40,6 +38,7 @@ use crate::joining::{Joining, NO_KEY, Next};
 use crate::request::{PageRequest, RequestContext};
 use crate::routes::directory;
 use crate::setup::{Setup, Start, bad};
+use crate::submissions::Submissions;
 use crate::watch::watch;
 
 const FRAME_BYTES: u32 = 65_535;
@@ -79,8 +78,7 @@ pub struct Page {
     /// The latest header chain, if it arrived before then.
     unsaved_headers: Option<Bytes>,
     requests: BTreeMap<RequestId, Slot<Result<bitcraps_protocol::light::Proven, QueryError>>>,
-    submissions:
-        BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, SubmitError>>>,
+    submissions: Submissions,
     outputs: VecDeque<PageOutput>,
 }
 
@@ -121,7 +119,7 @@ impl Page {
             headers_due_at: now,
             unsaved_headers: None,
             requests: BTreeMap::new(),
-            submissions: BTreeMap::new(),
+            submissions: Submissions::default(),
             outputs: VecDeque::new(),
         };
         // The script removes a used ticket from the URL, so a reload needs the network key stored.
@@ -429,10 +427,9 @@ impl Page {
                     Ok(id) => drop(self.requests.insert(id, slot)),
                     Err(none) => slot.set(Some(Err(none))),
                 },
-                Request::Command(command, slot) => match node.submit(self.now, *command) {
-                    Ok(id) => drop(self.submissions.insert(id, slot)),
-                    Err(refusal) => slot.set(Some(Err(SubmitError::Refused(refusal)))),
-                },
+                Request::Command(command, slot) => {
+                    self.submissions.start(node, self.now, *command, slot)
+                }
                 Request::Subscribe(keys, table) if self.wants_pushes => {
                     let keys = List::new(keys).expect("`watch` has at most three keys");
                     node.subscribe(self.now, keys, table);
@@ -463,12 +460,13 @@ impl Page {
             Stage::Following(node) => {
                 let updates = core::iter::from_fn(|| node.poll_update()).collect();
                 may_progress = self.bridge.note_pushes(updates, node.is_subscribed());
-                let outputs: Vec<_> = core::iter::from_fn(|| node.poll_output()).collect();
+                let events: Vec<_> = core::iter::from_fn(|| node.poll_event()).collect();
                 if let Some(entries) = node.poll_directory() {
                     self.keep("directory", directory(&entries));
                 }
-                for output in outputs {
-                    may_progress |= self.on_node(output);
+                for event in events {
+                    may_progress |=
+                        self.submissions.filter(event).is_none_or(|it| self.on_node(it));
                 }
             }
         }
@@ -499,9 +497,7 @@ impl Page {
                 }
             }
             LightOutput::Submitted { submission, answer } => {
-                if let Some(slot) = self.submissions.remove(&submission) {
-                    slot.set(Some(answer));
-                }
+                self.submissions.answer(submission, answer.map_err(RequestError::from));
             }
             LightOutput::Keep(bytes) => {
                 if self.now >= self.headers_due_at {

@@ -313,7 +313,7 @@ impl RequestContext {
             _ => None,
         };
         let mut played = PlayedView::new(TransactionView::of(id, outcome, ""), rolled);
-        played.cause = bridge.cause(id);
+        (played.cause, played.effect) = bridge.failure(id).unzip();
         json(&played)
     }
 }

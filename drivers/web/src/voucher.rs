@@ -48,11 +48,7 @@ pub(crate) async fn claim(
             return Ok(Claim::TakenBefore);
         }
         let payment = voucher.payment(account, height, to.get(), network);
-        match bridge
-            .submit(Command::Submit(payment.signed().clone()), None)
-            .await
-            .map_err(RequestError::from)
-        {
+        match bridge.submit(Command::Submit(payment.signed().clone()), None).await {
             Ok(id) => {
                 if let Outcome::Final { .. } = bridge.settled(id).await {
                     return Ok(Claim::Received { amount: account.balance.0 });

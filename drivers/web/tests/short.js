@@ -20,6 +20,7 @@ const JOURNEYS = {
   'group.test.js': ['a name and three taps lead to a first bet, and a returning player is not asked again'],
   'code.test.js': ['a remote control turns the join screen into the lobby, which survives a reload'],
   'dishonest.test.js': ['a player learns that the node lies, and what to do'],
+  'outcomes.test.js': ['a bet whose reply is lost for 100 blocks is placed once, and never said to have failed'],
   'refusals.test.js': ['a real node reports causes'],
 };
 const FOLDER = fileURLToPath(new URL('.', import.meta.url));

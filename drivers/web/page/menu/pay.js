@@ -42,8 +42,8 @@ const pending = new Set();
 /** A warning if a player could be mistaken for another, or an empty string. @param {string} key */
 export const namesakeWarning = (key) => (hasNamesake(key) ? words.namesake : '');
 
-/** Pays, and returns the confirmation. @param {PageNode} node @param {Person | string} recipient A player or an address. @param {string} amount */
-export async function pay(node, recipient, amount) {
+/** Pays, and returns the confirmation. @param {PageNode} node @param {Person | string} recipient A player or an address. @param {string} amount @param {(message: string) => void} [onDelay] */
+export async function pay(node, recipient, amount, onDelay) {
   const [name, id] = typeof recipient === 'string' ? [words.anAddress, recipient] : [recipient.name, recipient.key];
   if (id === node.key.peer || id === node.key.address) throw new Refused('bad_request', words.own);
   if (pending.has(id)) throw new Refused('busy', say(words.pending, { name }));
@@ -52,11 +52,8 @@ export async function pay(node, recipient, amount) {
     // An address that is made from a key lacks the proof of work that a new account needs.
     if (id !== recipient && !(await node.account(id)).exists)
       throw new Refused('not_found', say(words.noAccount, { name }));
-    const { state } = await execute(node, {
-      type: 'transfer',
-      to: id === recipient ? id : node.tool({ tool: 'address', peer: id }),
-      amount,
-    });
+    const to = id === recipient ? id : node.tool({ tool: 'address', peer: id });
+    const { state } = await execute(node, { type: 'transfer', to, amount }, onDelay);
     return say(state === 'final' ? words.sent : words.pending, { n: amount.replace(/\s*chips?$/i, ''), name });
   } finally {
     pending.delete(id);
@@ -100,6 +97,7 @@ export async function openPay(node, members) {
       node,
       picked ?? (await recipientOf(node, members.keys, values.to ?? '')),
       values.amount ?? '',
+      (message) => own.note(message),
     );
     // A second tap then finds nothing to send.
     element.reset();

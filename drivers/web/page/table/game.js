@@ -368,13 +368,19 @@ export class Game extends EventTarget {
   async act(operation, done = '', failed = () => null) {
     this.#doing.push(operation.type);
     this.changed();
+    const onDelay = (/** @type {string} */ message) => {
+      if (operation.type !== 'bet') return;
+      this.tell(message);
+      done ||= words.did.wentThrough;
+    };
     try {
-      const played = await execute(this.node, operation);
+      const played = await execute(this.node, operation, onDelay);
       await this.refresh();
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;
     } catch (error) {
-      const message = failed(causeOf(error)) ?? plain(messageOf(error), causeOf(error));
+      const own = hasCode(error, 'unknown') ? null : failed(causeOf(error));
+      const message = own ?? plain(messageOf(error), causeOf(error));
       if (message) this.tell(message, true);
       return null;
     } finally {

@@ -282,6 +282,7 @@ export const words = {
     notStaying: 'The table waits for your Ready again.',
     allOff: '{n} chips are off. Line and one-roll bets stay on.',
     allOn: '{n} chips are on, also on come-out rolls.',
+    wentThrough: 'Your bet went through.',
     unsent: 'Not placed yet: {bets}. Reconnecting…',
     late: 'Too late for that roll. Not placed: {bets}.',
     skipped: 'The host passed the dice on, which freed your seat. Tap a bet to play on.',

@@ -16,6 +16,10 @@ import { h } from './dom.js';
 
 /** The chain's limit on a name. */
 const NAME_BYTES = 64;
+/** The time after which the player is told that an outcome is not known yet. */
+const DELAY_MS = 8000;
+/** The causes with which the node gives up on an operation that may be final. */
+const OPEN_CAUSES = ['nonce_used', 'peers_silent'];
 
 /** A labelled field with the id `field-NAME`. @param {string} label @param {Record<string, unknown> & {name: string}} attributes */
 export function field(label, attributes) {
@@ -71,9 +75,24 @@ export function checkName(typed) {
   return name;
 }
 
-/** Submits an operation, and rejects unless it becomes final. @param {import('../node/node.js').PageNode} node @param {import('../../types.js').Operation} operation */
-export async function execute(node, operation) {
-  const played = await node.submit(operation).outcome;
-  if (played.state === 'failed') throw new Refused('failed', played.reason ?? '', played.cause);
-  return played;
+/**
+ * Submits an operation, and rejects unless it becomes final. The code `unknown` means that it may have.
+ *
+ * @param {import('../node/node.js').PageNode} node
+ * @param {import('../../types.js').Operation} operation
+ * @param {(message: string) => void} [onDelay] Shows that the outcome is not known yet.
+ */
+export async function execute(node, operation, onDelay) {
+  const { outcome } = node.submit(operation);
+  const timer = onDelay && node.condition.online ? setTimeout(onDelay, DELAY_MS, joinText.notKnownYet) : undefined;
+  try {
+    const played = await outcome;
+    if (played.state === 'failed') throw new Refused('failed', played.reason ?? '', played.cause);
+    return played;
+  } catch (error) {
+    const isOpen = error instanceof Refused && OPEN_CAUSES.includes(error.cause?.code ?? '');
+    throw isOpen ? new Refused('unknown', joinText.notKnown) : error;
+  } finally {
+    clearTimeout(timer);
+  }
 }

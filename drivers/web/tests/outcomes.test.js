@@ -1,0 +1,56 @@
+// @ts-check
+/** What a phone tells its player when the reply to a bet is lost. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { launch } from './browser.js';
+import { Night } from './network.js';
+import { PHONE, atTable, closePages, hasChips, isUp, place, press, visit } from './people.js';
+import { shoot } from './screens.js';
+
+test('a bet whose reply is lost for 100 blocks is placed once, and never said to have failed', async (t) => {
+  const [browser, night] = await Promise.all([launch(), Night.start()]);
+  t.after(() => Promise.all([browser.close(), night.close()]));
+  const page = await visit(browser, night.link, PHONE);
+
+  // Frames are encrypted, so the host is asked whether the bet has arrived before each is delivered.
+  const bets = async () => (await night.command('table', 'show', '1')).bets.length;
+  /** @type {'open' | 'watched' | 'cut'} */
+  let line = 'open';
+  await page.routeWebSocket('**/link', (socket) => {
+    if (line === 'cut') return void socket.close();
+    const server = socket.connectToServer();
+    let queue = Promise.resolve();
+    server.onMessage((frame) => {
+      queue = queue.then(async () => {
+        if (line === 'watched' && (await bets()) === 2) line = 'cut';
+        await (line === 'cut' ? socket.close() : socket.send(frame));
+      });
+    });
+  });
+  await page.reload();
+  await atTable(page);
+  await place(page, 'pass');
+  const errors = await page.locator('#toast').evaluateHandle((toast) => {
+    /** @type {string[]} */
+    const seen = [];
+    const note = () => toast.hasAttribute('data-bad') && toast.textContent && seen.push(toast.textContent);
+    new MutationObserver(note).observe(toast, { attributes: true, childList: true, subtree: true });
+    return seen;
+  });
+
+  line = 'watched';
+  await press(page, '#felt [data-bet="field"]');
+  await page.locator('#toast', { hasText: 'Not known yet' }).waitFor();
+  await shoot(page, 'not-known-yet');
+  assert.equal(line, 'cut');
+  const { address } = await night.command('status');
+  for (let block = 0; block < 100; block++) await night.command('transfer', address, '1');
+  line = 'open';
+
+  await page.locator('#toast', { hasText: 'Your bet went through.' }).waitFor();
+  await isUp(page, 'field', 5);
+  await hasChips(page, 490);
+  assert.deepEqual(await errors.jsonValue(), []);
+  await closePages(browser);
+});
