@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use bitcraps_api::{Effect, RequestError};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::event::{Command, CommandError, CommandId, Event, Notice};
@@ -103,6 +104,26 @@ impl Handle {
         reply: impl FnOnce(Result<CommandId, SubmitError>) + Send + 'static,
     ) {
         self.request(Input::SubmitLight(Box::new(command), Box::new(reply)));
+    }
+
+    /// Submits `command` to a full or light node. An error says whether it can still take effect.
+    pub fn submit_command(
+        &self,
+        command: Command,
+        reply: impl FnOnce(Result<CommandId, RequestError>) + Send + 'static,
+    ) {
+        if !self.status().light {
+            return self.submit(command, |answer| reply(answer.map_err(RequestError::from)));
+        }
+        let shared = self.inbox.clone();
+        self.submit_light(command, move |answer| {
+            let refused = *lock(&shared.refused);
+            reply(answer.map_err(RequestError::from).map_err(|error| match refused {
+                Some((id, Effect::None)) => error.with_effect(Effect::None, Some(id)),
+                Some((id, _)) => error.uncertain(Some(id)),
+                None => error,
+            }));
+        });
     }
 
     /// Calls `query` with the node. Light nodes only.

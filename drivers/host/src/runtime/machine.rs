@@ -6,7 +6,8 @@ use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::event::{Endpoint, Event};
 use bitcraps_protocol::light::Query;
 use bitcraps_protocol::node::{
-    Halt, LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status, ValidatorReport,
+    Halt, LightEvent, LightNode, LightOutput, Node, QueryError, Relay, RequestId, Status,
+    ValidatorReport,
 };
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::DecodeError;
@@ -87,11 +88,11 @@ impl Machine {
         }
     }
 
-    pub(crate) fn poll(&mut self) -> Option<LightOutput> {
+    pub(crate) fn poll(&mut self) -> Option<LightEvent> {
         match self {
-            Self::Full(node) => node.poll().map(LightOutput::Action),
-            Self::Light(node) => node.poll_output(),
-            Self::Relay(relay) => relay.poll_output(),
+            Self::Full(node) => node.poll().map(LightOutput::Action).map(LightEvent::Output),
+            Self::Light(node) => node.poll_event(),
+            Self::Relay(relay) => relay.poll_output().map(LightEvent::Output),
         }
     }
 

@@ -155,6 +155,8 @@ pub(crate) struct Shared {
     pub(crate) phase: Phase,
     /// Whether the node refuses every link.
     pub(crate) is_isolated: Mutex<bool>,
+    /// The refused transaction while its [`LightReply`] runs, whose released type has no room for it.
+    pub(crate) refused: Mutex<Option<(CommandId, bitcraps_api::Effect)>>,
 }
 
 #[derive(Default)]

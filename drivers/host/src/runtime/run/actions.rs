@@ -1,20 +1,23 @@
 //! Performs the node's outputs: sends frames, writes records, dials, and delivers replies and
 //! notices.
 
+use bitcraps_api::Effect;
 use bitcraps_protocol::event::{Action, CloseReason, Endpoint, Event, LinkId, Notice};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::node::{HaltCause, LightOutput};
+use bitcraps_protocol::node::{HaltCause, LightEvent, LightOutput};
 use bitcraps_store::journal::Background;
 
 use super::Loop;
 use crate::runtime::endpoint::lasting_address;
 use crate::runtime::host::{Exit, FailureKind};
 use crate::runtime::{contacts, displacement, old_branch};
+use crate::sys::sync::lock;
 
 impl Loop {
     pub(super) fn perform(&mut self) -> Result<(), Exit> {
         let mut relayed = None;
-        while let Some(output) = self.machine.poll() {
+        while let Some(event) = self.machine.poll() {
+            let Some(output) = self.output_of(event) else { continue };
             match output {
                 LightOutput::Action(action) => {
                     if let Action::Send { link, .. } = &action {
@@ -39,6 +42,26 @@ impl Loop {
             self.metrics.counted.relayed(arrived.elapsed());
         }
         Ok(())
+    }
+
+    /// Answers a refused submission, and converts any other event. An accepted transaction keeps
+    /// waiting until its refusal is confirmed.
+    fn output_of(&mut self, event: LightEvent) -> Option<LightOutput> {
+        match event {
+            LightEvent::Refused { submission, id, error, is_confirmed, .. } => {
+                if !is_confirmed {
+                    tracing::info!(%id, %error, "no block has confirmed a transaction's refusal yet");
+                }
+                let reply = self.submit_replies.remove(&submission?)?;
+                let effect = if is_confirmed { Effect::None } else { Effect::Unknown };
+                *lock(&self.shared.refused) = Some((id, effect));
+                reply(Err(error));
+                *lock(&self.shared.refused) = None;
+                None
+            }
+            LightEvent::Resolved(notice) => Some(LightOutput::Action(Action::Notify(notice))),
+            other => other.into_output(),
+        }
     }
 
     fn act(&mut self, action: Action) -> Result<(), Exit> {
