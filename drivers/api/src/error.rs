@@ -33,16 +33,16 @@ pub struct RequestError {
     pub message: String,
     /// The machine-readable cause.
     pub cause: Cause,
-    /// The delay before a retry. Present only if the error is temporary.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
-    retry_after_ms: Option<u64>,
     /// Whether the request can have had an effect.
     effect: Effect,
     /// The id of the request's transaction, if one was signed and may have been sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "String"))]
     id: Option<Box<str>>,
+    /// The delay before a retry. Present only if the error is temporary and a retry is safe.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
+    retry_after_ms: Option<u64>,
 }
 
 /// Whether a request that ended in an error can have had an effect.
@@ -155,6 +155,13 @@ impl RequestError {
         let may_interrupt = matches!(code, Code::Failed | Code::Halted);
         let effect = if may_interrupt { Effect::Unknown } else { Effect::None };
         Self { code, message, cause, retry_after_ms, effect, id: None }
+    }
+}
+
+impl From<&Rejection> for Effect {
+    /// A node that has skipped blocks may find a nonce used without knowing by which transaction.
+    fn from(rejection: &Rejection) -> Self {
+        if matches!(rejection, Rejection::NonceUsed { .. }) { Self::Unknown } else { Self::None }
     }
 }
 

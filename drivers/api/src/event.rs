@@ -7,8 +7,8 @@ use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::Notice;
 use serde::{Deserialize, Serialize};
 
-use crate::Cause;
 use crate::table::pips;
+use crate::{Cause, Effect};
 
 /// Converts a notice to its JSON form.
 pub fn event(notice: &Notice) -> EventView {
@@ -33,6 +33,9 @@ pub struct EventLine {
     /// The machine-readable cause of a `failed` or `halted` event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
+    /// Whether the transaction of a `failed` event may be in a block that this node has not seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
 }
 
 /// A node event.

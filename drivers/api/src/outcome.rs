@@ -117,12 +117,10 @@ impl Outcomes {
         self.rejection(id).map(Cause::from)
     }
 
-    /// Returns whether a transaction can have had an effect, if it failed. A node that has skipped
-    /// blocks may find its nonce used without knowing by which transaction.
+    /// Returns whether a transaction can have had an effect, if it failed.
     pub fn effect(&self, id: TransactionId) -> Option<Effect> {
-        let is_nonce_used = matches!(self.rejection(id)?, Rejection::NonceUsed { .. });
-        let is_open = is_nonce_used && !self.transactions.entries.get(&id)?.is_ruled_out;
-        Some(if is_open { Effect::Unknown } else { Effect::None })
+        let effect = self.rejection(id)?.into();
+        Some(if self.transactions.entries.get(&id)?.is_ruled_out { Effect::None } else { effect })
     }
 
     /// Records that final blocks exclude a transaction, before or after its failure is noted.

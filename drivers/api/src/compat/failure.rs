@@ -10,7 +10,7 @@ use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::error::{NETWORK_BUSY, RETRY_AFTER_MS};
-use crate::{Cause, CauseCode, Code, RequestError};
+use crate::{Cause, CauseCode, Code, Effect, RequestError};
 
 /// An API error. The request had no effect, unless the code is `failed`.
 #[doc(hidden)]
@@ -100,7 +100,7 @@ impl From<RequestError> for Failure {
 
 impl From<Failure> for RequestError {
     fn from(Failure { code, message }: Failure) -> Self {
-        Self::new(code, cause_of(code, &message), message)
+        Self::new(code, cause_of(code, &message), message).with_effect(Effect::Unknown, None)
     }
 }
 

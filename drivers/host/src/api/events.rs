@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::answer::json;
 use super::notices::tagged_table;
-use super::{Cause, EventView, RequestError};
+use super::{Cause, Effect, EventView, RequestError};
 use crate::sys::sync::{Mutex, lock};
 
 /// The maximum number of wakers stored between two events; far more than there can be readers.
@@ -171,10 +171,17 @@ impl Events {
             event: EventView,
             #[serde(skip_serializing_if = "Option::is_none")]
             cause: Option<Cause>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            effect: Option<Effect>,
         }
+        let effect = if let Notice::Failed { rejection, .. } = notice {
+            Some(rejection.into())
+        } else {
+            None
+        };
         let mut buffer = lock(&self.buffer);
         let (before, after) = buffer.position.around(notice);
-        let json = json(&Line { event: event(notice), cause });
+        let json = json(&Line { event: event(notice), cause, effect });
         buffer.bytes += json.len();
         buffer.position = after;
         let is_chat = matches!(
