@@ -24,7 +24,7 @@ pub struct TransactionView {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum TransactionState {
-    /// Not submitted to this node since it started, or no longer tracked.
+    /// This node does not know the outcome.
     Unknown,
     /// Awaiting finalization or, for a roll, settlement.
     Waiting {

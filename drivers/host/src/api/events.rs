@@ -164,7 +164,7 @@ impl Events {
     }
 
     /// Appends an event and wakes the readers.
-    pub(super) fn add(&self, notice: &Notice, cause: Option<Cause>) {
+    pub(super) fn add(&self, notice: &Notice, cause: Option<(Cause, Option<Effect>)>) {
         #[derive(Serialize)]
         struct Line {
             #[serde(flatten)]
@@ -174,11 +174,7 @@ impl Events {
             #[serde(skip_serializing_if = "Option::is_none")]
             effect: Option<Effect>,
         }
-        let effect = if let Notice::Failed { rejection, .. } = notice {
-            Some(rejection.into())
-        } else {
-            None
-        };
+        let (cause, effect) = cause.map_or((None, None), |(cause, effect)| (Some(cause), effect));
         let mut buffer = lock(&self.buffer);
         let (before, after) = buffer.position.around(notice);
         let json = json(&Line { event: event(notice), cause, effect });

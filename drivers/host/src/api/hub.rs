@@ -14,7 +14,7 @@ use futures_channel::{mpsc, oneshot};
 
 use super::answer::json_line;
 use super::events::Events;
-use super::{Cause, CauseCode, Code, LifeView, Outcome, Outcomes, RequestError};
+use super::{Cause, CauseCode, Code, Effect, LifeView, Outcome, Outcomes, RequestError};
 use crate::runtime::HaltCell;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -30,6 +30,7 @@ pub struct Hub {
     events: StdArc<Events>,
     lives: Mutex<LifeWatchers>,
     halt: HaltCell,
+    is_light: bool,
 }
 
 /// The subscribers to the lifecycle state, and the last line sent to them.
@@ -44,12 +45,21 @@ struct Tracked {
     outcomes: Outcomes,
     /// Requests that wait for a change. Cancelled ones are removed when the next one is added.
     waiting: Vec<oneshot::Sender<()>>,
+    /// Whether the node has executed transactions of the latest final block. A jump to a downloaded
+    /// state reports a block without any.
+    has_executed: bool,
 }
 
 impl Hub {
-    pub(super) fn new(network: NetworkId, height: u64, halt: HaltCell) -> StdArc<Self> {
+    pub(super) fn new(
+        network: NetworkId,
+        height: u64,
+        halt: HaltCell,
+        is_light: bool,
+    ) -> StdArc<Self> {
         let events = StdArc::new(Events::new(network, height));
-        StdArc::new(Self { outcomes: Mutex::default(), events, lives: Mutex::default(), halt })
+        let outcomes = Mutex::default();
+        StdArc::new(Self { outcomes, events, lives: Mutex::default(), halt, is_light })
     }
 
     /// Returns a listener that feeds this hub until the hub is dropped. It never blocks.
@@ -68,6 +78,14 @@ impl Hub {
 
     fn note(&self, notice: &Notice) {
         let mut known = lock(&self.outcomes);
+        if let Notice::Finalized { transactions, .. } = notice {
+            known.has_executed = !self.is_light && *transactions > 0;
+        } else if let Notice::Failed { id, .. } = notice
+            && known.has_executed
+        {
+            // The node has seen the transaction that used the nonce.
+            known.outcomes.rule_out(*id);
+        }
         if known.outcomes.note(notice) {
             for waiting in known.waiting.drain(..) {
                 // Fails only if the request was cancelled.
@@ -76,8 +94,8 @@ impl Hub {
         }
         drop(known);
         let cause = match notice {
-            Notice::Failed { rejection, .. } => Some(rejection.into()),
-            Notice::Halted { .. } => self.halt.get().map(|halt| halt.cause.into()),
+            Notice::Failed { id, rejection } => Some((rejection.into(), self.effect(*id))),
+            Notice::Halted { .. } => self.halt.get().map(|halt| (halt.cause.into(), None)),
             _ => None,
         };
         self.events.add(notice, cause);
@@ -113,11 +131,22 @@ impl Hub {
         lock(&self.outcomes).outcomes.cause(id)
     }
 
+    /// Returns whether a transaction can have had an effect, if it failed.
+    pub(super) fn effect(&self, id: TransactionId) -> Option<Effect> {
+        lock(&self.outcomes).outcomes.effect(id)
+    }
+
+    /// Returns `outcome`, or [`Outcome::Unknown`] instead of a failure of unknown effect.
+    pub(super) fn certain(&self, id: TransactionId, outcome: Outcome) -> Outcome {
+        if self.effect(id) == Some(Effect::Unknown) { Outcome::Unknown } else { outcome }
+    }
+
     /// Returns the error for a transaction whose outcome is [`Outcome::Failed`] with `reason`.
     pub(super) fn failure(&self, id: TransactionId, reason: String) -> RequestError {
         // A retry with the same idempotency key may have resubmitted it meanwhile.
         let cause = self.cause(id).unwrap_or_else(|| CauseCode::UNKNOWN_TRANSACTION.into());
-        RequestError::new(Code::Failed, cause, reason)
+        let effect = self.effect(id).unwrap_or(Effect::Unknown);
+        RequestError::new(Code::Failed, cause, reason).with_effect(effect, Some(id))
     }
 
     pub(crate) fn outcome(&self, id: TransactionId) -> Outcome {
@@ -189,6 +218,9 @@ impl Hub {
 mod tests {
     use std::task::{Context, Waker};
 
+    use bitcraps_protocol::block::{Height, View};
+    use bitcraps_protocol::chain::Nonce;
+    use bitcraps_protocol::time::BlockTime;
     use bitcraps_protocol::wire::Hash;
 
     use super::*;
@@ -197,7 +229,7 @@ mod tests {
 
     #[test]
     fn failed_transaction_has_its_cause_in_the_error_and_the_event() {
-        let hub = Hub::new(Hash([1; 32]), 0, HaltCell::default());
+        let hub = Hub::new(Hash([1; 32]), 0, HaltCell::default(), false);
         let id = Hash([2; 32]);
         hub.note(&Notice::Failed { id, rejection: Rejection::NoSuchTable { table: TableId(9) } });
         let cause = CauseCode::NO_SUCH_TABLE.with(9);
@@ -205,5 +237,19 @@ mod tests {
         let polled = hub.events.poll(0, &Context::from_waker(Waker::noop()));
         let Poll::Ready(Polled::Event(event)) = polled else { panic!("no event") };
         assert_eq!(serde_json::from_slice::<EventLine>(&event.json).unwrap().cause, Some(cause));
+    }
+
+    #[test]
+    fn used_nonce_rules_a_transaction_out_only_in_a_block_that_the_node_executed() {
+        for (is_light, transactions, effect) in
+            [(false, 1, Effect::None), (false, 0, Effect::Unknown), (true, 1, Effect::Unknown)]
+        {
+            let hub = Hub::new(Hash([1; 32]), 7, HaltCell::default(), is_light);
+            let (id, height, view, time) = (Hash([2; 32]), Height(8), View(8), BlockTime(1));
+            hub.note(&Notice::Finalized { height, view, hash: id, time, transactions });
+            hub.note(&Notice::Failed { id, rejection: Rejection::NonceUsed { next: Nonce(2) } });
+            let error = hub.failure(id, String::new());
+            assert_eq!((error.effect(), error.id()), (effect, Some(id)));
+        }
     }
 }

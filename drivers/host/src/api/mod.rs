@@ -27,6 +27,7 @@ mod hands;
 mod history;
 mod hub;
 mod idempotency;
+mod inclusion;
 mod invite;
 mod key_copies;
 mod labels;

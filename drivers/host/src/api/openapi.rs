@@ -231,7 +231,7 @@ fn describe_transactions(api: &mut Description) {
         .returns::<PlayedView>(202, pending);
     let id = json!({ "type": "string", "pattern": "^[0-9a-f]{64}$" });
     let wait = format!("Wait up to {} seconds for an outcome.", WAIT.as_secs());
-    api.get("/v1/transactions/{id}", "getTransaction", "Get a transaction submitted to this node")
+    api.get("/v1/transactions/{id}", "getTransaction", "Get the outcome of a transaction")
         .parameter("path", "id", "The transaction id.", id)
         .parameter("query", "wait", &wait, json!({ "type": "boolean" }))
         .returns::<PlayedView>(200, "The transaction is finalized or has failed.")
@@ -399,7 +399,7 @@ impl Operation<'_> {
 
     fn idempotent(self) -> Self {
         let description = "Makes the request take effect at most once, so that it is safe to retry. \
-                           Keys expire after 24 hours.";
+                           Keys are kept for at least 24 hours.";
         let key = json!({ "type": "string", "pattern": "^[ -~]{1,255}$" });
         self.parameter("header", "Idempotency-Key", description, key)
     }

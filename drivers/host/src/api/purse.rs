@@ -155,7 +155,8 @@ impl State {
         hub: &Hub,
     ) -> Result<u64, RequestError> {
         // Read the outcomes first, so that the history includes every bet seen as finalized.
-        let outcomes = self.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
+        let outcome = |id: &TransactionId| hub.certain(*id, hub.outcome(*id));
+        let outcomes = self.open.iter().map(|open| open.id.get().map(outcome));
         let outcomes: Vec<Option<Outcome>> = outcomes.collect();
         let mut reached = u64::MAX;
         for (&table, since) in &self.record.tables {

@@ -46,9 +46,9 @@ use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::timeline::keeper::Timekeeper;
 use super::{
-    CauseCode, ChatView, Code, ConditionView, EventId, Follow, IdempotencyKey, OperationRequest,
-    Outcome, PlayedView, PluginView, RequestError, RolledView, SnapshotView, TransactionView, ask,
-    light,
+    CauseCode, ChatView, Code, ConditionView, Effect, EventId, Follow, IdempotencyKey,
+    OperationRequest, Outcome, PlayedView, PluginView, RequestError, RolledView, SnapshotView,
+    TransactionView, ask, inclusion, light,
 };
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
@@ -91,7 +91,7 @@ impl Service {
     /// recorded in `data_dir`. Refused requests are reported to `auditor`.
     pub fn new(handle: Handle, data_dir: &Path, hints: Vec<String>, auditor: Auditor) -> Self {
         let status = handle.status();
-        let hub = Hub::new(status.network, status.height.0, handle.halt_cell());
+        let hub = Hub::new(status.network, status.height.0, handle.halt_cell(), status.light);
         handle.subscribe(Hub::listener(&hub));
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
@@ -551,7 +551,8 @@ impl Service {
                 Ok(_) => {}
                 // The transaction may be in a block that is about to become final.
                 Err(failure) if failure.code == Code::Refused => refusal = Some(failure),
-                Err(failure) => return Err(failure),
+                Err(failure) if cancelled.is_empty() => return Err(failure),
+                Err(failure) => return Err(failure.with_effect(Effect::Unknown, None)),
             }
             cancelled.push(id);
         }
@@ -561,9 +562,10 @@ impl Service {
             if outcome == Outcome::Waiting {
                 has_timed_out = true;
                 if let Some(failure) = refusal {
-                    return Err(failure);
+                    return Err(failure.with_effect(Effect::Unknown, Some(id)));
                 }
             }
+            let outcome = self.hub.certain(id, outcome);
             views.push(TransactionView::of(id, outcome, &self.handle.status().waiting_for));
         }
         Ok(views)
@@ -575,10 +577,19 @@ impl Service {
         wait: bool,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
+        if self.hub.outcome(id) == Outcome::Unknown {
+            // Without the history, the transaction stays unknown.
+            let _ = inclusion::recall(&self.handle, &self.hub, id).await;
+        }
         let outcome = self.outcome(id, wait, timeout).await;
         if outcome == Outcome::Unknown {
-            let message = "this node does not know the transaction";
-            return Err(RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message));
+            let message = if self.is_light {
+                "this light node does not know the transaction: ask a full node"
+            } else {
+                "this node does not find the transaction in its blocks, but other nodes may hold it"
+            };
+            let error = RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message);
+            return Err(error.uncertain(Some(id)));
         }
         Ok(self.transaction_response(id, outcome).await)
     }
@@ -597,6 +608,7 @@ impl Service {
         let transaction = TransactionView::of(id, outcome, &self.handle.status().waiting_for);
         let mut view = PlayedView::new(transaction, roll);
         view.cause = self.hub.cause(id);
+        view.effect = self.hub.effect(id);
         Answer::json(status, json(&view))
     }
 

@@ -18,7 +18,7 @@ use super::activity::{Activity, ActivityKind};
 use super::buffer::{RowBuffer, RowCache, Seat};
 use super::entry::{Entry, EntryKind, Owner, Session};
 use super::replay::Executed;
-use super::store::{ACTIVITY, BLOCKS, CHECKPOINTS, Coverage, ROLLS, fingerprint};
+use super::store::{ACTIVITY, BLOCKS, CHECKPOINTS, Coverage, ROLLS, TRANSACTIONS, fingerprint};
 
 pub(super) struct BatchWriter<'t> {
     rows: RowBuffer<'t>,
@@ -26,6 +26,7 @@ pub(super) struct BatchWriter<'t> {
     checkpoints: Table<'t, u64, u64>,
     blocks: Table<'t, u64, (u64, u64)>,
     activity: Table<'t, u64, &'static [u8]>,
+    transactions: Table<'t, u64, &'static [u8]>,
     facts: Option<Coverage>,
 }
 
@@ -65,6 +66,7 @@ impl<'t> BatchWriter<'t> {
             checkpoints: writing.open_table(CHECKPOINTS)?,
             blocks: writing.open_table(BLOCKS)?,
             activity: writing.open_table(ACTIVITY)?,
+            transactions: writing.open_table(TRANSACTIONS)?,
             facts: None,
         })
     }
@@ -180,6 +182,9 @@ impl<'t> BatchWriter<'t> {
             self.table_effects(at, caused_by(effects, Cause::Settlement(index)), &mut log)?;
         }
         let Effects { executed, balances, rolled, .. } = effects;
+        if !executed.is_empty() {
+            self.transactions.insert(at.height, &*super::transactions::row(effects))?;
+        }
         let transactions = body.transactions.iter().zip(executed.iter().zip(balances));
         for (index, (signed, ((_, sender, opened), balance))) in transactions.enumerate() {
             let transaction = signed.read();

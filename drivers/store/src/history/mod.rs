@@ -26,6 +26,7 @@ mod replay;
 mod store;
 #[cfg(test)]
 mod tests;
+mod transactions;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -59,6 +59,10 @@ pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::n
 pub(super) const ACTIVITY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("activity");
 /// The [`fingerprint`] and time of each indexed block, by height. Files up to 0.3.0 lack them.
 pub(super) const BLOCKS: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("blocks");
+/// The [transactions](super::transactions) of each block that has any, by height. Blocks that a
+/// release up to 0.6.0 indexed have no row.
+pub(super) const TRANSACTIONS: TableDefinition<'_, u64, &[u8]> =
+    TableDefinition::new("transactions");
 
 /// The range of blocks that the history covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -32,7 +32,7 @@ pub use bitcraps_host::api::{
     ActivityEvent, ActivityView, AdapterView, BluetoothView, EscrowedSupply, HistoryCursor,
     HistoryPageView, HostedSummary, HostedTable, HostingView, NearbyNodeView,
 };
-pub use bitcraps_host::api::{CauseCode, RequestError};
+pub use bitcraps_host::api::{CauseCode, Effect, RequestError};
 #[expect(deprecated, reason = "released paths")]
 pub use bitcraps_host::api::{Failure, FailureBody};
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
