@@ -21,7 +21,7 @@ use futures_channel::oneshot;
 use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
 use super::purse::Reserved;
 use super::route::WAIT;
-use super::{CauseCode, Code, Hub, InvitationView, RequestError};
+use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError};
 use crate::runtime::Handle;
 use crate::sys::sync::{Mutex, StdArc, lock};
 
@@ -233,7 +233,7 @@ impl Worker {
         self.in_flight.retain_mut(|answered| answered.try_recv().is_ok());
         self.in_flight.push(answered);
         let done = move |result: Result<TransactionId, RequestError>| {
-            if let Ok(id) = result {
+            if let Some(id) = result.as_ref().map_or_else(pending_id, |id| Some(*id)) {
                 hub.expect(id, roll);
                 if let Some(reserved) = reserved {
                     reserved.submitted(id);
@@ -249,6 +249,24 @@ impl Worker {
             self.handle.submit(command, |result| done(result.map_err(RequestError::from)));
         }
     }
+}
+
+/// Returns the transaction that the node still tracks after `error`: a refusal by a light node's
+/// peers that the chain has not confirmed.
+pub(super) fn pending_id(error: &RequestError) -> Option<TransactionId> {
+    let ends = [CauseCode::NONCE_USED, CauseCode::PEERS_SILENT, CauseCode::HALTED];
+    let has_ended = error.effect() == Effect::None || ends.into_iter().any(|it| error.cause.is(it));
+    error.id().filter(|_| !has_ended)
+}
+
+/// Whether `error` is of a temporary kind, even if its unknown effect forbids a retry.
+pub(super) fn is_overload(error: &RequestError) -> bool {
+    RequestError::new(error.code, error.cause.clone(), "").retry_after().is_some()
+}
+
+/// Marks the error of a request that is safe to repeat, if an earlier step has taken effect.
+pub(super) fn partial(has_begun: bool, error: RequestError) -> RequestError {
+    if has_begun { error.with_effect(Effect::Unknown, None) } else { error }
 }
 
 /// The roll that an operation requests, if any.

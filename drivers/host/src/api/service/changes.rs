@@ -8,6 +8,7 @@ use bitcraps_protocol::node::Node;
 
 use super::super::application::Phase;
 use super::super::hub::Timeout;
+use super::super::submitter::partial;
 use super::super::{ask, changes};
 use super::{CauseCode, Code, Outcome, RequestError, Service};
 use crate::sys::sync::lock;
@@ -74,7 +75,7 @@ impl Service {
                     ));
                 }
                 self.request(Phase::Ending)?;
-                self.pursue(goal, timeout).await?
+                self.pursue(goal, timeout).await.map_err(|error| partial(true, error))?
             }
             ChangeRequest::Confirm { applicants } => {
                 let goal = self.inspect(move |it| it.plan_confirmation(&applicants)).await??;
@@ -122,6 +123,7 @@ impl Service {
     /// Sends transactions until this node has done its part of `goal`, or the wait times out.
     async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<Pending, RequestError> {
         let mut failed: Option<(Operation, RequestError)> = None;
+        let mut has_begun = false;
         for _ in 0..MAX_STEPS {
             let goal = goal.clone();
             let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {
@@ -129,19 +131,16 @@ impl Service {
             };
             // A failure counts only if the step is still needed: another node may have raced it.
             if let Some((_, failure)) = failed.take().filter(|(last, _)| *last == operation) {
-                return Err(failure);
+                return Err(partial(has_begun, failure));
             }
             match self.execute(Command::Operate(operation.clone()), timeout.as_mut()).await {
                 Ok(Some(pending)) => return Ok(Some(pending)),
-                Ok(None) => {}
+                Ok(None) => has_begun = true,
                 Err(failure) => failed = Some((operation, failure)),
             }
         }
-        Err(RequestError::new(
-            Code::Busy,
-            CauseCode::OUTDATED_REQUEST,
-            "the proposals keep changing: repeat the request",
-        ))
+        let message = "the proposals keep changing: repeat the request";
+        Err(partial(has_begun, RequestError::new(Code::Busy, CauseCode::OUTDATED_REQUEST, message)))
     }
 
     /// Submits a transaction and waits for its outcome.

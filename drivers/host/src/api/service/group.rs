@@ -7,7 +7,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::node::Node;
 
 use super::{CauseCode, Code, IdempotencyKey, Outcome, RequestError, Service, Timeout};
-use crate::api::submitter::{Accepted, Prepared};
+use crate::api::submitter::{Accepted, Prepared, partial};
 use crate::api::timeline::keeper::block_time;
 use crate::api::{GroupInvitationView, GroupRenewal, GroupTerms, ask};
 use crate::sys::sync::lock;
@@ -35,7 +35,9 @@ impl Service {
         };
         let table = table(&request, game.as_ref())?;
         let previous = game.as_ref().and_then(|game| Some(game.invitation.as_ref()?.terms.key));
-        if !keeps || previous.is_none() {
+        let renews = !keeps || previous.is_none();
+        let late = |error| partial(renews, error);
+        if renews {
             self.renew(request, key, game.as_ref(), table, timeout).await?;
             game = ask::query(&self.handle, read).await?;
         }
@@ -43,10 +45,10 @@ impl Service {
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
         let Some((pass, current)) = pass.zip(current) else {
             let message = "the link was revoked or its secret is lost: create a new one";
-            return Err(RequestError::new(Code::NotFound, CauseCode::NO_INVITATION, message));
+            return Err(late(RequestError::new(Code::NotFound, CauseCode::NO_INVITATION, message)));
         };
         // The ticket names no table, so it stays the same when the game moves to another one.
-        let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await?;
+        let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await.map_err(late)?;
         let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
         let is_new_link = previous != Some(current.terms.key);
         let terms = lock(&self.timekeeper).real_terms(current.terms);
@@ -72,13 +74,14 @@ impl Service {
         let on_chain = current.map(|it| lock(&self.timekeeper).real_terms(it.terms).into());
         let terms = GroupTerms::current(data_dir, on_chain, usual).renewed(&request);
         let buy_in = Chips(terms.buy_in);
-        let mut is_first_attempt = false;
+        let (mut is_first_attempt, mut has_started) = (false, false);
         let prepare = async {
             is_first_attempt = true;
             if game.is_none() {
                 let start = prepared(GameOperation::StartNight { table, buy_in });
                 let Accepted { id, .. } = self.submitter.submit(None, async { Ok(start) }).await?;
                 self.expect_final(id, timeout.as_mut()).await?;
+                has_started = true;
             }
             let status = self.handle.status();
             let pass = self.group_link.next_pass(status.peer, current, request.new_link)?;
@@ -92,8 +95,9 @@ impl Service {
                 needs_approval: terms.needs_approval,
             })))
         };
-        let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
-        self.expect_final(id, timeout).await?;
+        let accepted = self.submitter.submit(key, prepare).await;
+        let Accepted { id, .. } = accepted.map_err(|error| partial(has_started, error))?;
+        self.expect_final(id, timeout).await.map_err(|error| partial(has_started, error))?;
         if is_first_attempt {
             let data_dir = data_dir.clone();
             self.handle
@@ -122,7 +126,9 @@ impl Service {
                 || self.hub.settled(id, timeout.as_mut()).await == Outcome::Waiting
             {
                 let message = "an earlier transaction of this node is not final yet: try again";
-                return Err(RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message));
+                let error = RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message);
+                // It may be an earlier attempt of this request.
+                return Err(error.uncertain(None));
             }
         }
     }
@@ -138,7 +144,8 @@ impl Service {
             Outcome::Waiting | Outcome::Unknown => {
                 let message =
                     "the invitation is not final yet: check `bitcraps status`, then try again";
-                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
+                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message)
+                    .uncertain(Some(id)))
             }
         }
     }

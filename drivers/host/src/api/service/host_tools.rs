@@ -217,15 +217,10 @@ impl Service {
             [TableAction::Remove { player }, TableAction::Readmit { player }]
                 .map(|action| self.submitter.submit_now(Operation::Manage { table, action }));
         self.wait_for(removal.await, timeout.as_mut()).await?;
-        self.wait_for(readmission.await, timeout).await.map_err(
-            |RequestError { code, message, cause, .. }| {
-                RequestError::new(
-                    code,
-                    cause,
-                    format!("{message}; if the player stays removed, let them back in"),
-                )
-            },
-        )?;
+        self.wait_for(readmission.await, timeout).await.map_err(|mut error| {
+            error.message.push_str("; if the player stays removed, let them back in");
+            error.uncertain(None)
+        })?;
         // A table unseats nobody during a roll, and one may have begun meanwhile.
         match ask::query(&self.handle, read).await?.and_then(|table| table.shooter()) {
             Some(now) if now == shooter => {
@@ -246,7 +241,8 @@ impl Service {
             Outcome::Failed { reason } => Err(self.hub.failure(id, reason)),
             Outcome::Waiting | Outcome::Unknown => {
                 let message = "it is still waiting for the network";
-                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message))
+                Err(RequestError::new(Code::Failed, CauseCode::NOT_FINAL, message)
+                    .uncertain(Some(id)))
             }
         }
     }

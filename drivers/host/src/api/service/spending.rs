@@ -5,7 +5,7 @@ use bitcraps_protocol::chain::{Operation, TableAction};
 use serde::de::DeserializeOwned;
 
 use super::{Answer, Guest, IdempotencyKey, Outcome, RequestError, Service, Timeout, parse};
-use crate::api::submitter::{Accepted, Prepared};
+use crate::api::submitter::{Accepted, Prepared, is_overload, pending_id};
 use crate::api::{InvitationRequest, OperationRequest, TransactionRequest};
 
 /// Parses the body of a request that spends chips, and logs a warning if an amount looks rounded
@@ -60,7 +60,16 @@ impl Service {
             }
             Ok(Prepared { operation, reserved, invitation: None })
         };
-        let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
+        let id = match self.submitter.submit(key, prepare).await {
+            Ok(accepted) => accepted.id,
+            // Clients of earlier releases repeat such a request whatever its effect.
+            Err(error) if is_overload(&error) => {
+                let pending =
+                    pending_id(&error).filter(|id| self.hub.outcome(*id) != Outcome::Unknown);
+                pending.ok_or(error)?
+            }
+            Err(error) => return Err(error),
+        };
         let outcome = self.outcome(id, wait, timeout).await;
         if let Outcome::Failed { reason } = outcome {
             return Err(self.hub.failure(id, reason));
