@@ -21,6 +21,8 @@ pub mod files;
 pub mod history;
 #[doc(hidden)]
 pub mod host_options;
+#[doc(hidden)]
+pub mod idempotency_log;
 pub mod identity;
 pub mod journal;
 pub mod lock;

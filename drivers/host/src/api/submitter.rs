@@ -18,7 +18,7 @@ use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandError};
 use futures_channel::oneshot;
 
-use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
+use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey};
 use super::purse::Reserved;
 use super::route::WAIT;
 use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError};
@@ -56,7 +56,7 @@ pub(super) struct Accepted {
 type Reply<T> = oneshot::Sender<Result<T, RequestError>>;
 
 enum Job {
-    Resume(KeyedRequest, Reply<Option<Accepted>>),
+    Resume(KeyedRequest, Reply<Resumed>),
     Submit {
         key: Option<KeyedRequest>,
         prepared: Box<Prepared>,
@@ -87,14 +87,26 @@ impl Submitter {
         prepare: impl Future<Output = Result<Prepared, RequestError>>,
     ) -> Result<Accepted, RequestError> {
         let _lock;
+        let mut earlier = None;
         if let Some(request) = &key {
             _lock = self.lock_key(&request.key).await;
-            if let Some(accepted) = self.run(|reply| Job::Resume(request.clone(), reply)).await? {
-                return Ok(accepted);
+            let resumed = self.enqueue(|reply| Job::Resume(request.clone(), reply));
+            // The key may have a transaction.
+            let resumed = resumed.map_err(|error| error.with_effect(Effect::Unknown, None))?;
+            match resumed.await.map_err(|_| RequestError::halted())?? {
+                Resumed::Accepted(accepted) => return Ok(accepted),
+                Resumed::Free => {}
+                Resumed::NeedsBudget(id) => earlier = Some(id),
             }
         }
-        let (prepared, deadline) = (Box::new(prepare.await?), Instant::now() + WAIT);
-        self.run(|reply| Job::Submit { key, prepared, deadline, reply }).await
+        let submitted = async {
+            let (prepared, deadline) = (Box::new(prepare.await?), Instant::now() + WAIT);
+            self.run(|reply| Job::Submit { key, prepared, deadline, reply }).await
+        };
+        submitted.await.map_err(|error| match earlier {
+            Some(id) if error.id().is_none() => error.with_effect(Effect::Unknown, Some(id)),
+            Some(_) | None => error,
+        })
     }
 
     /// Queues an operation before it returns, so that dropping the future cannot stop it.
@@ -108,7 +120,7 @@ impl Submitter {
         async { queued?.await.map_err(|_| RequestError::halted())? }
     }
 
-    /// Waits for queued submissions, and records that their nonces are about to be signed again.
+    /// Waits for queued submissions, so that a cancellation covers them.
     pub(super) async fn before_cancel(&self) -> Result<(), RequestError> {
         self.run(Job::BeforeCancel).await
     }
@@ -200,6 +212,7 @@ impl Worker {
                 thread::park_timeout(FLUSH_INTERVAL);
             }
             self.keys.store_outcomes();
+            self.keys.watch_clock();
         }
     }
 
@@ -208,7 +221,7 @@ impl Worker {
         match job {
             Job::Resume(_, reply) if reply.is_canceled() => {}
             Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
-            Job::BeforeCancel(reply) => drop(reply.send(self.keys.before_cancel())),
+            Job::BeforeCancel(reply) => drop(reply.send(Ok(()))),
             Job::Submit { deadline, reply, .. } if deadline < Instant::now() => {
                 drop(reply.send(Err(CommandError::MempoolFull.into())));
             }
@@ -218,10 +231,7 @@ impl Worker {
                 }
                 drop(reply.send(self.keys.submit(&request, *prepared).await));
             }
-            Job::Submit { key: None, prepared, reply, .. } => match self.keys.before_signing() {
-                Ok(()) => self.forward(*prepared, reply),
-                Err(failure) => drop(reply.send(Err(failure))),
-            },
+            Job::Submit { key: None, prepared, reply, .. } => self.forward(*prepared, reply),
         }
     }
 

@@ -21,6 +21,7 @@ use super::name::{Tag, Tags};
 use super::{Backup, BackupError, EXTENSION, Found, HEADER_BYTES, Header, Target};
 use crate::data_dir::layout::{self, NIGHTS};
 pub(crate) use crate::data_dir::layout::{BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
+use crate::idempotency_log;
 
 /// The file name suffix of attachments.
 #[doc(hidden)]
@@ -33,6 +34,8 @@ const NONCE: [u8; 12] = [0; 12];
 const FILE_BYTES: usize = 1 << 20;
 /// The same for [`NIGHTS`]. A hundred nights with the most players take 2.5 MB.
 const NIGHTS_BYTES: usize = 4 << 20;
+/// The size of the newest idempotency keys that are attached: those of about 5,000 transfers.
+const IDEMPOTENCY_BYTES: usize = 4 << 20;
 /// An upper bound for the prefix, the authentication tag, and the name and length of one file.
 const OVERHEAD_BYTES: usize = 1024;
 /// The size limit of an attachment.
@@ -72,7 +75,7 @@ impl Attachment {
     /// Returns `None` if the network's keys are unreadable.
     pub(super) fn collect(data_dir: &Path) -> Option<Self> {
         let mut files = BTreeMap::new();
-        for (name, _) in layout::attached() {
+        for (name, _) in layout::attached().filter(|(name, _)| name != idempotency_log::FILE) {
             let limit = if name.starts_with(NIGHTS) { NIGHTS_BYTES } else { FILE_BYTES };
             match user_file::read(&data_dir.join(&name), limit) {
                 Ok(bytes) => drop(files.insert(name, bytes)),
@@ -86,13 +89,25 @@ impl Attachment {
                 }
             }
         }
-        Some(Self(files))
+        let mut attachment = Self(files);
+        let (name, limit) = (idempotency_log::FILE, attachment.room().min(IDEMPOTENCY_BYTES));
+        match idempotency_log::read_newest(&data_dir.join(name), limit) {
+            Ok(bytes) => drop(attachment.0.insert(name.to_owned(), bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => tracing::warn!(%error, "the backup lacks {name}; check its permissions"),
+        }
+        Some(attachment)
     }
 
-    /// Adds the file `name` of `data_dir`, if it is readable and there is room.
+    /// Returns the size of the largest file that can still be added.
+    fn room(&self) -> usize {
+        MAX_BYTES.saturating_sub(encode(&self.0).len() + OVERHEAD_BYTES)
+    }
+
+    /// Includes the whole file `name` of `data_dir`, or none of it if it is unreadable or too large.
     pub(crate) fn add(&mut self, data_dir: &Path, name: &str) {
-        let room = MAX_BYTES.saturating_sub(encode(&self.0).len() + OVERHEAD_BYTES);
-        if let Ok(bytes) = user_file::read(&data_dir.join(name), room) {
+        self.0.remove(name);
+        if let Ok(bytes) = user_file::read(&data_dir.join(name), self.room()) {
             self.0.insert(name.to_owned(), bytes);
         }
     }

@@ -40,7 +40,7 @@ pub const TABLE: &[Row] = &[
     Row::directory(&[BACKUP_TARGET]).attached(Rule::Optional),
     Row::node(&["via-roots"]).archived(),
     Row::network(&["history.redb"]).archived(),
-    Row::network(&["idempotency-keys"]).secret().archived(),
+    Row::network(&["idempotency-keys"]).secret().attached(Rule::Joined).archived(),
     Row::network(&["ticket", "group-ticket", "genesis.key", "bots", "journal.replaced-*"]).secret(),
     Row::network(&["bluetooth-ticket"]).secret(),
     Row::network(&["received", "application", "light", "faults", "old-branch", "game-backups"]),
@@ -109,6 +109,8 @@ pub enum Rule {
     Optional,
     /// The data directory's.
     Own,
+    /// All copies, one after the other, unless the data directory is up to date.
+    Joined,
 }
 
 impl Row {

@@ -15,8 +15,8 @@ use super::{Plan, Restorer, Source, highest_block, is_game};
 use crate::backup::attachment::{Attachment, BACKUP_TARGET, GROUP_LINK, NETWORK_KEYS};
 use crate::backup::{Backup, BackupError, Catalog, Records, Target};
 use crate::data_dir::layout::{self, NIGHTS, PRIVACY_UNKNOWN, RECOVERED_NIGHTS, Rule};
-use crate::history;
 use crate::journal::{self, Aside, Loss, Origin, tips};
+use crate::{history, idempotency_log};
 
 /// The number of backups in a target whose attachments a start reads. Each costs a bucket a request.
 const QUICK_SEARCH: usize = 4;
@@ -202,6 +202,10 @@ impl Copies {
             (Rule::Union, _) => return union(own.into_iter().chain(best).chain(all)),
             (Rule::UnionIfNewer, Age::Outdated | Age::Unknown) => {
                 return union(own.into_iter().chain(best).chain(all.next()).chain(self.late(name)));
+            }
+            (Rule::Joined, Age::Current) if own.is_some() => own,
+            (Rule::Joined, _) => {
+                return idempotency_log::join(own.into_iter().chain(best).chain(all));
             }
             (Rule::UnionIfNewer, Age::Current) => own.or(all.next()),
             #[cfg(test)]

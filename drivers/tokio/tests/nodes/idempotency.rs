@@ -6,8 +6,8 @@ use bitcraps_host::api::{Code, OperationRequest, TransactionState, TransactionVi
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::join_all;
 
-use crate::cli::{BITCRAPS, answer};
-use crate::cluster::{CHIPS, Cluster, until};
+use crate::cli::{BITCRAPS, answer, json};
+use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
 use crate::http::{JSON, request, unix};
 
 fn keyed(client: &Client, key: &str) -> Client {
@@ -19,7 +19,9 @@ fn transfer(to: &str, amount: u64) -> OperationRequest {
 }
 
 async fn pay(client: &Client, key: &str, to: &str, amount: u64) -> Result<TransactionView, Code> {
-    keyed(client, key).execute(transfer(to, amount), |_| {}).await.map_err(|error| match error {
+    let client = keyed(client, key);
+    let paid = tokio::time::timeout(TIMEOUT, client.execute(transfer(to, amount), |_| {})).await;
+    paid.unwrap().map_err(|error| match error {
         ClientError::Refused(failure) => failure.code,
         other => panic!("{other}"),
     })
@@ -136,6 +138,43 @@ async fn payments_that_were_stored_but_never_sent_are_made_once() {
         assert_ne!(pay(&player, "a", &to, 100).await.unwrap().id, skipped.id);
     }
     assert_eq!(received(&cluster, &to).await, 110);
+}
+
+#[tokio::test]
+async fn keys_follow_the_chain_through_a_restore() {
+    let mut cluster = Cluster::start(1).await;
+    let (client, home) = (cluster.members[0].client.clone(), cluster.members[0].data_dir.clone());
+    let card = json(&cluster.home("payee"), &["key", "card"]).await;
+    let (to, disk) =
+        (card["address"].as_str().unwrap(), cluster.home("disk").display().to_string());
+    let kept = pay(&client, "kept", to, 100).await;
+    cluster.members[0].pay(to).await;
+    cluster.members[0].pay(&cluster.members[0].address().await).await;
+    answer(&home, &["backup", "create", "--target", &disk]).await;
+    pay(&client, "undone", to, 10).await.unwrap();
+    // A retry stores the outcome.
+    let undone = pay(&client, "undone", to, 10).await.unwrap();
+    cluster.members[0].flags.push("--accept-lost-journal".into());
+    for loses_keys in [false, true] {
+        cluster.kill(0).await;
+        std::fs::remove_dir_all(home.join("journal")).unwrap();
+        if loses_keys {
+            std::fs::remove_file(home.join("idempotency-keys")).unwrap();
+        }
+        answer(&home, &["game", "restore", "--target", &disk]).await;
+        cluster.restart(0).await;
+        assert_eq!(pay(&client, "kept", to, 100).await, kept);
+        assert_eq!(client.account(to).await.unwrap().balance, 101);
+        if !loses_keys {
+            let retry = keyed(&client, "undone").submit(transfer(to, 10), false).await.unwrap();
+            let is_paid = client.account(to).await.unwrap().balance == 111;
+            assert_eq!(retry.id, undone.id);
+            assert!(
+                is_paid || matches!(retry.state, TransactionState::Waiting { .. }),
+                "{retry:?}"
+            );
+        }
+    }
 }
 
 #[tokio::test]

@@ -26,7 +26,7 @@ fn manual_has_the_table() {
             Saved::Chain => ["`.backup`", "longest chain"],
             Saved::Attached(Rule::HighestKey) => ["`.files`", "newest key"],
             Saved::Attached(Rule::Union) => ["`.files`", "merged"],
-            Saved::Attached(Rule::UnionIfNewer) => ["`.files`", "merged if behind"],
+            Saved::Attached(Rule::UnionIfNewer | Rule::Joined) => ["`.files`", "merged if behind"],
             Saved::Attached(Rule::Newer) => ["`.files`", "newer"],
             Saved::Attached(Rule::Optional) => ["`.files`", "newer, optional"],
             Saved::Attached(Rule::WithBlocks) => ["`.files`", "with the blocks"],
@@ -162,7 +162,7 @@ async fn files_of_real_nodes_are_listed_restored_and_moved() {
     with_passphrase(&at("second"), &["game", "export", "--encrypt", &file]);
     assert_eq!(entries(&file), ["bitcraps-game-2", "identity", "genesis", "history.redb"]);
     with_passphrase(&at("third"), &["game", "import", &file]);
-    assert_eq!(attached(&at("third")), attached(&host));
+    assert_eq!(attached(&at("third")), attached(&at("second")));
     assert_eq!(fs::read(at("third/idempotency-keys")).unwrap(), b"a ticket");
 }
 

@@ -2,34 +2,29 @@
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{
-    Body, Nonce, Operation, Rejection, SignedTransaction, Transaction, TransactionId,
+    Nonce, Operation, Rejection, SignedTransaction, TableId, Transaction, TransactionId,
 };
-use bitcraps_protocol::event::{CommandError, Notice};
-use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::event::CommandError;
 use bitcraps_protocol::node::Node;
-use bitcraps_protocol::wire::limits;
 
-use crate::api::submitter::roll_of;
-use crate::api::{Hub, RequestError, ask, latest_account};
+use crate::api::inclusion::{self, Search};
+use crate::api::{RequestError, ask, latest_account};
 use crate::runtime::Handle;
-use crate::sys::sync::StdArc;
 
-/// The result of searching the final blocks for a transaction.
-pub(super) enum Search {
-    Found(Height),
+/// What a full node's chain says about one of the node's own transactions.
+pub(super) enum Fate {
+    /// It is in this block, with the table that it opened if that is known.
+    Included(Height, Option<TableId>),
     Absent,
     /// This node lacks a block that may contain it.
-    Incomplete,
+    Unknown,
 }
 
 /// Signs an operation without sending it. Also returns a height that was final before.
-///
-/// A light node infers outcomes from nonces, so it signs above `stored` if that is allowed.
 pub(super) async fn sign(
     handle: &Handle,
     operation: Operation,
     lifetime: u64,
-    stored: Nonce,
 ) -> Result<(SignedTransaction, Height), RequestError> {
     if !handle.status().light {
         let sign =
@@ -39,10 +34,8 @@ pub(super) async fn sign(
     // Read first: a pending transaction may become final just after the account is proved.
     let after_pending = ask::query_light(handle, |node| node.next_nonce(Nonce(0))).await?;
     let (used, height) = used_nonce(handle).await?;
-    let is_allowed = stored.0 < used.0.saturating_add(limits::NONCE_GAP);
-    let least = if is_allowed { after_pending.max(Nonce(stored.0 + 1)) } else { after_pending };
     ask::query_light(handle, move |node| {
-        (node.presign(operation, node.next_nonce(used).max(least), lifetime), height)
+        (node.presign(operation, node.next_nonce(used).max(after_pending), lifetime), height)
     })
     .await
 }
@@ -53,69 +46,49 @@ pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), Reque
     Ok((account.ok_or(CommandError::Rejected(Rejection::NoAccount))?.nonce, height))
 }
 
-/// Searches a full node's blocks above `after` for the one that used or skipped the nonce of `wanted`.
+/// Checks whether the block at `height` still has a transaction.
+pub(super) async fn confirm(
+    handle: &Handle,
+    id: TransactionId,
+    height: Height,
+) -> Result<Fate, RequestError> {
+    if height > inclusion::tip(handle).await? {
+        return Ok(Fate::Absent);
+    }
+    match inclusion::in_block(handle, id, height).await? {
+        Search::Found(..) => Ok(Fate::Included(height, None)),
+        Search::Absent => Ok(Fate::Absent),
+        Search::Incomplete => indexed_or(handle, id, Fate::Unknown).await,
+    }
+}
+
+/// Searches for a transaction that was signed after the block `after`, and whose nonce was used or
+/// skipped by the block `tip`.
 pub(super) async fn search(
     handle: &Handle,
     id: TransactionId,
     wanted: &Transaction,
-    mut after: Height,
-) -> Result<Search, RequestError> {
-    let passes_nonce = |signed: &&SignedTransaction| {
+    (after, tip): (Height, Height),
+) -> Result<Fate, RequestError> {
+    let passes_nonce = |signed: &SignedTransaction| {
         signed
             .read()
             .is_ok_and(|it| it.sender.peer == wanted.sender.peer && it.nonce >= wanted.nonce)
     };
-    while after < wanted.expires {
-        let page = ask::blocks(handle, after.next()).await?;
-        if page.is_empty() {
-            return Ok(Search::Incomplete);
-        }
-        for (height, bytes) in page {
-            let Ok(Entry::Decided(decided)) = Entry::from_bytes(&bytes) else {
-                return Ok(Search::Incomplete);
-            };
-            let body = Body::of(&decided.block.header, &decided.block.body);
-            let Some(body) = body.filter(|_| height == after.next()) else {
-                return Ok(Search::Incomplete);
-            };
-            if let Some(first) = body.transactions.iter().find(passes_nonce) {
-                return Ok(if first.id() == id { Search::Found(height) } else { Search::Absent });
-            }
-            after = height;
-        }
+    match inclusion::search(handle, after, tip.min(wanted.expires), passes_nonce).await? {
+        Search::Found(height, first) if first.id() == id => Ok(Fate::Included(height, None)),
+        // After a restore, it can be in a block below `after`.
+        Search::Found(..) | Search::Absent => indexed_or(handle, id, Fate::Absent).await,
+        Search::Incomplete => indexed_or(handle, id, Fate::Unknown).await,
     }
-    Ok(Search::Absent)
 }
 
-/// Tells the hub of a transaction that [`search`] found, with the table that it opened or the dice
-/// that it threw if the state still shows them.
-pub(super) async fn restore(
+/// Asks the history, which outlasts pruned blocks.
+async fn indexed_or(
     handle: &Handle,
-    hub: StdArc<Hub>,
     id: TransactionId,
-    transaction: Transaction,
-    height: Height,
-) -> Result<(), RequestError> {
-    ask::query(handle, move |node| {
-        let Transaction { sender, operation, .. } = transaction;
-        let mut table = None;
-        if let Operation::OpenTable { name, .. } = &operation {
-            let mut own =
-                node.state().tables().filter(|(_, it)| it.owner == sender.peer && it.name == *name);
-            table = own.next().filter(|_| own.next().is_none()).map(|(id, _)| id);
-        }
-        let roll = roll_of(&operation).and_then(|(table, round)| {
-            let state = &node.state().table(table)?.table;
-            // Otherwise the dice are still to be settled, and the hub will hear of it.
-            if let Some(later_rolls) = state.round().0.checked_sub(round.0 + 1) {
-                let history: Vec<_> = state.history().collect();
-                let dice = history.into_iter().nth_back(usize::try_from(later_rolls).ok()?)?;
-                hub.restore(&Notice::Settled { table, round, dice });
-            }
-            Some((table, round))
-        });
-        hub.expect(id, roll);
-        hub.restore(&Notice::Done { id, height, table });
-    })
-    .await
+    otherwise: Fate,
+) -> Result<Fate, RequestError> {
+    let found = inclusion::locate(handle, id).await?;
+    Ok(found.map_or(otherwise, |(height, table)| Fate::Included(height, table)))
 }

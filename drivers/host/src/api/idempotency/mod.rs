@@ -2,8 +2,8 @@
 //!
 //! The signed transaction is stored under its key before the node sees it. A retry submits the same
 //! bytes, which the chain executes at most once. Another transaction is signed for a key only if the
-//! first was refused, or if final blocks show that it can never execute. A failure notice is not
-//! enough for that, because other nodes may still hold the transaction.
+//! first can never execute. A stored outcome is only a hint: the chain may have been restored to an
+//! earlier block, so after a start it is checked before it is reported.
 
 mod chain;
 mod key;
@@ -12,22 +12,26 @@ mod store;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
 use bitcraps_protocol::event::{Command, CommandError, Notice};
-use bitcraps_protocol::node::{EXPIRES_AFTER_BLOCKS, SubmitError};
+use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
+use bitcraps_store::idempotency_log::FILE;
 
-use self::chain::Search;
+use self::chain::Fate;
 pub use self::key::IdempotencyKey;
 pub(super) use self::key::{KeyedRequest, ScopedKey};
 use self::store::{Change, Doubt, Record, State, Store};
-use super::submitter::{Accepted, Prepared, roll_of};
-use super::{CauseCode, Code, Hub, Outcome, RequestError, ask};
+use super::submitter::{Accepted, Prepared, is_overload, pending_id, roll_of};
+use super::{CauseCode, Code, Effect, Hub, Outcome, RequestError, ask, inclusion};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::StdArc;
 
-const FILE_NAME: &str = "idempotency-keys";
+/// The smallest jump of the clock that is kept from ageing the keys.
+const MIN_STEP_MS: u64 = 60_000;
 
 /// Executes keyed requests, one at a time. Blocks on the disk.
 pub(super) struct Deduplicator {
@@ -39,6 +43,17 @@ pub(super) struct Deduplicator {
     store: Option<Store>,
     /// Transactions that are pending in the node.
     watched: BTreeMap<ScopedKey, TransactionId>,
+    /// The last reading of the monotonic clock, and of the wall clock in Unix milliseconds.
+    clock: (Instant, u64),
+}
+
+/// The result of [`Deduplicator::resume`].
+pub(super) enum Resumed {
+    Accepted(Accepted),
+    /// No transaction of this key has executed or will execute.
+    Free,
+    /// A plugin's transaction has to be counted against its budget before it is sent again.
+    NeedsBudget(TransactionId),
 }
 
 enum Lookup {
@@ -47,28 +62,37 @@ enum Lookup {
     /// The hub knows its transaction.
     Tracked(Record),
     /// Its transaction has to be submitted again.
-    Untracked { record: Record, transaction: SignedTransaction, is_nonce_used: bool },
+    Untracked(Record, Attempt),
+}
+
+/// A stored transaction that the node does not track.
+struct Attempt {
+    signed: SignedTransaction,
+    /// A final block before it.
+    after: Height,
+    /// Whether only its proof is missing, which a light node gets by submitting it.
+    is_nonce_used: bool,
 }
 
 impl Deduplicator {
     pub(super) fn new(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
-        let (is_light, path) = (handle.status().light, data_dir.join(FILE_NAME));
-        Self { handle, hub, is_light, path, store: None, watched: BTreeMap::new() }
+        let (is_light, path) = (handle.status().light, data_dir.join(FILE));
+        let clock = (Instant::now(), unix_ms());
+        Self { handle, hub, is_light, path, store: None, watched: BTreeMap::new(), clock }
     }
 
-    /// Continues an earlier request with this key. Returns `None` if [`Self::submit`] is needed.
-    pub(super) async fn resume(
-        &mut self,
-        request: &KeyedRequest,
-    ) -> Result<Option<Accepted>, RequestError> {
+    /// Continues an earlier request with this key. Unless that is accepted, call [`Self::submit`].
+    pub(super) async fn resume(&mut self, request: &KeyedRequest) -> Result<Resumed, RequestError> {
         Ok(match self.look_up(request).await? {
-            Lookup::Free => None,
-            Lookup::Tracked(record) => Some(record.into()),
-            // A plugin's bet first has to be counted against its budget again.
-            Lookup::Untracked { .. } if request.key.plugin.is_some() => None,
-            Lookup::Untracked { record, transaction, is_nonce_used } => {
-                Some(self.resend(&request.key, record, transaction, is_nonce_used).await?)
+            Lookup::Free => Resumed::Free,
+            Lookup::Tracked(record) => Resumed::Accepted(record.into()),
+            Lookup::Untracked(record, _) if request.key.plugin.is_some() => {
+                Resumed::NeedsBudget(record.id)
             }
+            Lookup::Untracked(record, attempt) => self
+                .resend(&request.key, record, attempt)
+                .await?
+                .map_or(Resumed::Free, Resumed::Accepted),
         })
     }
 
@@ -79,17 +103,23 @@ impl Deduplicator {
         mut prepared: Prepared,
     ) -> Result<Accepted, RequestError> {
         let reserved = prepared.reserved.take();
-        let accepted = match self.look_up(request).await? {
-            Lookup::Free => self.sign_and_send(request, prepared).await?,
-            Lookup::Tracked(record) => record.into(),
-            Lookup::Untracked { record, transaction, is_nonce_used } => {
-                self.resend(&request.key, record, transaction, is_nonce_used).await?
+        let earlier = match self.look_up(request).await? {
+            Lookup::Free => None,
+            Lookup::Tracked(record) => Some(Ok(record.into())),
+            Lookup::Untracked(record, attempt) => {
+                self.resend(&request.key, record, attempt).await.transpose()
             }
         };
-        if let Some(reserved) = reserved {
-            reserved.submitted(accepted.id);
+        let result = match earlier {
+            Some(result) => result,
+            None => self.sign_and_send(request, prepared).await,
+        };
+        if let Some((reserved, id)) =
+            reserved.zip(result.as_ref().map_or_else(pending_id, |it| Some(it.id)))
+        {
+            reserved.submitted(id);
         }
-        Ok(accepted)
+        result
     }
 
     /// Stores the outcomes that have become known, so that retries need not search for them.
@@ -97,18 +127,27 @@ impl Deduplicator {
         let Some(store) = &mut self.store else { return };
         let mut changes = Vec::new();
         self.watched.retain(|key, id| {
-            let state = match self.hub.outcome(*id) {
+            let Some(record) = store.get(key).filter(|record| record.id == *id) else {
+                return false;
+            };
+            let record = match self.hub.certain(*id, self.hub.outcome(*id)) {
                 Outcome::Waiting => return true,
                 Outcome::Final { height, table, dice } => {
                     let roll =
                         self.hub.roll(*id).zip(dice).map(|((at, round), dice)| (at, round, dice));
-                    State::Final { height, table, roll }
+                    Record {
+                        state: State::Final { height, table, roll },
+                        is_confirmed: true,
+                        ..record.clone()
+                    }
                 }
-                Outcome::Failed { .. } if self.hub.is_cancelled(*id) => State::Cancelled,
-                Outcome::Failed { .. } | Outcome::Unknown => return false,
+                Outcome::Failed { .. } if self.hub.is_cancelled(*id) => {
+                    Record { state: State::Cancelled, ..record.clone() }
+                }
+                Outcome::Failed { .. } => refused(record.clone()),
+                Outcome::Unknown => return false,
             };
-            let record = store.get(key).filter(|record| record.id == *id).cloned();
-            changes.extend(record.map(|record| (key.clone(), Some(Record { state, ..record }))));
+            changes.push((key.clone(), Some(record)));
             false
         });
         if let Err(error) = store.commit(changes) {
@@ -116,41 +155,32 @@ impl Deduplicator {
         }
     }
 
-    /// Records that a new transaction may take the nonce of one that is not pending here.
-    pub(super) fn before_signing(&mut self) -> Result<(), RequestError> {
-        self.mark_nonces_reused(false)
-    }
-
-    /// Records that cancellations will take the nonces of pending transactions.
-    pub(super) fn before_cancel(&mut self) -> Result<(), RequestError> {
-        self.mark_nonces_reused(true)
-    }
-
-    fn mark_nonces_reused(&mut self, also_pending: bool) -> Result<(), RequestError> {
-        // A full node reads blocks instead, and an unreadable store answers no retries.
-        if !self.is_light || self.store().is_err() {
-            return Ok(());
+    /// Keeps a jump of the wall clock from ageing the keys. Block time is no safeguard on a sole
+    /// validator, where it follows that clock.
+    pub(super) fn watch_clock(&mut self) {
+        let (now, now_ms) = (Instant::now(), unix_ms());
+        let (before, before_ms) = std::mem::replace(&mut self.clock, (now, now_ms));
+        let elapsed_ms = u64::try_from((now - before).as_millis()).unwrap_or(u64::MAX);
+        let step_ms = now_ms.saturating_sub(before_ms).saturating_sub(elapsed_ms);
+        if step_ms >= MIN_STEP_MS
+            && let Ok(store) = self.store()
+            && let Err(error) = store.skip_time(step_ms, now_ms)
+        {
+            tracing::warn!(%error, "cannot store the ages of idempotency keys; check the disk");
         }
-        let changes = self.store.iter().flat_map(Store::iter).filter_map(|(key, record)| {
-            let State::Signed { doubt, .. } = &record.state else { return None };
-            match doubt {
-                Some(Doubt::Refused) => Some((key, None)),
-                None if also_pending || !self.watched.contains_key(&key) => {
-                    Some((key, Some(with_doubt(record, Some(Doubt::NonceReused)))))
-                }
-                None | Some(Doubt::NonceReused) => None,
-            }
-        });
-        self.commit(changes.collect())
     }
 
     async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
-        let Some(record) = self.store()?.get(&request.key).cloned() else {
-            return Ok(Lookup::Free);
-        };
+        self.store_outcomes();
+        self.watch_clock();
+        let (now_ms, block_ms) = (self.clock.1, self.handle.status().time.as_millis());
+        let store = self.store().map_err(|error| error.uncertain(None))?;
+        store.expire(now_ms, block_ms);
+        let Some(record) = store.get(&request.key).cloned() else { return Ok(Lookup::Free) };
         let id = record.id;
         if record.fingerprint != request.fingerprint {
-            if was_refused(&record) {
+            // A full node keeps no key of a refused request.
+            if self.is_light && was_refused(&record) {
                 return Ok(Lookup::Free);
             }
             let message = format!(
@@ -163,48 +193,76 @@ impl Deduplicator {
                 message,
             ));
         }
-        let (signed, after, doubt) = match record.state.clone() {
-            State::Cancelled => {
-                return Err(RequestError::new(
-                    Code::Failed,
-                    CauseCode::WITHDRAWN,
-                    Rejection::Withdrawn.to_string(),
-                ));
-            }
-            State::Final { height, table, roll } => {
-                if let Some((table, round, dice)) = roll {
-                    self.hub.restore(&Notice::Settled { table, round, dice });
-                }
+        if record.state == State::Cancelled {
+            let error = RequestError::new(
+                Code::Failed,
+                CauseCode::WITHDRAWN,
+                Rejection::Withdrawn.to_string(),
+            );
+            return Err(error.with_effect(Effect::None, Some(id)));
+        }
+        if self.watched.contains_key(&request.key) {
+            return Ok(Lookup::Tracked(record));
+        }
+        let found = self.ask_chain(&request.key, record).await;
+        found.map_err(|error| error.with_effect(Effect::Unknown, Some(id)))
+    }
+
+    /// Finds out what has become of a transaction that is not pending here.
+    async fn ask_chain(&mut self, key: &ScopedKey, record: Record) -> Result<Lookup, RequestError> {
+        let id = record.id;
+        let mut may_be_final = false;
+        if let State::Final { height, table, roll } = record.state {
+            let fate = match (record.is_confirmed, self.is_light) {
+                (true, _) => Fate::Included(height, table),
+                (false, true) => Fate::Unknown,
+                (false, false) => chain::confirm(&self.handle, id, height).await?,
+            };
+            may_be_final = !matches!(fate, Fate::Absent);
+            // Releases up to 0.6.0 discard the transaction, which leaves nothing more to check.
+            let is_only_evidence = may_be_final && record.transaction().is_none();
+            if is_only_evidence || matches!(fate, Fate::Included(at, _) if at == height) {
+                self.restore_dice(&record);
                 self.hub.restore(&Notice::Done { id, height, table });
                 self.hub.expect(id, roll.map(|(table, round, _)| (table, round)));
                 return Ok(Lookup::Tracked(record));
             }
-            State::Signed { .. } if self.watched.contains_key(&request.key) => {
-                return Ok(Lookup::Tracked(record));
-            }
-            State::Signed { transaction, after, doubt } => (*transaction, after, doubt),
-        };
-        let transaction = signed.read().map_err(|_| outcome_unknown(id))?;
-        let (used, height) = chain::used_nonce(&self.handle).await?;
-        let is_nonce_used = used >= transaction.nonce;
-        if !is_nonce_used && height >= transaction.expires {
-            return Ok(Lookup::Free);
         }
-        // The light node would conclude from this nonce that the transaction has executed.
-        if self.is_light && used == transaction.nonce && doubt == Some(Doubt::NonceReused) {
-            return Err(outcome_unknown(id));
+        let (signed, after) = record.transaction().ok_or_else(|| outcome_unknown(id))?;
+        let transaction = signed.read().map_err(|_| outcome_unknown(id))?;
+        let (used, tip) = chain::used_nonce(&self.handle).await?;
+        let is_nonce_used = used >= transaction.nonce;
+        if !is_nonce_used && tip >= transaction.expires {
+            // The nonces of an account restart if it is removed and created again.
+            return if may_be_final { Err(outcome_unknown(id)) } else { Ok(Lookup::Free) };
         }
         if self.is_light || !is_nonce_used {
-            return Ok(Lookup::Untracked { record, transaction: signed, is_nonce_used });
+            return Ok(Lookup::Untracked(
+                record,
+                Attempt { signed, after: after.min(tip), is_nonce_used },
+            ));
         }
-        match chain::search(&self.handle, id, &transaction, after).await? {
-            Search::Absent => Ok(Lookup::Free),
-            Search::Incomplete => Err(outcome_unknown(id)),
-            Search::Found(height) => {
-                chain::restore(&self.handle, self.hub.clone(), id, transaction, height).await?;
-                self.watched.insert(request.key.clone(), id);
+        match chain::search(&self.handle, id, &transaction, (after, tip)).await? {
+            Fate::Absent => Ok(Lookup::Free),
+            Fate::Unknown => Err(outcome_unknown(id)),
+            Fate::Included(height, table) => {
+                inclusion::restore(
+                    &self.handle,
+                    self.hub.clone(),
+                    id,
+                    transaction,
+                    (height, table),
+                )
+                .await?;
+                self.watched.insert(key.clone(), id);
                 Ok(Lookup::Tracked(record))
             }
+        }
+    }
+
+    fn restore_dice(&self, record: &Record) {
+        if let State::Final { roll: Some((table, round, dice)), .. } = record.state {
+            self.hub.restore(&Notice::Settled { table, round, dice });
         }
     }
 
@@ -221,88 +279,108 @@ impl Deduplicator {
                 message,
             ));
         }
-        self.before_signing()?;
-        let stored = self.store()?.highest_open_nonce();
         // Equal operations with one nonce and expiry are one transaction. A shorter lifetime keeps
         // this one distinct from later ones without a key, and from those of other keys.
         let mut lifetime = EXPIRES_AFTER_BLOCKS;
         let (signed, after) = loop {
             lifetime = lifetime.checked_sub(1).ok_or(CommandError::MempoolFull)?;
             let (signed, after) =
-                chain::sign(&self.handle, prepared.operation.clone(), lifetime, stored).await?;
+                chain::sign(&self.handle, prepared.operation.clone(), lifetime).await?;
             if !self.store()?.has_transaction(signed.id()) {
                 break (signed, after);
             }
         };
         let record = Record {
             fingerprint: request.fingerprint,
-            created_ms: unix_ms(),
+            created_ms: unix_ms().max(self.handle.status().time.as_millis()),
             id: signed.id(),
             invitation: prepared.invitation.map(Box::new),
             state: State::Signed { transaction: Box::new(signed.clone()), after, doubt: None },
+            sent: None,
+            is_confirmed: false,
         };
-        self.send_first(&request.key, record, signed).await
-    }
-
-    /// Stores and submits a transaction that no other node should hold yet.
-    async fn send_first(
-        &mut self,
-        key: &ScopedKey,
-        record: Record,
-        signed: SignedTransaction,
-    ) -> Result<Accepted, RequestError> {
-        self.commit(vec![(key.clone(), Some(with_doubt(&record, None)))])?;
-        let Err(refusal) = self.send(key, signed).await else { return Ok(record.into()) };
-        if self.is_light && (refusal == SubmitError::Silence || is_nonce_conflict(&refusal)) {
-            return Err(undecided(record.id));
+        let key = &request.key;
+        self.commit(vec![(key.clone(), Some(record.clone()))])?;
+        let Err(error) = self.send(key, signed).await else { return Ok(record.into()) };
+        if self.is_light || error.code == Code::Halted {
+            return Err(self.conclude(key, record, error));
         }
-        if refusal != SubmitError::Refused(CommandError::Halted) {
-            // A full node has sent nothing. A light node has, so its retry repeats these bytes.
-            let kept = self.is_light.then(|| with_doubt(&record, Some(Doubt::Refused)));
-            self.commit(vec![(key.clone(), kept)])?;
-        }
+        // A full node has sent nothing.
+        self.commit(vec![(key.clone(), None)])?;
         // The node itself may have signed something in between, such as an accusation.
-        Err(if is_nonce_conflict(&refusal) {
+        Err(if error.cause.is(CauseCode::NONCE_USED) {
             CommandError::MempoolFull.into()
         } else {
-            refusal.into()
+            error
         })
     }
 
+    /// Submits a stored transaction again. Returns `None` if that shows that the key is free.
     async fn resend(
         &mut self,
         key: &ScopedKey,
         record: Record,
-        signed: SignedTransaction,
-        is_nonce_used: bool,
-    ) -> Result<Accepted, RequestError> {
-        if was_refused(&record) {
-            return self.send_first(key, record, signed).await;
+        Attempt { signed, after, is_nonce_used }: Attempt,
+    ) -> Result<Option<Accepted>, RequestError> {
+        let (id, was_refused) = (record.id, was_refused(&record));
+        if is_nonce_used {
+            return match self.send(key, signed).await {
+                Ok(()) => {
+                    self.restore_dice(&record);
+                    Ok(Some(record.into()))
+                }
+                Err(error) if error.code == Code::Halted => Err(error.uncertain(Some(id))),
+                Err(error) if is_overload(&error) || pending_id(&error).is_some() => {
+                    Err(undecided(id))
+                }
+                Err(_) if was_refused => self.commit(vec![(key.clone(), None)]).map(|()| None),
+                Err(_) => Err(outcome_unknown(id)),
+            };
         }
-        let Err(refusal) = self.send(key, signed).await else { return Ok(record.into()) };
-        let (id, failure) = (record.id, RequestError::from(refusal.clone()));
-        Err(if is_nonce_used {
-            outcome_unknown(id)
-        } else if is_nonce_conflict(&refusal) || failure.retry_after().is_some() {
+        let was_final = matches!(record.state, State::Final { .. });
+        let state = State::Signed { transaction: Box::new(signed.clone()), after, doubt: None };
+        let record = Record { state, sent: None, ..record };
+        self.commit(vec![(key.clone(), Some(record.clone()))])
+            .map_err(|error| error.uncertain(Some(id)))?;
+        let Err(mut error) = self.send(key, signed).await else { return Ok(Some(record.into())) };
+        let is_open = is_overload(&error) || error.cause.is(CauseCode::NONCE_USED);
+        // Only a light node's refusals rule out the copies that other nodes hold.
+        if was_refused || self.is_light && !is_open && !was_final {
+            return Err(self.conclude(key, record, error));
+        }
+        if is_open {
+            return Err(undecided(id));
+        }
+        error.message = format!("{error} (other nodes may still hold the earlier attempt)");
+        Err(error.uncertain(Some(id)))
+    }
+
+    /// Returns the error for a transaction that other nodes may have seen. Its key keeps it.
+    fn conclude(&mut self, key: &ScopedKey, record: Record, error: RequestError) -> RequestError {
+        let id = record.id;
+        if error.effect() == Effect::None {
+            let stored = self.commit(vec![(key.clone(), Some(refused(record)))]);
+            stored.err().unwrap_or(error).with_effect(Effect::None, Some(id))
+        } else if error.cause.is(CauseCode::NONCE_USED) || error.cause.is(CauseCode::PEERS_SILENT) {
             undecided(id)
         } else {
-            let message =
-                format!("{failure} (other nodes may still hold the earlier attempt, {id})");
-            RequestError::new(failure.code, failure.cause, message)
-        })
+            error.uncertain(Some(id))
+        }
     }
 
     async fn send(
         &mut self,
         key: &ScopedKey,
         signed: SignedTransaction,
-    ) -> Result<(), SubmitError> {
-        let roll = signed.read().ok().and_then(|it| roll_of(&it.operation));
-        self.hub.forget(signed.id());
-        let id = ask::try_submit(&self.handle, Command::Submit(signed)).await?;
-        self.hub.expect(id, roll);
-        self.watched.insert(key.clone(), id);
-        Ok(())
+    ) -> Result<(), RequestError> {
+        let (id, roll) = (signed.id(), signed.read().ok().and_then(|it| roll_of(&it.operation)));
+        self.hub.forget(id);
+        let result = ask::submit(&self.handle, Command::Submit(signed)).await;
+        if result.as_ref().err().is_none_or(|error| pending_id(error).is_some()) {
+            self.hub.expect(id, roll);
+            self.watched.insert(key.clone(), id);
+        }
+        result.map(drop)
     }
 
     fn commit(&mut self, changes: Vec<Change>) -> Result<(), RequestError> {
@@ -310,11 +388,10 @@ impl Deduplicator {
     }
 
     fn store(&mut self) -> Result<&mut Store, RequestError> {
-        let mut store = match self.store.take() {
+        let store = match self.store.take() {
             Some(store) => store,
             None => Store::open(&self.path).map_err(|error| self.unusable(&error))?,
         };
-        store.expire(unix_ms());
         Ok(self.store.insert(store))
     }
 
@@ -333,10 +410,9 @@ impl From<Record> for Accepted {
     }
 }
 
-fn with_doubt(record: &Record, new: Option<Doubt>) -> Record {
-    let mut record = record.clone();
+fn refused(mut record: Record) -> Record {
     if let State::Signed { doubt, .. } = &mut record.state {
-        *doubt = new;
+        *doubt = Some(Doubt::Refused);
     }
     record
 }
@@ -345,14 +421,10 @@ fn was_refused(record: &Record) -> bool {
     matches!(record.state, State::Signed { doubt: Some(Doubt::Refused), .. })
 }
 
-fn is_nonce_conflict(refusal: &SubmitError) -> bool {
-    matches!(refusal, SubmitError::Refused(CommandError::Rejected(Rejection::NonceUsed { .. })))
-}
-
 fn undecided(id: TransactionId) -> RequestError {
     let message =
         format!("transaction {id} is not decided yet: retry with the same idempotency key");
-    RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message)
+    RequestError::new(Code::Busy, CauseCode::NOT_FINAL, message).uncertain(Some(id))
 }
 
 fn outcome_unknown(id: TransactionId) -> RequestError {
@@ -360,5 +432,5 @@ fn outcome_unknown(id: TransactionId) -> RequestError {
         "this node lacks the blocks to tell whether transaction {id} took effect, and will not pay \
          again under this idempotency key: check the account's history on a full node"
     );
-    RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message)
+    RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message).uncertain(Some(id))
 }

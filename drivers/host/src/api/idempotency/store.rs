@@ -7,16 +7,16 @@ use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Nonce, SignedTransaction, TableId, TransactionId};
+use bitcraps_protocol::chain::{SignedTransaction, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::wire::{Hash, decode, encode};
 use bitcraps_store::files;
+use bitcraps_store::idempotency_log::HEADER;
 use serde::{Deserialize, Serialize};
 
 use super::ScopedKey;
 use crate::api::{InvitationView, hex, unhex};
 
-const HEADER: &str = "bitcraps idempotency keys 1\n";
 /// How long a key is kept after its transaction was signed.
 const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 /// How often expired keys are removed while the store is in use.
@@ -39,10 +39,17 @@ pub(super) struct Store {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) fingerprint: Hash,
+    /// The later of the clock and block time at the signing, plus the clock's jumps since.
     pub(super) created_ms: u64,
     pub(super) id: TransactionId,
     pub(super) invitation: Option<Box<InvitationView>>,
     pub(super) state: State,
+    /// The transaction and `after` of a final record. The log has them in the preceding change.
+    #[serde(skip)]
+    pub(super) sent: Option<(Box<SignedTransaction>, Height)>,
+    /// Whether this run of the node has seen the transaction in a final block.
+    #[serde(skip)]
+    pub(super) is_confirmed: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,24 +68,62 @@ pub(super) enum State {
     Cancelled,
 }
 
-/// A light node's reason not to infer the outcome from its account's nonce.
+/// A reason to expect that a transaction has not executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Doubt {
-    /// The neighbours claim to have refused the transaction.
+    /// It was refused or has failed, after it was sent.
     Refused,
-    /// Another transaction may have been signed with its nonce.
+    /// Another transaction may have been signed with its nonce. Written up to 0.6.0, and ignored.
     NonceReused,
 }
 
 /// Sets or removes the record of a key.
 pub(super) type Change = (ScopedKey, Option<Record>);
 
+impl Record {
+    /// Returns the transaction, and a block that was final before it was sent.
+    pub(super) fn transaction(&self) -> Option<(SignedTransaction, Height)> {
+        match &self.state {
+            State::Signed { transaction, after, .. } => Some(((**transaction).clone(), *after)),
+            State::Final { .. } | State::Cancelled => {
+                self.sent.clone().map(|(transaction, after)| (*transaction, after))
+            }
+        }
+    }
+
+    /// Returns the changes that recreate this record.
+    fn changes(&self, key: &ScopedKey) -> Vec<Change> {
+        let signed = self.sent.clone().map(|(transaction, after)| Self {
+            state: State::Signed { transaction, after, doubt: None },
+            ..self.clone()
+        });
+        signed.into_iter().chain([self.clone()]).map(|it| (key.clone(), Some(it))).collect()
+    }
+
+    /// Orders two copies' records of one key: the later attempt wins, then the safer state.
+    const fn rank(&self) -> (u64, u8) {
+        let progress = match self.state {
+            State::Signed { doubt: Some(Doubt::Refused), .. } => 0,
+            State::Signed { .. } => 1,
+            State::Cancelled => 2,
+            State::Final { .. } => 3,
+        };
+        (self.created_ms, progress)
+    }
+}
+
 impl Store {
     /// Reads the log, ignoring an incomplete last write. Any other damage is an error, because a
-    /// forgotten key could pay twice.
+    /// forgotten key could pay twice. Copies that a restore has appended are merged.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
-        let mut store =
-            Self { path: path.into(), scopes: BTreeMap::new(), log: None, lines: 0, swept_ms: 0 };
+        let empty = || Self {
+            path: path.into(),
+            scopes: BTreeMap::new(),
+            log: None,
+            lines: 0,
+            swept_ms: 0,
+        };
+        let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(store),
             file => BufReader::new(file?),
@@ -98,17 +143,30 @@ impl Store {
             // A power cut can leave zeros in place of unsynced data.
             let is_torn = !line.ends_with(b"\n") || line.contains(&0);
             if is_torn && reader.fill_buf()?.is_empty() {
-                return Ok(store);
+                break;
             }
-            store.apply(decode_line(&line).ok_or_else(invalid)?);
+            if line == HEADER.as_bytes() {
+                copies.push(empty());
+            } else if let Some(copy) = copies.last_mut() {
+                // Damage in an old copy must not lock the directory's own keys.
+                copy.apply(decode_line(&line).unwrap_or_default());
+            } else {
+                store.apply(decode_line(&line).ok_or_else(invalid)?);
+            }
         }
+        for (key, record) in copies.iter().flat_map(Self::iter) {
+            if store.get(&key).is_none_or(|own| own.rank() < record.rank()) {
+                store.apply(record.changes(&key));
+            }
+        }
+        Ok(store)
     }
 
     pub(super) fn get(&self, key: &ScopedKey) -> Option<&Record> {
         self.scopes.get(&key.plugin)?.get(&key.hash)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (ScopedKey, &Record)> {
+    fn iter(&self) -> impl Iterator<Item = (ScopedKey, &Record)> {
         self.scopes.iter().flat_map(|(plugin, records)| {
             records.iter().map(|(hash, it)| (ScopedKey { plugin: plugin.clone(), hash: *hash }, it))
         })
@@ -118,28 +176,39 @@ impl Store {
         self.scopes.values().flat_map(BTreeMap::values).any(|record| record.id == id)
     }
 
-    /// The highest nonce among transactions without a known outcome.
-    pub(super) fn highest_open_nonce(&self) -> Nonce {
-        let nonces = self.scopes.values().flat_map(BTreeMap::values).filter_map(|record| {
-            let State::Signed { transaction, .. } = &record.state else { return None };
-            Some(transaction.read().ok()?.nonce)
-        });
-        nonces.max().unwrap_or_default()
-    }
-
     pub(super) fn has_room_for(&self, key: &ScopedKey) -> bool {
         let limit = if key.plugin.is_some() { PLUGIN_KEYS } else { OWNER_KEYS };
         self.get(key).is_some() || self.scopes.get(&key.plugin).map_or(0, BTreeMap::len) < limit
     }
 
-    pub(super) fn expire(&mut self, now_ms: u64) {
+    /// Removes the keys that are old by both the clock and block time. A clock that is more than
+    /// the retention behind a key says nothing about it.
+    pub(super) fn expire(&mut self, now_ms: u64, block_ms: u64) {
         if now_ms.abs_diff(self.swept_ms) < SWEEP_INTERVAL_MS {
             return;
         }
         self.swept_ms = now_ms;
         for records in self.scopes.values_mut() {
-            records.retain(|_, record| now_ms.saturating_sub(record.created_ms) <= RETENTION_MS);
+            records.retain(|_, record| {
+                let age_ms = block_ms
+                    .saturating_sub(record.created_ms)
+                    .min(now_ms.abs_diff(record.created_ms));
+                age_ms <= RETENTION_MS
+            });
         }
+    }
+
+    /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of every key.
+    pub(super) fn skip_time(&mut self, step_ms: u64, now_ms: u64) -> io::Result<()> {
+        if self.scopes.is_empty() {
+            return Ok(());
+        }
+        for record in self.scopes.values_mut().flat_map(BTreeMap::values_mut) {
+            record.created_ms += step_ms.min(now_ms.saturating_sub(record.created_ms));
+        }
+        self.log = None;
+        self.log = Some(self.rewrite()?);
+        Ok(())
     }
 
     /// Applies the changes once they are on disk.
@@ -151,13 +220,7 @@ impl Store {
         // A full log is closed first, because Windows cannot replace an open file.
         let mut log = match self.log.take().filter(|_| self.lines < 2 * keys + SLACK_LINES) {
             Some(log) => log,
-            None => {
-                let mut text = HEADER.to_owned();
-                text.extend(self.iter().map(|(key, it)| encode_line(&[(key, Some(it.clone()))])));
-                files::create_whole(&self.path, text.as_bytes())?;
-                self.lines = keys;
-                files::private().append(true).open(&self.path)?
-            }
+            None => self.rewrite()?,
         };
         log.write_all(encode_line(&changes).as_bytes())?;
         files::sync_data(&log)?;
@@ -167,11 +230,30 @@ impl Store {
         Ok(())
     }
 
+    /// Replaces the log, with the newest keys last, because a backup may have room only for its end.
+    fn rewrite(&mut self) -> io::Result<File> {
+        let mut records: Vec<_> = self.iter().collect();
+        records.sort_by_key(|(_, record)| record.created_ms);
+        let mut text = HEADER.to_owned();
+        text.extend(records.iter().map(|(key, record)| encode_line(&record.changes(key))));
+        files::create_whole(&self.path, text.as_bytes())?;
+        self.lines = records.len();
+        files::private().append(true).open(&self.path)
+    }
+
     fn apply(&mut self, changes: Vec<Change>) {
         for (key, record) in changes {
             let records = self.scopes.entry(key.plugin).or_default();
             match record {
-                Some(record) => records.insert(key.hash, record),
+                Some(mut record) => {
+                    let is_final = matches!(record.state, State::Final { .. });
+                    let earlier =
+                        records.get(&key.hash).filter(|it| is_final && it.id == record.id);
+                    record.sent = earlier
+                        .and_then(Record::transaction)
+                        .map(|(signed, after)| (Box::new(signed), after));
+                    records.insert(key.hash, record)
+                }
                 None => records.remove(&key.hash),
             };
         }
@@ -195,7 +277,7 @@ fn checksum(bytes: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::chain::{Operation, Transaction};
+    use bitcraps_protocol::chain::{Nonce, Operation, Transaction};
     use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 
     use super::*;
@@ -211,7 +293,15 @@ mod tests {
         let (fingerprint, invitation) = (request.fingerprint, Some(Box::new(invitation)));
         (
             request.key,
-            Some(Record { fingerprint, created_ms: 7, id: Hash([2; 32]), invitation, state }),
+            Some(Record {
+                fingerprint,
+                created_ms: 7,
+                id: Hash([2; 32]),
+                invitation,
+                state,
+                sent: None,
+                is_confirmed: false,
+            }),
         )
     }
 
@@ -266,13 +356,66 @@ mod tests {
         let of_plugin = |number| change(Some("molly"), number, State::Cancelled);
         store.commit((0..PLUGIN_KEYS).map(of_plugin).collect()).unwrap();
         let extra = of_plugin(PLUGIN_KEYS);
-        store.expire(RETENTION_MS);
+        store.expire(RETENTION_MS, RETENTION_MS);
         assert!(!store.has_room_for(&extra.0));
         assert!(store.has_room_for(&change(None, 0, State::Cancelled).0));
-        store.expire(RETENTION_MS + SWEEP_INTERVAL_MS);
+        store.expire(RETENTION_MS + SWEEP_INTERVAL_MS, RETENTION_MS + SWEEP_INTERVAL_MS);
         assert!(store.has_room_for(&extra.0));
         store.commit(vec![extra]).unwrap();
         assert_eq!(Store::open(&path).unwrap().iter().count(), 1);
+    }
+
+    #[test]
+    fn key_ages_only_by_both_clocks_and_not_by_a_jump() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("keys");
+        let mut store = Store::open(&path).unwrap();
+        store.commit(vec![change(None, 0, State::Cancelled)]).unwrap();
+        let survives = |now_ms, block_ms| {
+            let mut restarted = Store::open(&path).unwrap();
+            restarted.expire(now_ms, block_ms);
+            restarted.iter().count() == 1
+        };
+        let (soon, late) = (SWEEP_INTERVAL_MS, 2 * RETENTION_MS);
+        assert!(survives(late, soon) && survives(soon, late) && !survives(late, late));
+        store.skip_time(late - soon, late).unwrap();
+        assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
+    }
+
+    #[test]
+    fn final_key_keeps_its_transaction_through_a_rewrite_but_not_its_confirmation() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("keys");
+        let [(key, signed), (_, done), _] = golden_changes();
+        let done = Record { is_confirmed: true, ..done.unwrap() };
+        let mut store = Store::open(&path).unwrap();
+        store
+            .commit(vec![(key.clone(), signed.clone()), (key.clone(), Some(done.clone()))])
+            .unwrap();
+        drop(store);
+        Store::open(&path).unwrap().rewrite().unwrap();
+        let read = Store::open(&path).unwrap().get(&key).unwrap().clone();
+        assert_eq!(read.transaction(), signed.unwrap().transaction());
+        assert_eq!((read.state, read.is_confirmed), (done.state, false));
+    }
+
+    #[test]
+    fn merged_copies_keep_the_later_attempt_in_any_order() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("keys");
+        let [(key, first), other, _] = golden_changes();
+        let second = Record { created_ms: 8, id: Hash([3; 32]), ..first.clone().unwrap() };
+        let new = encode_line(&[(key.clone(), Some(second.clone()))]);
+        for old in [first, None].map(|it| encode_line(&[(key.clone(), it), other.clone()])) {
+            for parts in [[HEADER, &old, HEADER, &new], [HEADER, &new, HEADER, &old]] {
+                std::fs::write(&path, parts.concat()).unwrap();
+                let store = Store::open(&path).unwrap();
+                assert_eq!(
+                    (store.get(&key), store.get(&other.0)),
+                    (Some(&second), other.1.as_ref())
+                );
+            }
+        }
     }
 
     #[test]
