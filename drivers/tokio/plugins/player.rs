@@ -14,7 +14,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{Code, OperationRequest};
+use bitcraps_host::api::{Code, Effect, OperationRequest};
 use bitcraps_host::strategy::simulation::{self, Plan};
 use bitcraps_host::strategy::{Order, Seated, Strategy};
 use bitcraps_host::user_file;
@@ -117,6 +117,12 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             None => false,
             Some(next) => match node.execute(next, |_| {}).await {
                 Ok(_) => true,
+                // It may have been placed, so it must not be repeated.
+                Err(ClientError::Refused(why))
+                    if why.id().is_some() && why.effect() != Effect::None =>
+                {
+                    true
+                }
                 Err(ClientError::Refused(why)) if why.code != Code::Forbidden => false,
                 Err(error) => return Err(error.into()),
             },

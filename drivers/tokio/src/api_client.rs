@@ -20,8 +20,8 @@ use bitcraps_host::api::{
     TransactionView,
 };
 use bitcraps_host::api::{
-    ActivityView, Cause, Code, DiagnosticView, GameSummary, GameView, GroupRenewal, HostedSummary,
-    HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
+    ActivityView, Cause, Code, DiagnosticView, Effect, GameSummary, GameView, GroupRenewal,
+    HostedSummary, HostedTable, LABEL_KEYS, NIGHT_PATH, NightRequest, NightSettings,
 };
 use bitcraps_host::runtime::old_branch;
 use bitcraps_host::sys::path_argument;
@@ -83,6 +83,28 @@ pub enum ClientError {
     Broken(String),
 }
 
+impl ClientError {
+    /// Returns whether a write that ended in this error can have had an effect.
+    pub fn effect(&self) -> Effect {
+        match self {
+            Self::Unreachable { .. } => Effect::None,
+            Self::Refused(error) => error.effect(),
+            Self::Broken(_) => Effect::Unknown,
+        }
+    }
+
+    /// Converts the error of a request for the outcome of `id` to an error of its submission.
+    fn after_submitting(self, id: &str) -> Self {
+        let open =
+            |reason| Self::Broken(format!("{reason}; transaction {id} may still take effect"));
+        match self {
+            Self::Refused(error) => error.uncertain(id.parse().ok()).into(),
+            Self::Unreachable { source, .. } => open(source.to_string()),
+            Self::Broken(reason) => open(reason),
+        }
+    }
+}
+
 /// A stream of events; see [`Client::events`].
 pub struct Events {
     lines: Lines,
@@ -111,7 +133,7 @@ impl Client {
     }
 
     /// Returns a client that retries a request up to `retries` times if the node rejects it with a
-    /// retry hint. Streams are not retried.
+    /// retry hint, which it omits if a retry could pay twice. Streams are not retried.
     #[must_use]
     pub fn with_retries(&self, retries: u32) -> Self {
         Self { retries, ..self.clone() }
@@ -375,7 +397,7 @@ impl Client {
         self.post("/v1/transactions", &TransactionRequest { operation, wait }).await
     }
 
-    /// Returns the state of a transaction submitted to this node. With `wait`, returns once it is
+    /// Returns the state of a transaction, from the chain on a full node. With `wait`, returns once it is
     /// final or has failed, or the node's wait times out.
     pub async fn transaction(&self, id: &str, wait: bool) -> Result<TransactionView, ClientError> {
         self.get(&format!("/v1/transactions/{}?wait={wait}", segment(id))).await
@@ -394,6 +416,8 @@ impl Client {
 
     /// Submits a transaction and waits, without a timeout, until it is final and, for a roll,
     /// settled. Calls `still_waiting` periodically with the reason for the delay.
+    ///
+    /// After an error, check its [`effect`](ClientError::effect) before you repeat the operation.
     pub async fn execute(
         &self,
         operation: OperationRequest,
@@ -402,7 +426,12 @@ impl Client {
         let mut view = self.submit(operation, true).await?;
         while let TransactionState::Waiting { waiting_for } = &view.state {
             still_waiting(waiting_for);
-            view = self.transaction(&view.id, true).await?;
+            let played = self.played(&view.id, true).await;
+            let played = played.map_err(|error| error.after_submitting(&view.id))?;
+            if let Some(error) = played.error().filter(|_| played.effect == Some(Effect::Unknown)) {
+                return Err(error.into());
+            }
+            view = played.transaction;
         }
         Ok(view)
     }
@@ -479,6 +508,7 @@ impl Client {
             let data_dir = self.data_dir().to_owned();
             if old_branch::is_marked(&data_dir) {
                 return RequestError::new(Code::Halted, HaltCause::GameRestored, RESTORED_GAME)
+                    .with_effect(Effect::None, None)
                     .into();
             }
             ClientError::Unreachable { data_dir, source }

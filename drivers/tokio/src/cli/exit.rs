@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use bitcraps_host::api::{Cause, CauseCode, Code, ErrorBody, RequestError};
+use bitcraps_host::api::{Cause, CauseCode, Code, Effect, ErrorBody, RequestError};
 use bitcraps_host::exit::{self, DISK, DISK_FULL, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
 pub(crate) use bitcraps_host::exit::{Stopped, Usage};
 use bitcraps_tokio::api_client::ClientError;
@@ -30,7 +30,7 @@ pub(crate) struct Interrupted;
 
 /// Returns the error for a request that a command refuses itself, with exit code [`NO`].
 pub(crate) fn refusal(cause: impl Into<Cause>, message: impl Into<String>) -> ClientError {
-    RequestError::new(Code::Failed, cause, message).into()
+    RequestError::new(Code::Failed, cause, message).with_effect(Effect::None, None).into()
 }
 
 /// Prints an error and returns its exit code.
@@ -49,6 +49,9 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     if output.json && !error.is::<No>() {
         let failure = match error.downcast_ref() {
             Some(ClientError::Refused(failure)) => failure.clone(),
+            Some(ClientError::Broken(_)) => {
+                RequestError::new(api_code(code), cause(error), text).uncertain(None)
+            }
             _ => RequestError::new(api_code(code), cause(error), text),
         };
         // If printing fails, the exit code still reports the error.

@@ -12,6 +12,7 @@ mod exit;
 mod host;
 mod network;
 mod operate;
+mod outcome;
 mod output;
 mod play;
 mod screen;
@@ -201,6 +202,7 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,
         Command::Health { probe } => health::run(&session, probe).await,
+        Command::Transaction { id } => account::transaction(&session, &id.to_string()).await,
         Command::Cancel => cancel::run(&session).await,
         Command::Balance { address } => account::balance(&session, address).await,
         Command::Transfer { address, amount, change } => {

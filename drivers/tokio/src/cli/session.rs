@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{
-    CauseCode, Code, OperationRequest, PlayedView, RequestError, Timeline, TransactionState,
-    TransactionView,
+    CauseCode, OperationRequest, PlayedView, Timeline, TransactionState, TransactionView,
 };
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_tokio::api_client::{Client, ClientError};
@@ -17,6 +16,7 @@ use tokio::time::{Instant, sleep_until};
 use super::args::{Change, Round};
 use super::exit::{Interrupted, cause};
 use super::host::game::plan::LOBBY;
+use super::outcome::{explain, print_doubt, send, wait_until_final};
 use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
 
@@ -133,10 +133,10 @@ impl Session {
     ) -> anyhow::Result<PlayedView> {
         let until = validity(&operation);
         let client = self.client.with_idempotency_key(change.idempotency_key);
-        let sent = client.submit(operation, false).await?;
         if change.no_wait {
-            return Ok(sent.into());
+            return Ok(client.submit(operation, false).await.map_err(explain)?.into());
         }
+        let sent = send(&client, operation, &print_doubt).await?;
         match self.settled(&sent.id, &until).await {
             // A repeated idempotency key can name a transaction that the node no longer tracks.
             Err(_) if matches!(sent.state, TransactionState::Final { .. }) => Ok(sent.into()),
@@ -149,12 +149,13 @@ impl Session {
     async fn settled(&self, id: &str, until: &str) -> anyhow::Result<PlayedView> {
         let interrupted = tokio::signal::ctrl_c();
         tokio::select! {
-            view = wait_until_final(&self.client, id) => Ok(view?),
+            view = wait_until_final(&self.client, id, &print_doubt) => Ok(view?),
             never = self.report_stalls() => match never {},
             signal = interrupted => {
                 signal.context("cannot wait for Ctrl-C")?;
                 aside(&format!(
                     "\nThe transaction was sent but is not final yet. It remains valid {until}.\n\
+                     To find out later: bitcraps transaction {id}\n\
                      To cancel it: bitcraps cancel"
                 ));
                 Err(Interrupted.into())
@@ -184,29 +185,6 @@ impl Session {
         match round.round {
             Some(round) => Ok(round),
             None => Ok(self.client.table(table).await?.round),
-        }
-    }
-}
-
-/// Waits until a transaction is final and, for a roll, settled.
-pub(crate) async fn wait_until_final(client: &Client, id: &str) -> Result<PlayedView, ClientError> {
-    loop {
-        let view = client.played(id, true).await?;
-        match view.transaction.state {
-            TransactionState::Waiting { .. } => {}
-            TransactionState::Final { .. } | TransactionState::Failed { .. } => {
-                return view.error().map_or(Ok(view), |error| Err(error.into()));
-            }
-            TransactionState::Unknown => {
-                let message = "the node no longer tracks this transaction, which may or may not \
-                               be final: check `bitcraps history` before you repeat it";
-                return Err(RequestError::new(
-                    Code::NotFound,
-                    CauseCode::UNKNOWN_TRANSACTION,
-                    message,
-                )
-                .into());
-            }
         }
     }
 }

@@ -45,10 +45,12 @@ async fn refused_bets_have_their_own_causes_in_the_api_and_in_json() {
             unix(&node.socket(), &request("POST /v1/transactions", JSON, &body)).await;
         let error = &body["error"];
         assert_eq!((status, &error["code"], &error["cause"]), (409, &json!("refused"), &cause));
+        assert_eq!(error["effect"], "none");
 
         let line = format!("bet {table} {bet} {amount} --round {round}");
         let (exit, error) = error_of(&node.data_dir, &line).await;
         assert_eq!((exit, &error["cause"]), (Some(1), &cause), "{line}: {error}");
+        assert_eq!(error["effect"], "none");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::{Code, OperationRequest, TransactionState, TransactionView};
+use bitcraps_host::api::{Code, Effect, OperationRequest, TransactionState, TransactionView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::join_all;
 
@@ -138,6 +138,33 @@ async fn payments_that_were_stored_but_never_sent_are_made_once() {
         assert_ne!(pay(&player, "a", &to, 100).await.unwrap().id, skipped.id);
     }
     assert_eq!(received(&cluster, &to).await, 110);
+}
+
+#[tokio::test]
+async fn outcomes_without_a_key_are_found_after_a_restart() {
+    let mut cluster = Cluster::start(1).await;
+    let (node, mut views) = (&cluster.members[0], Vec::new());
+    // The name does not tell these tables apart.
+    for _ in 0..2 {
+        views.push(
+            node.execute(OperationRequest::OpenTable {
+                name: "same".into(),
+                rules: None,
+                bank: 1000,
+            })
+            .await,
+        );
+    }
+    node.pay(&node.address().await).await;
+    crash(&mut cluster, 0).await;
+    let node = &cluster.members[0];
+    for view in &views {
+        until("it is indexed", async || node.client.transaction(&view.id, false).await.ok()).await;
+        assert_eq!(json(&node.data_dir, &["transaction", &view.id]).await, serde_json::json!(view));
+    }
+    let similar = format!("{:0<64}", &views[0].id[..16]);
+    let error = node.client.transaction(&similar, false).await.unwrap_err();
+    assert_eq!(error.effect(), Effect::Unknown);
 }
 
 #[tokio::test]

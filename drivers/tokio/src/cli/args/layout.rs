@@ -13,7 +13,7 @@ use super::node_flags::NodeFlags;
 const GROUPS: [(&str, &str); 7] = [
     ("Start", "host join play dev"),
     ("Play", "sit bet down on off ready roll pass-dice stand break chat odds hand"),
-    ("Account", "balance transfer name rebuy cancel history receipt verify"),
+    ("Account", "balance transfer name rebuy transaction cancel history receipt verify"),
     ("Host", "game table invite standings"),
     ("Network", "network nearby relay gateway export-page"),
     ("Operate", "node status health doctor bugreport config key backup store audit"),

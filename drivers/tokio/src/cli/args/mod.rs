@@ -19,6 +19,7 @@ mod words;
 use std::path::PathBuf;
 
 use bitcraps_host::api::IdempotencyKey;
+use bitcraps_protocol::chain::TransactionId;
 use bitcraps_tokio::config::Overrides;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use help::{
@@ -206,6 +207,12 @@ pub(crate) enum Command {
     /// Manage your game or table: admit, remove and mute players, pay re-buys, pause and end play
     #[command(subcommand, after_help = game::EXAMPLES)]
     Game(game::GameCommand),
+    /// Show whether a transaction took effect; exit code 1 if it failed or that is not known yet
+    Transaction {
+        /// Its id, from an error message or --no-wait
+        #[arg(value_parser = transaction_id)]
+        id: TransactionId,
+    },
     /// Cancel your pending transactions, where still possible
     Cancel,
     /// Show your account history: bets, rolls, transfers and the net result of each session
@@ -269,6 +276,10 @@ pub(crate) enum Command {
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
     },
+}
+
+fn transaction_id(text: &str) -> Result<TransactionId, &'static str> {
+    text.parse().map_err(|_| "an id has 64 hexadecimal digits")
 }
 
 /// Arguments of `chat`.

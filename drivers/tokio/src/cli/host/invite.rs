@@ -12,6 +12,7 @@ use super::night::{self, plan};
 use super::reach;
 use crate::cli::args::Invite;
 use crate::cli::exit::Usage;
+use crate::cli::outcome::explain;
 use crate::cli::output::qr::Qr;
 use crate::cli::output::{aside, grouped, quantity};
 use crate::cli::session::Session;
@@ -49,7 +50,8 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let chips = chips.unwrap_or(0);
     let request = InvitationRequest { chips, table, relay };
     let client = session.client.with_idempotency_key(invite.idempotency_key);
-    let invitation = client.invite(&request).await?;
+    let invitation = client.invite(&request).await;
+    let invitation = invitation.map_err(|error| if chips > 0 { explain(error) } else { error })?;
     if relay && session.client.status().await?.private.is_none() {
         aside(
             "warning: a relay forwards only the traffic of a private network, and this one is \

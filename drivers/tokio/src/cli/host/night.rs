@@ -12,7 +12,7 @@ use anyhow::{Context as _, bail};
 use bitcraps_host::api::names::visible;
 use bitcraps_host::api::{
     CauseCode, Code, GameView, GroupRenewal, GroupTerms, HistoryQuery, OperationRequest,
-    PersonView, TableView, TransactionState, bank_name,
+    PersonView, RequestError, TableView, TransactionState, bank_name,
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_host::runtime::Handle;
@@ -537,7 +537,8 @@ pub(super) async fn execute(
         }
         TransactionState::Waiting { .. } | TransactionState::Unknown => {
             let message = "the node lost track of a transaction; run the command again";
-            bail!(refusal(CauseCode::UNKNOWN_TRANSACTION, message))
+            let error = RequestError::new(Code::Failed, CauseCode::UNKNOWN_TRANSACTION, message);
+            bail!(ClientError::from(error.uncertain(view.id.parse().ok())))
         }
     }
 }

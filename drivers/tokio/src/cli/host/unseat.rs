@@ -12,9 +12,9 @@ use tokio::time::{Instant, sleep};
 
 use super::night::{RETRIES, execute, found};
 use crate::cli::exit::refusal;
+use crate::cli::outcome::wait_until_final;
 use crate::cli::output::aside;
 use crate::cli::output::labels::label;
-use crate::cli::session::wait_until_final;
 
 /// The time after which [`unseat`] stops waiting for a roll to end.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -130,5 +130,6 @@ async fn remove_and_readmit(
 }
 
 async fn wait_for(client: &Client, sent: &TransactionView) -> anyhow::Result<TransactionView> {
-    Ok(wait_until_final(client, &sent.id).await?.transaction)
+    // The terminal table calls this too, so nothing may be printed.
+    Ok(wait_until_final(client, &sent.id, &|| {}).await?.transaction)
 }

@@ -5,6 +5,7 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::identity::{Address, ProofOfWork};
 
 use crate::cli::args::Change;
+use crate::cli::outcome;
 use crate::cli::output::labels::label;
 use crate::cli::output::{aside, quantity};
 use crate::cli::session::Session;
@@ -38,6 +39,11 @@ pub(crate) async fn transfer(
     let to = Address { peer, proof: ProofOfWork(0) }.to_string();
     let done = format!("{} to {recipient}: ", quantity(amount, "chip"));
     session.change_as(OperationRequest::Transfer { to, amount }, change, &done).await
+}
+
+/// Prints the outcome of a transaction.
+pub(crate) async fn transaction(session: &Session, id: &str) -> anyhow::Result<()> {
+    session.report(outcome::look_up(&session.client, id).await?.transaction, "")
 }
 
 /// Sets the player's name, or removes it if `name` is `None`.

@@ -23,7 +23,11 @@ fn outcome(view: &TransactionView) -> String {
             format!("{id}: too late, it is final in block {height}")
         }
         TransactionState::Failed { .. } => format!("{id}: cancelled, it will never be executed"),
-        TransactionState::Waiting { .. } | TransactionState::Unknown => format!(
+        TransactionState::Unknown => format!(
+            "{id}: not known yet, it may have taken effect. To find out: bitcraps transaction {}",
+            view.id
+        ),
+        TransactionState::Waiting { .. } => format!(
             "{id}: cancelled on this node, but peers may still have a copy. The outcome is decided \
              when the network makes progress; if it does not, see `bitcraps status`."
         ),

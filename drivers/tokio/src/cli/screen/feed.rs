@@ -14,11 +14,11 @@ use tokio::sync::mpsc::{
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
-use super::model::Game;
+use super::model::{Game, Progress};
 use crate::cli::events::non_table_event;
 use crate::cli::host::unseat::skip_shooter;
+use crate::cli::outcome::{OnDoubt, is_open, send, wait_until_final};
 use crate::cli::output::{absence, dice_wait};
-use crate::cli::session::wait_until_final;
 
 /// The minimum time between refreshes; blocks can arrive faster than anyone can read.
 const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(150);
@@ -169,7 +169,7 @@ async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
 pub(super) struct Completion {
     pub(super) id: u64,
     pub(super) label: String,
-    pub(super) outcome: Result<(), String>,
+    pub(super) progress: Progress,
 }
 
 /// Submits the player's actions in order and reports their outcomes.
@@ -202,27 +202,37 @@ impl Submitter {
         let (sender, done) = unbounded_channel();
         tokio::spawn(async move {
             while let Some(Action { id, label, payload }) = waiting.recv().await {
+                let sender = sender.clone();
+                let report = move |progress| {
+                    // Fails only if the screen has closed.
+                    let _ = sender.send(Completion { id, label: label.clone(), progress });
+                };
                 let submitted = match payload {
-                    Payload::Play(operations) => submit_all(&client, operations).await,
+                    Payload::Play(operations) => {
+                        submit_all(&client, operations, &|| report(Progress::Asking)).await
+                    }
                     Payload::Say(line) => client.chat(&line).await.map(|_| None),
                     Payload::Night(request) => client.change_night(request).await.map(|_| None),
                     Payload::Skip { table, shooter } => {
                         let skipped = skip_shooter(&client, table, Some(&shooter)).await;
                         let outcome = skipped.map(drop).map_err(|error| format!("{error:#}"));
-                        let _ = sender.send(Completion { id, label, outcome });
+                        report(Progress::Done(outcome));
                         continue;
                     }
                 };
-                let (client, sender) = (client.clone(), sender.clone());
+                let client = client.clone();
                 // Submit the next action without waiting for this one to become final.
                 tokio::spawn(async move {
+                    let on_doubt = || report(Progress::Asking);
                     let outcome = match submitted {
-                        Ok(Some(id)) => wait_until_final(&client, &id).await.map(drop),
+                        Ok(Some(id)) => wait_until_final(&client, &id, &on_doubt).await.map(drop),
                         Ok(None) => Ok(()),
                         Err(error) => Err(error),
                     };
-                    let outcome = outcome.map_err(|error| error.to_string());
-                    let _ = sender.send(Completion { id, label, outcome });
+                    report(match outcome {
+                        Err(error) if is_open(&error) => Progress::Unknown,
+                        outcome => Progress::Done(outcome.map_err(|error| error.to_string())),
+                    });
                 });
             }
         });
@@ -245,22 +255,23 @@ impl Submitter {
 async fn submit_all(
     client: &Client,
     operations: Vec<OperationRequest>,
+    on_doubt: OnDoubt<'_>,
 ) -> Result<Option<String>, ClientError> {
     let mut last: Option<String> = None;
     for operation in operations {
         if let Some(id) = last.take() {
-            wait_until_final(client, &id).await?;
+            wait_until_final(client, &id, on_doubt).await?;
         }
         if let OperationRequest::Sit { table } = operation {
             // The screen may have been stale when the key was pressed.
             let seat = client.seat(table, None).await?;
             if !seat.seated || seat.away {
-                let id = client.submit(operation, false).await?.id;
-                wait_until_final(client, &id).await?;
+                let id = send(client, operation, on_doubt).await?.id;
+                wait_until_final(client, &id, on_doubt).await?;
             }
             continue;
         }
-        last = Some(client.submit(operation, false).await?.id);
+        last = Some(send(client, operation, on_doubt).await?.id);
     }
     Ok(last)
 }

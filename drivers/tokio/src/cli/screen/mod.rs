@@ -139,7 +139,7 @@ impl App {
                     self.screen.come_to_night()
                 }
                 Some(done) = self.submitter.next() => {
-                    self.screen.done(done.id, &done.label, done.outcome);
+                    self.screen.progress(done.id, &done.label, done.progress);
                     None
                 }
                 _ = tick.tick() => None,

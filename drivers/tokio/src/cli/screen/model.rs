@@ -8,6 +8,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::night::{Night, Page};
 use super::pick::{Item, Task};
+use crate::cli::outcome::ASKING;
 use crate::cli::output::{grouped, hosting, seat};
 
 const CHIPS: [u64; 8] = [1, 5, 10, 25, 100, 500, 1000, 5000];
@@ -89,6 +90,16 @@ struct PlacedBet {
     bet: String,
     amount: u64,
     round: u64,
+}
+
+/// News of a request.
+#[derive(Debug)]
+pub(super) enum Progress {
+    /// An error has left its outcome open, and the node is being asked for it.
+    Asking,
+    /// Its outcome has stayed open.
+    Unknown,
+    Done(Result<(), String>),
 }
 
 /// An effect for the event loop to perform.
@@ -179,6 +190,20 @@ impl Screen {
             "You are still seated at table {id}, with {} in bets. To leave: bitcraps stand {id}",
             grouped(seat.on_table)
         ))
+    }
+
+    pub(super) fn progress(&mut self, id: u64, label: &str, progress: Progress) {
+        match progress {
+            Progress::Asking => self.show_info(&format!("{label}: {ASKING}")),
+            // Unlike after a failure, a re-buy is not offered for approval again.
+            Progress::Unknown => {
+                self.pending.retain(|pending| pending.id != id);
+                self.show_error(&format!(
+                    "{label}: not known yet; do not repeat it, the table will show if it took effect"
+                ));
+            }
+            Progress::Done(outcome) => self.done(id, label, outcome),
+        }
     }
 
     pub(super) fn done(&mut self, id: u64, label: &str, outcome: Result<(), String>) {

@@ -16,9 +16,10 @@ use super::pick::Task;
 use crate::cli::args::{Cli, Command, reworded};
 use crate::cli::exit::{Usage, cause, sentence};
 use crate::cli::host::table::watch;
+use crate::cli::outcome::{print_doubt, send, wait_until_final};
 use crate::cli::output::{aside, seat, words};
 use crate::cli::play;
-use crate::cli::session::{Session, wait_until_final};
+use crate::cli::session::Session;
 
 const LINE_BYTES: usize = 64 << 10;
 
@@ -156,8 +157,8 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
         "roll" => {
             let round = client.table(table).await?.round;
             play::announce_wait(session, table).await;
-            let roll = client.submit(OperationRequest::Roll { table, round }, false).await?;
-            wait_until_final(client, &roll.id).await?;
+            let roll = send(client, OperationRequest::Roll { table, round }, &print_doubt).await?;
+            wait_until_final(client, &roll.id, &print_doubt).await?;
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
         _ if night::plain::is_command(command) => night::plain::act(session, table, line).await?,

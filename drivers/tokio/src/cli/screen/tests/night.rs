@@ -84,6 +84,20 @@ fn new_request_does_not_move_the_selection() {
 }
 
 #[test]
+fn rebuy_of_unknown_outcome_is_not_offered_again() {
+    use crate::cli::screen::model::Progress;
+
+    let mut screen = screen(ANNA);
+    show(&mut screen, game(ANNA, &[], &[BERT], 500));
+    let Some(Request::Act { id, .. }) = press(&mut screen, "Ha") else { panic!() };
+    for progress in [Progress::Asking, Progress::Unknown] {
+        screen.progress(id, "paying", progress);
+        assert!(screen.notice.text.starts_with("Paying: not known yet"), "{:?}", screen.notice);
+        assert_eq!(sent(&mut screen, "a"), []);
+    }
+}
+
+#[test]
 fn rebuy_is_paid_once_per_request() {
     let mut screen = screen(ANNA);
     let grant = [OperationRequest::Grant { player: BERT.to_string(), amount: 500 }];

@@ -1,0 +1,178 @@
+//! Follows a submitted transaction to its outcome. If an error leaves that open, it keeps asking for
+//! a while, and then says how to find out.
+
+use std::time::Duration;
+
+use bitcraps_host::api::{
+    CauseCode, Code, Effect, OperationRequest, PlayedView, RequestError, TransactionState,
+    TransactionView,
+};
+use bitcraps_tokio::api_client::{Client, ClientError};
+use tokio::time::{sleep, timeout};
+
+use super::output::aside;
+
+/// How long to keep asking after an error: enough for a node to restart.
+const ASK_TIMEOUT: Duration = Duration::from_secs(10);
+const ASK_INTERVAL: Duration = Duration::from_millis(250);
+/// The notice for that time.
+pub(super) const ASKING: &str = "not known yet; asking again, so do not repeat it";
+
+/// Called when an outcome becomes uncertain.
+pub(super) type OnDoubt<'a> = &'a (dyn Fn() + Sync);
+
+/// The [`OnDoubt`] of a command.
+pub(super) fn print_doubt() {
+    aside(&format!("The outcome is {ASKING}."));
+}
+
+/// Submits a transaction without waiting for it, unless it is refused with an unknown effect.
+pub(super) async fn send(
+    client: &Client,
+    operation: OperationRequest,
+    on_doubt: OnDoubt<'_>,
+) -> Result<TransactionView, ClientError> {
+    let error = match client.submit(operation, false).await {
+        Ok(view) => return Ok(view),
+        Err(error) => error,
+    };
+    let Some(id) = open_id(&error) else { return Err(explain(error)) };
+    on_doubt();
+    Ok(keep_asking(&id, error, ASK_TIMEOUT, || client.played(&id, false)).await?.transaction)
+}
+
+/// Waits until a transaction is final and, for a roll, settled.
+pub(super) async fn wait_until_final(
+    client: &Client,
+    id: &str,
+    on_doubt: OnDoubt<'_>,
+) -> Result<PlayedView, ClientError> {
+    let error = loop {
+        match client.played(id, true).await {
+            Ok(view) if is_decided(&view) => return result(view),
+            Ok(view) if matches!(view.transaction.state, TransactionState::Waiting { .. }) => {}
+            Ok(view) => break undecided(&view),
+            Err(error) => break error,
+        }
+    };
+    on_doubt();
+    keep_asking(id, error, ASK_TIMEOUT, || client.played(id, false)).await
+}
+
+/// Returns the outcome of a transaction, or an error if it has none yet.
+pub(super) async fn look_up(client: &Client, id: &str) -> Result<PlayedView, ClientError> {
+    match client.played(id, false).await {
+        Ok(view) if is_decided(&view) => result(view),
+        Ok(view) => Err(not_known(undecided(&view), Some(id))),
+        Err(error) => Err(not_known(error, Some(id))),
+    }
+}
+
+/// Adds advice to the error of a payment, if it may have been made.
+pub(super) fn explain(error: ClientError) -> ClientError {
+    let id = open_id(&error);
+    if is_open(&error) { not_known(error, id.as_deref()) } else { error }
+}
+
+/// Whether `error` leaves a request's outcome open. Nodes before 0.7.0 send no effect, and their
+/// ordinary refusals stay plain.
+pub(super) fn is_open(error: &ClientError) -> bool {
+    let is_refusal = |it: &RequestError| {
+        it.id().is_none()
+            && !it.cause.is(CauseCode::NONCE_USED)
+            && !it.cause.is(CauseCode::PEERS_SILENT)
+            && !matches!(it.code, Code::Halted | Code::Unreachable)
+    };
+    error.effect() != Effect::None && !matches!(error, ClientError::Refused(it) if is_refusal(it))
+}
+
+/// Returns the transaction whose outcome `error` leaves open.
+fn open_id(error: &ClientError) -> Option<String> {
+    let ClientError::Refused(error) = error else { return None };
+    error.id().filter(|_| error.effect() != Effect::None).map(|id| id.to_string())
+}
+
+async fn keep_asking<F: Future<Output = Result<PlayedView, ClientError>>>(
+    id: &str,
+    error: ClientError,
+    limit: Duration,
+    mut ask: impl FnMut() -> F,
+) -> Result<PlayedView, ClientError> {
+    let decided = async {
+        loop {
+            if let Some(view) = ask().await.ok().filter(is_decided) {
+                return result(view);
+            }
+            sleep(ASK_INTERVAL).await;
+        }
+    };
+    timeout(limit, decided).await.unwrap_or_else(|_| Err(not_known(error, Some(id))))
+}
+
+fn is_decided(view: &PlayedView) -> bool {
+    match view.transaction.state {
+        TransactionState::Final { .. } => true,
+        TransactionState::Failed { .. } => match view.effect {
+            Some(effect) => effect == Effect::None,
+            None => !view.cause.as_ref().is_some_and(|cause| cause.is(CauseCode::NONCE_USED)),
+        },
+        TransactionState::Waiting { .. } | TransactionState::Unknown => false,
+    }
+}
+
+/// Converts a view that [is decided](is_decided).
+fn result(view: PlayedView) -> Result<PlayedView, ClientError> {
+    view.error().map_or(Ok(view), |error| Err(error.with_effect(Effect::None, None).into()))
+}
+
+fn undecided(view: &PlayedView) -> ClientError {
+    let pending = || RequestError::new(Code::Failed, CauseCode::NOT_FINAL, "it is not final");
+    view.error().unwrap_or_else(pending).into()
+}
+
+/// Keeps the code and cause of `error`, and with them the exit code.
+fn not_known(error: ClientError, id: Option<&str>) -> ClientError {
+    let mut error = match error {
+        ClientError::Refused(error) => error,
+        other => {
+            RequestError::new(Code::Unreachable, CauseCode::NODE_UNREACHABLE, other.to_string())
+        }
+    }
+    .uncertain(id.and_then(|id| id.parse().ok()));
+    let command = id.map_or("history".into(), |id| format!("transaction {id}"));
+    error.message = format!(
+        "not known yet: it may still take effect, so do not repeat it.\n\
+         To find out later: bitcraps {command}\nCause: {error}"
+    );
+    error.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+
+    fn broken() -> ClientError {
+        ClientError::Broken("closed".into())
+    }
+
+    #[tokio::test]
+    async fn asking_a_silent_node_ends_with_the_id() {
+        let id = "ab".repeat(32);
+        let error = keep_asking(&id, broken(), Duration::ZERO, pending).await.unwrap_err();
+        assert_eq!(open_id(&error), Some(id));
+        assert!(matches!(error, ClientError::Refused(it) if it.code == Code::Unreachable));
+    }
+
+    #[tokio::test]
+    async fn asking_outlasts_errors_and_failures_of_unknown_effect() {
+        let view = |state| PlayedView::from(TransactionView { id: String::new(), state });
+        let done = view(TransactionState::Final { height: 3, table: None, dice: None });
+        let mut failed = view(TransactionState::Failed { reason: String::new() });
+        failed.effect = Some(Effect::Unknown);
+        let mut responses = [Err(broken()), Ok(failed), Ok(done.clone())].into_iter();
+        let ask = || ready(responses.next().unwrap());
+        assert_eq!(keep_asking("", broken(), Duration::MAX, ask).await.unwrap(), done);
+    }
+}
