@@ -124,17 +124,17 @@ async fn serve_connection(
             let answering = async {
                 let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
                 let call = Call::new(Caller::Owner, &body).key(key);
-                let answer = service.respond(route, call, wait).await;
-                let _streaming = matches!(answer.body, Body::Lines(_)).then_some(active);
-                service.note(&request.method, &request.target, &answer);
-                request.answer(&mut stream, answer).await
+                let response = service.serve(route, call, wait).await;
+                let _streaming = matches!(response.answer.body, Body::Lines(_)).then_some(active);
+                service.note(&request.method, &request.target, &response.answer);
+                request.answer(&mut stream, response).await
             };
             return or(answering, disconnected(listener)).await;
         }
         Err(answer) => answer,
     };
     service.note(&request.method, &request.target, &answer);
-    request.answer(&mut stream, answer).await
+    request.answer(&mut stream, answer.into()).await
 }
 
 pub(crate) async fn route_request(

@@ -8,7 +8,9 @@ use bitcraps_host::api::route::{
     BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, oversized_body,
     slow_body, truncated_body,
 };
-use bitcraps_host::api::{Answer, Body, CauseCode, Code, IdempotencyKey, RequestError};
+use bitcraps_host::api::{
+    Answer, ApiResponse, BlockStamp, Body, CauseCode, Code, IdempotencyKey, RequestError,
+};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;
@@ -104,9 +106,9 @@ impl Request {
     pub(crate) async fn answer(
         &self,
         stream: &mut (impl AsyncWrite + Unpin),
-        answer: Answer,
+        response: ApiResponse,
     ) -> io::Result<()> {
-        write(stream, answer, self.allows_chunked).await
+        write(stream, response, self.allows_chunked).await
     }
 }
 
@@ -115,7 +117,7 @@ pub(crate) async fn refuse(
     stream: &mut (impl AsyncWrite + Unpin),
     answer: Answer,
 ) -> io::Result<()> {
-    write(stream, answer, false).await
+    write(stream, answer.into(), false).await
 }
 
 /// Parses a request; `None` if its head is incomplete.
@@ -172,7 +174,7 @@ fn parse(head: &[u8]) -> Result<Option<Request>, RequestError> {
 
 async fn write(
     stream: &mut (impl AsyncWrite + Unpin),
-    answer: Answer,
+    ApiResponse { answer, block, .. }: ApiResponse,
     allows_chunked: bool,
 ) -> io::Result<()> {
     let retry_after = answer.retry_after();
@@ -185,6 +187,9 @@ async fn write(
     }
     if let Some(delay) = retry_after {
         head.push_str(&format!("Retry-After: {}\r\n", delay.as_secs()));
+    }
+    for (name, value) in block.into_iter().flat_map(BlockStamp::headers) {
+        head.push_str(&format!("{name}: {value}\r\n"));
     }
     match body {
         Body::Json(text) | Body::Metrics(text) => {

@@ -1,4 +1,4 @@
-"""Tells schemathesis of the one form that the API accepts beyond its description."""
+"""Tells schemathesis what the API's description cannot express."""
 
 import schemathesis
 from schemathesis.core.failures import AcceptedNegativeData
@@ -11,3 +11,11 @@ def filter_failure(context, failure, case, response):
         return True
     violations = [line for line in failure.message.splitlines() if "violates" in line]
     return not violations or not all(line.endswith("(was object, became array)") for line in violations)
+
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    """A read would wait 20 seconds for a block that does not exist."""
+    height = str(case.query.get("min_height")) if isinstance(case.query, dict) else ""
+    if height.isascii() and height.isdigit() and 1 < int(height) < 2**64:
+        case.query["min_height"] = 1

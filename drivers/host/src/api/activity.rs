@@ -5,8 +5,8 @@ use bitcraps_store::history::{Activity, ActivityKind};
 use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
+use super::reads::reader::Reader;
 use super::{RequestError, ask};
-use crate::runtime::Handle;
 
 /// The number of events after which a response ends with the current block.
 pub(super) const PAGE_EVENTS: usize = 1000;
@@ -55,16 +55,20 @@ pub struct ActivityEvent {
 }
 
 /// Handles `GET /v1/activity`.
-pub(super) async fn find(handle: &Handle, after: u64) -> Result<ActivityView, RequestError> {
-    let history = handle.history().ok_or_else(RequestError::halted)?;
-    let newest = ask::query(handle, |node| node.header().height.0).await?;
+pub(super) async fn find(reader: &Reader<'_>, after: u64) -> Result<ActivityView, RequestError> {
+    let history = reader.handle.history().ok_or_else(RequestError::halted)?;
+    let newest = ask::query(reader.handle, |node| node.header().height.0).await?;
     history.catch_up(newest).await;
-    spawn_blocking(move || {
+    let read = spawn_blocking(move || {
+        let indexed = history.facts()?.map_or(0, |facts| facts.height);
         let page = history.activity(after, PAGE_EVENTS)?;
         let events = page.events.into_iter().map(ActivityEvent::of).collect();
-        Ok(ActivityView { events, height: page.height, newest })
-    })
-    .await
+        Ok((indexed, ActivityView { events, height: page.height, newest }))
+    });
+    let (indexed, view) = read.await?;
+    // The index may have advanced before the page was read.
+    reader.note_indexed(if view.height > after { indexed.max(view.height) } else { indexed }).await;
+    Ok(view)
 }
 
 impl ActivityEvent {

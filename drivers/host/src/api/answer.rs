@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hand_file::HandFile;
 use super::stream::EventStream;
-use super::{Code, RequestError};
+use super::{BlockStamp, Code, RequestError};
 
 /// The body of an error response.
 #[derive(Serialize, Deserialize)]
@@ -27,6 +27,15 @@ pub struct Answer {
     pub allow: Option<&'static str>,
     /// The body.
     pub body: Body,
+}
+
+/// An [`Answer`] with the headers that only some responses have.
+#[non_exhaustive]
+pub struct ApiResponse {
+    /// The status and the body.
+    pub answer: Answer,
+    /// The block that a read shows. A driver sends its [`headers`](BlockStamp::headers).
+    pub block: Option<BlockStamp>,
 }
 
 /// The body of a response.
@@ -54,6 +63,12 @@ pub enum Lines {
 impl From<RequestError> for ErrorBody {
     fn from(error: RequestError) -> Self {
         Self { error }
+    }
+}
+
+impl From<Answer> for ApiResponse {
+    fn from(answer: Answer) -> Self {
+        Self { answer, block: None }
     }
 }
 

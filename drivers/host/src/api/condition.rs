@@ -1,17 +1,23 @@
 //! `GET /v1/status`: the node's status.
 
+use bitcraps_protocol::node::Status;
+
 use super::{AwayView, ConditionView, RouteView, UnreachableView, status};
 use crate::runtime::Handle;
 
 /// Returns the node's status, with its unreachable peers and lifecycle state.
 pub fn condition(handle: &Handle) -> ConditionView {
+    describe(handle, &handle.status())
+}
+
+/// Adds the driver's findings to the status of the `core`.
+pub(super) fn describe(handle: &Handle, core: &Status) -> ConditionView {
     let unreachable = handle.unreachable().into_iter();
     let unreachable =
         unreachable.map(|it| UnreachableView::new(it.endpoint, it.reason, it.since_ms));
     let away = handle.away().into_iter();
     let away = away.map(|it| AwayView::new(it.validator, it.peer, it.since_ms));
-    let core = handle.status();
-    let mut status = status(&core);
+    let mut status = status(core);
     let mut routes = Vec::new();
     // The view lists the linked peers first, in the same order.
     for (view, peer) in status.peers.iter_mut().zip(&core.peers) {

@@ -121,9 +121,9 @@ impl Connection {
 }
 
 impl ActiveRequest {
-    /// How long this request may wait for the outcome of a transaction.
+    /// How long this request may wait for a block, or for the outcome of a transaction.
     pub fn wait_limit(&self) -> Duration {
-        if self.activity == Activity::Waiting { WAIT } else { SHORT_WAIT }
+        if self.activity == Activity::Short { SHORT_WAIT } else { WAIT }
     }
 }
 

@@ -4,15 +4,16 @@ use bitcraps_api::proofs;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{LightNode, Node};
 
+use super::reads::reader::Reader;
 use super::{GameSummary, GameView, RequestError, ask};
-use crate::runtime::Handle;
 
 /// `GET /v1/games`
-pub(super) async fn list(handle: &Handle) -> Result<Vec<GameSummary>, RequestError> {
-    let status = handle.status();
+pub(super) async fn list(reader: &Reader<'_>) -> Result<Vec<GameSummary>, RequestError> {
+    let status = reader.handle.status();
     let own = status.peer;
     if !status.light {
-        return ask::query(handle, move |node: &Node| bitcraps_api::list_games(node.state(), own))
+        return reader
+            .query(move |node: &Node| bitcraps_api::list_games(node.state(), own))
             .await?;
     }
     // Hosts usually validate, so this finds most games after their table has closed.
@@ -20,15 +21,15 @@ pub(super) async fn list(handle: &Handle) -> Result<Vec<GameSummary>, RequestErr
         let set = node.follower().validators();
         set.indexes().filter_map(|index| set.peer(index)).collect()
     };
-    let validators = ask::query_light(handle, validators).await?;
-    proofs::games(|query| ask::prove(handle, query), own, validators).await
+    let validators = ask::query_light(reader.handle, validators).await?;
+    proofs::games(|query| reader.prove(query), own, validators).await
 }
 
 /// `GET /v1/games/{host}`
-pub(super) async fn find(handle: &Handle, host: PeerId) -> Result<GameView, RequestError> {
-    if handle.status().light {
-        return proofs::game(|query| ask::prove(handle, query), host).await;
+pub(super) async fn find(reader: &Reader<'_>, host: PeerId) -> Result<GameView, RequestError> {
+    if reader.handle.status().light {
+        return proofs::game(|query| reader.prove(query), host).await;
     }
     let find = move |node: &Node| bitcraps_api::find_game(node.state(), host, node.header().time);
-    ask::query(handle, find).await?
+    reader.query(find).await?
 }

@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use super::answer::{ErrorBody, json_line};
 use super::blocking::spawn_blocking;
+use super::reads::reader::Reader;
 use super::{CauseCode, Code, HandLine, Hands, RequestError, ask};
 use crate::runtime::Handle;
 
@@ -28,8 +29,8 @@ pub struct HandFile {
 
 impl HandFile {
     /// Starts exporting the hands of `table`, which may be closed.
-    pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, RequestError> {
-        let find = ask::query(handle, move |node| {
+    pub(super) async fn of(reader: &Reader<'_>, table: TableId) -> Result<Self, RequestError> {
+        let find = reader.query(move |node| {
             let is_known = table > TableId(0) && table < node.state().meta().next_table;
             let is_hosted =
                 node.state().reconfiguration().is_some_and(|it| it.rules >= rules::HOSTED);
@@ -45,7 +46,7 @@ impl HandFile {
             ));
         }
         Ok(Self {
-            handle: handle.clone(),
+            handle: reader.handle.clone(),
             hands: Some(genesis.map_or(Hands::new(table), |it| Hands::executing(table, &it))),
             height: Height(0),
             end,

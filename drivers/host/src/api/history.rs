@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::blocking::spawn_blocking;
 use super::query_string::{Parameter, numeric, parameters};
+use super::reads::reader::Reader;
 use super::{CauseCode, Code, RequestError, ask};
 use crate::runtime::Handle;
 
@@ -234,15 +235,21 @@ pub(super) fn cursor(query: &str) -> Result<(HistoryCursor, Vec<Parameter<'_>>),
 
 /// Handles `GET /v1/history/pages`.
 pub(super) async fn page(
-    handle: &Handle,
+    reader: &Reader<'_>,
     query: HistoryQuery,
     cursor: HistoryCursor,
 ) -> Result<HistoryPageView, RequestError> {
-    let history = handle.history().ok_or_else(RequestError::halted)?;
-    let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
+    let history = reader.handle.history().ok_or_else(RequestError::halted)?;
+    let known = ask::query(reader.handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;
-    spawn_blocking(move || {
+    // Even a missing bank is a statement about the index, so that has to be recent enough.
+    if reader.is_strict && cursor.bank {
+        let index = history.clone();
+        let facts = spawn_blocking(move || Ok(index.facts()?)).await?;
+        reader.note_indexed(facts.map_or(0, |facts| facts.height)).await;
+    }
+    let read = spawn_blocking(move || {
         let player = query.player.unwrap_or(own);
         let (owner, table) = match (cursor.bank, query.table) {
             (false, table) => (Owner::Account(player), table),
@@ -262,8 +269,10 @@ pub(super) async fn page(
         }
         let height = height.unwrap_or(0);
         Ok(HistoryPageView { height, newest, ledger: LedgerView::of(page), next })
-    })
-    .await
+    });
+    let view = read.await?;
+    reader.note_indexed(view.height).await;
+    Ok(view)
 }
 
 fn still_indexing() -> RequestError {
@@ -276,14 +285,14 @@ fn still_indexing() -> RequestError {
 
 /// Handles `GET /v1/history`.
 pub(super) async fn find(
-    handle: &Handle,
+    reader: &Reader<'_>,
     query: HistoryQuery,
 ) -> Result<HistoryView, RequestError> {
-    let history = handle.history().ok_or_else(RequestError::halted)?;
-    let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
+    let history = reader.handle.history().ok_or_else(RequestError::halted)?;
+    let known = ask::query(reader.handle, |node| (node.address().peer, node.header().height.0));
     let (own, newest) = known.await?;
     history.catch_up(newest).await;
-    spawn_blocking(move || {
+    let read = spawn_blocking(move || {
         let player = query.player.unwrap_or(own);
         let scope = Scope {
             owner: Owner::Account(player),
@@ -302,21 +311,28 @@ pub(super) async fn find(
         let bank = match query.table {
             Some(table) if history.owner_of(table)? == Some(player) => {
                 let scope = Scope { owner: Owner::Bank(table), table: None, ..scope };
-                Some(LedgerView::of(history.page(scope)?))
+                Some(history.page(scope)?)
             }
             Some(_) | None => None,
         };
-        Ok(HistoryView {
+        let bank_height = bank.as_ref().and_then(|page| page.facts).map(|facts| facts.height);
+        let view = HistoryView {
             player: player.to_string(),
             begins: facts.map_or(0, |facts| facts.begins),
             begins_ms: facts.map_or(0, |facts| facts.since),
             height: facts.map_or(0, |facts| facts.height),
             newest,
             account: LedgerView::of(page),
-            bank,
-        })
-    })
-    .await
+            bank: bank.map(LedgerView::of),
+        };
+        Ok((view, bank_height))
+    });
+    let (view, bank_height) = read.await?;
+    reader.note_indexed(view.height).await;
+    if let Some(height) = bank_height {
+        reader.note_indexed(height).await;
+    }
+    Ok(view)
 }
 
 impl LedgerView {

@@ -4,15 +4,19 @@
 //! can tell those players apart, but cannot know whether a name is unique in the network.
 
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::names::{self, Directory, Labels};
 use bitcraps_api::proofs;
-use bitcraps_protocol::chain::{TableEntry, TableId};
+use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
+use bitcraps_protocol::light::{Proven, Query};
 use bitcraps_protocol::node::{LightNode, Node};
 
+use super::reads::progress::BlockRef;
+use super::reads::reader::Reader;
 use super::{
     ApiRequest, CauseCode, ChatRequest, Code, OperationRequest, RequestError, ask, parse_peer,
 };
@@ -33,8 +37,16 @@ const PROOF_BATCH: usize = 8;
 pub(super) struct Labeller {
     handle: Handle,
     is_light: bool,
-    /// A light node's proved names, empty for none, with the time of the latest request.
-    proved: StdArc<Mutex<BTreeMap<PeerId, (Instant, String)>>>,
+    proved: StdArc<Mutex<BTreeMap<PeerId, CachedName>>>,
+}
+
+/// A name that a light node has requested.
+struct CachedName {
+    requested: Instant,
+    /// Empty for none.
+    name: String,
+    /// The block of its proof, if any has arrived.
+    block: Option<BlockRef>,
 }
 
 impl Labeller {
@@ -42,7 +54,28 @@ impl Labeller {
         Self { is_light: handle.status().light, handle, proved: StdArc::default() }
     }
 
-    pub(super) async fn labels(&self, peers: Vec<PeerId>) -> Result<Labels, RequestError> {
+    /// Handles `GET /v1/labels`.
+    pub(super) async fn read(
+        &self,
+        reader: &Reader<'_>,
+        peers: Vec<PeerId>,
+    ) -> Result<Labels, RequestError> {
+        if !self.is_light {
+            return reader.query(|node| Directory::of(node.state()).labels(peers)).await;
+        }
+        let directory = if reader.is_strict {
+            prove_names(reader, &peers).await?
+        } else {
+            self.fetch(&peers).await;
+            let cache = lock(&self.proved);
+            peers.iter().filter_map(|peer| cache.get(peer)?.block).for_each(|it| reader.note(it));
+            directory(&cache)
+        };
+        reader.note_latest().await?;
+        Ok(directory.labels(peers))
+    }
+
+    async fn labels(&self, peers: Vec<PeerId>) -> Result<Labels, RequestError> {
         if self.is_light {
             self.fetch(&peers).await;
             return Ok(self.cached().labels(peers));
@@ -100,14 +133,22 @@ impl Labeller {
 
     /// Replaces the name in a [`ApiRequest::ByName`] with its account. For a table's views, a light
     /// node looks among the table's players.
-    pub(super) async fn route(&self, route: ApiRequest) -> Result<ApiRequest, RequestError> {
+    pub(super) async fn route(
+        &self,
+        reader: &Reader<'_>,
+        route: ApiRequest,
+    ) -> Result<ApiRequest, RequestError> {
         let ApiRequest::ByName(route, who) = route else { return Ok(route) };
         let player = match *route {
             ApiRequest::Seat(id, _) | ApiRequest::Receipt(id, ..) if self.is_light => {
-                let prove = |query| ask::prove(&self.handle, query);
+                let prove = |query| reader.prove(query);
                 let players: Vec<_> = players(&proofs::table_entry(prove, id).await?.1).collect();
-                self.fetch(&players).await;
-                self.cached().find(&who)?
+                if reader.is_strict {
+                    prove_names(reader, &players).await?.find(&who)?
+                } else {
+                    self.fetch(&players).await;
+                    self.cached().find(&who)?
+                }
             }
             _ => self.resolve(&who).await?,
         };
@@ -147,31 +188,63 @@ impl Labeller {
     /// prove one, the cached name stays.
     async fn fetch(&self, peers: &[PeerId]) {
         let is_due = |peer: &PeerId| {
-            lock(&self.proved).get(peer).is_none_or(|(at, _)| at.elapsed() > NAME_LIFETIME)
+            lock(&self.proved).get(peer).is_none_or(|it| it.requested.elapsed() > NAME_LIFETIME)
         };
         let due: Vec<PeerId> = peers.iter().copied().filter(is_due).collect();
         for batch in due.chunks(PROOF_BATCH) {
-            let request = |peer: &PeerId| {
-                (*peer, proofs::name(|query| ask::prove(&self.handle, query), *peer))
-            };
+            let request = |peer: &PeerId| (*peer, request_name(&self.handle, *peer));
             for (peer, response) in batch.iter().map(request).collect::<Vec<_>>() {
-                let name = response.await.ok();
+                let proved = response.await;
                 let mut cache = lock(&self.proved);
-                let old = cache.remove(&peer).map(|(_, name)| name);
+                let old = cache.remove(&peer).map(|it| (it.name, it.block));
                 if cache.len() >= CACHED_NAMES
-                    && let Some((oldest, _)) = cache.iter().min_by_key(|(_, (at, _))| *at)
+                    && let Some((oldest, _)) = cache.iter().min_by_key(|(_, it)| it.requested)
                 {
                     let oldest = *oldest;
                     cache.remove(&oldest);
                 }
-                cache.insert(peer, (Instant::now(), name.or(old).unwrap_or_default()));
+                let (name, block) = proved.or(old).unwrap_or_default();
+                cache.insert(peer, CachedName { requested: Instant::now(), name, block });
             }
         }
     }
 
     fn cached(&self) -> Directory {
-        Directory::among(lock(&self.proved).iter().map(|(peer, (_, name))| (*peer, name.as_str())))
+        directory(&lock(&self.proved))
     }
+}
+
+fn directory(cache: &BTreeMap<PeerId, CachedName>) -> Directory {
+    Directory::among(cache.iter().map(|(peer, it)| (*peer, it.name.as_str())))
+}
+
+/// Requests a name at once. Returns it with the block of its proof.
+fn request_name(
+    handle: &Handle,
+    peer: PeerId,
+) -> impl Future<Output = Option<(String, Option<BlockRef>)>> + use<> {
+    let response = ask::prove(handle, Query::Entry(StateKey::Name(peer)));
+    async move {
+        let proven = response.await.ok()?;
+        let Proven::Entry(header, _) = &proven else { return None };
+        let block = BlockRef::from(&**header);
+        Some((proofs::name(|_| ready(Ok(proven)), peer).await.ok()?, Some(block)))
+    }
+}
+
+/// Fetches names without the cache, and fails if any is not proved.
+async fn prove_names(reader: &Reader<'_>, peers: &[PeerId]) -> Result<Directory, RequestError> {
+    let mut names = BTreeMap::new();
+    for batch in peers.chunks(PROOF_BATCH) {
+        let mut responses = Vec::new();
+        for &peer in batch {
+            responses.push((peer, proofs::name(|query| reader.prove(query), peer)));
+        }
+        for (peer, response) in responses {
+            names.insert(peer, response.await?);
+        }
+    }
+    Ok(Directory::among(names.iter().map(|(peer, name)| (*peer, name.as_str()))))
 }
 
 fn players(entry: &TableEntry) -> impl Iterator<Item = PeerId> + '_ {

@@ -13,14 +13,15 @@ use bitcraps_protocol::node::Node;
 
 use super::blocking::spawn_blocking;
 use super::labels::Labeller;
+use super::reads::reader::Reader;
 use super::{
     AccountView, CauseCode, ChatView, Code, HeaderView, HostedSummary, HostedTable,
     OperationRequest, PlayerView, ReceiptView, RequestError, RolledView, ask,
 };
 use crate::runtime::Handle;
 
-pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, RequestError> {
-    proofs::account(|query| ask::prove(handle, query), id).await
+pub(super) async fn account(reader: &Reader<'_>, id: &str) -> Result<AccountView, RequestError> {
+    proofs::account(|query| reader.prove(query), id).await
 }
 
 /// Returns the latest height, and the account of `peer` at that height if it exists. A light node
@@ -38,9 +39,9 @@ pub(crate) async fn latest_account(
 }
 
 /// Fetches the open tables, with a proof for each.
-pub(super) async fn tables(handle: &Handle) -> Result<Vec<HostedSummary>, RequestError> {
-    let insecure_dealer = handle.status().insecure_dealer;
-    proofs::hosted_tables(|query| ask::prove(handle, query), insecure_dealer).await
+pub(super) async fn tables(reader: &Reader<'_>) -> Result<Vec<HostedSummary>, RequestError> {
+    let insecure_dealer = reader.handle.status().insecure_dealer;
+    proofs::hosted_tables(|query| reader.prove(query), insecure_dealer).await
 }
 
 /// Fetches this player's result of a settled roll, if a neighbour can prove it.
@@ -75,22 +76,22 @@ pub(super) async fn say(
 }
 
 /// Fetches a proved table with its seats and bets.
-pub(super) async fn table(handle: &Handle, id: TableId) -> Result<HostedTable, RequestError> {
-    let insecure_dealer = handle.status().insecure_dealer;
-    let (_, entry) = proofs::table_entry(|query| ask::prove(handle, query), id).await?;
+pub(super) async fn table(reader: &Reader<'_>, id: TableId) -> Result<HostedTable, RequestError> {
+    let insecure_dealer = reader.handle.status().insecure_dealer;
+    let (_, entry) = proofs::table_entry(|query| reader.prove(query), id).await?;
     Ok(HostedTable::of(id, &entry, insecure_dealer))
 }
 
 /// Fetches a player's view of a table, with the last roll's result if a neighbour can prove it.
 pub(super) async fn seat(
-    handle: &Handle,
+    reader: &Reader<'_>,
     labeller: &Labeller,
     id: TableId,
     player: Option<PeerId>,
 ) -> Result<PlayerView, RequestError> {
-    let status = handle.status();
+    let status = reader.handle.status();
     let (player, insecure_dealer) = (player.unwrap_or(status.peer), status.insecure_dealer);
-    let prove = |query| ask::prove(handle, query);
+    let prove = |query| reader.prove(query);
     let (sight, last) = proofs::seat(prove, id, player, insecure_dealer).await?;
     let sight = sight.with_clock(crate::sys::clock::unix_ms());
     let labels = labeller.at_table(id, &sight.entry).await?;
@@ -100,18 +101,25 @@ pub(super) async fn seat(
 }
 
 pub(super) async fn receipt(
-    handle: &Handle,
+    reader: &Reader<'_>,
     table: TableId,
     round: Round,
     player: Option<PeerId>,
 ) -> Result<ReceiptView, RequestError> {
-    let prove = |query| ask::prove(handle, query);
-    let (receipt, proven) = proofs::receipt(prove, table, round, player).await?;
+    let prove = |query| reader.prove(query);
+    let (receipt, proven) = match proofs::receipt(prove, table, round, player).await {
+        Err(error) if reader.is_strict && error.code == Code::NotFound => {
+            let message = format!("{error}, but peers cannot prove that: ask a full node");
+            return Err(RequestError::new(Code::Busy, CauseCode::NO_PROOF, message));
+        }
+        found => found?,
+    };
+    reader.note_latest().await?;
     Ok(ReceiptView::of(&receipt, &proven))
 }
 
-pub(super) async fn header(handle: &Handle) -> Result<HeaderView, RequestError> {
-    proofs::header(|query| ask::prove(handle, query)).await
+pub(super) async fn header(reader: &Reader<'_>) -> Result<HeaderView, RequestError> {
+    proofs::header(|query| reader.prove(query)).await
 }
 
 /// Returns the error for a request that a light node cannot serve.

@@ -1,6 +1,6 @@
 //! The local API of a node, for other programs on the same machine.
 //!
-//! [`ApiRequest::parse`] maps a method and path to a request, and [`Service::respond`] handles it
+//! [`ApiRequest::parse`] maps a method and path to a request, and [`Service::serve`] handles it
 //! for a running node; a driver transports both over HTTP. Most responses are computed by the plain
 //! functions here, from the node's state and the request.
 //!
@@ -42,6 +42,7 @@ mod page;
 mod purse;
 mod query_string;
 mod radio_offer;
+mod reads;
 mod receipt;
 mod request;
 mod rotation;
@@ -57,7 +58,7 @@ mod timeline;
 mod vectors;
 
 pub use activity::{ActivityEvent, ActivityView};
-pub use answer::{Answer, Body, ErrorBody, Lines};
+pub use answer::{Answer, ApiResponse, Body, ErrorBody, Lines};
 pub use application::apply_on_start;
 pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::{
@@ -116,6 +117,7 @@ pub use notices::{ChatLine, ChatLines};
 pub use page::{HostLinkRequest, HostLinkView, KeyCopiesRequest, KeyCopiesView, KeyReturnRequest};
 #[doc(hidden)]
 pub use radio_offer::RadioOffer;
+pub use reads::{BlockStamp, Consistency};
 pub use request::{ApiRequest, Call, Caller};
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use service::{SOCKET_NAME, Service};

@@ -7,6 +7,7 @@
 mod clients;
 mod examples;
 mod house;
+mod reads;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -301,6 +302,7 @@ impl Description {
         describe_transactions(&mut api);
         describe_chat(&mut api);
         describe_membership(&mut api);
+        let headers = reads::describe(&mut api);
         let errors = api.errors();
         let mut schemas = api.responses.take_definitions(true);
         for (name, schema) in api.requests.take_definitions(true) {
@@ -329,6 +331,7 @@ impl Description {
             "components": {
                 "schemas": schemas,
                 "responses": errors,
+                "headers": headers,
                 "securitySchemes": { "token": {
                     "type": "http",
                     "scheme": "bearer",

@@ -7,8 +7,8 @@ use bitcraps_protocol::receipt::{BuildReceiptError, Material};
 use bitcraps_store::history::{Coverage, NoBlocks};
 
 use super::blocking::spawn_blocking;
-use super::{CauseCode, Code, RequestError, ask};
-use crate::runtime::Handle;
+use super::reads::reader::Reader;
+use super::{CauseCode, Code, RequestError};
 
 /// The status of a roll that is not cached, as inferred from the current state.
 enum RollStatus {
@@ -33,7 +33,7 @@ impl RollStatus {
 /// Finds the data for a receipt: recent rolls are cached, and older ones are read from the
 /// journal.
 pub(super) async fn find_material(
-    handle: &Handle,
+    reader: &Reader<'_>,
     table: TableId,
     round: Round,
 ) -> Result<(Material, Genesis), RequestError> {
@@ -42,7 +42,7 @@ pub(super) async fn find_material(
         let found = node.rolls().material(table, round);
         (found, status, node.genesis().clone(), node.header().height.0)
     };
-    let (found, status, genesis, newest) = ask::query(handle, find).await?;
+    let (found, status, genesis, newest) = reader.query(find).await?;
     match (found, status) {
         (Ok(material), _) => return Ok((material, genesis)),
         (Err(BuildReceiptError::Unknown), RollStatus::Maybe) => {}
@@ -63,7 +63,7 @@ pub(super) async fn find_material(
         }
         (Err(none), _) => return Err(none.into()),
     }
-    let history = handle.history().ok_or_else(RequestError::halted)?;
+    let history = reader.handle.history().ok_or_else(RequestError::halted)?;
     history.catch_up(newest).await;
     spawn_blocking(move || match history.material(table, round)? {
         Ok(material) => Ok((material, genesis)),

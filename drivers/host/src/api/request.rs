@@ -11,10 +11,12 @@ use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
 
-use super::{Follow, Guest, HistoryCursor, HistoryQuery, IdempotencyKey, Probe, RequestError};
+use super::{
+    Consistency, Follow, Guest, HistoryCursor, HistoryQuery, IdempotencyKey, Probe, RequestError,
+};
 
 /// A parsed API request, without its body. [`parse`](Self::parse) routes one, and
-/// [`Service::respond`](super::Service::respond) handles it.
+/// [`Service::serve`](super::Service::serve) handles it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ApiRequest {
@@ -111,6 +113,8 @@ pub enum ApiRequest {
     HostTool,
     /// `GET /v1/diagnostics`
     Diagnostics,
+    /// A [read of the chain](Self::reads_chain) with `?min_height=…` or `?fresh`.
+    Consistent(Box<Self>, Consistency),
 }
 
 /// The sender of a request, and what came with it.
@@ -165,7 +169,7 @@ pub(super) enum Permission {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Pace {
     Short,
-    /// It may wait for a transaction.
+    /// It may wait for a transaction or a block.
     Waits,
     Streams,
 }
@@ -173,12 +177,43 @@ pub(super) enum Pace {
 impl ApiRequest {
     /// Whether the request mostly waits, which costs the node nothing.
     pub fn is_mostly_idle(&self) -> bool {
+        if let Self::Consistent(request, _) = self {
+            return request.is_mostly_idle();
+        }
         match self.policy().pace {
             Pace::Short => matches!(self, Self::Transaction { .. }),
             Pace::Waits => true,
             // Hands are computed as they are streamed.
             Pace::Streams => !matches!(self, Self::Hands(_)),
         }
+    }
+
+    /// Whether the response shows the chain at a block, and so accepts a [`Consistency`].
+    pub fn reads_chain(&self) -> bool {
+        if let Self::ByName(request, _) | Self::Consistent(request, _) = self {
+            return request.reads_chain();
+        }
+        matches!(
+            self,
+            Self::Status
+                | Self::Supply
+                | Self::Account(_)
+                | Self::Labels(_)
+                | Self::Tables
+                | Self::Table(_)
+                | Self::Odds(_)
+                | Self::Seat(..)
+                | Self::Hands(_)
+                | Self::Receipt(..)
+                | Self::Games
+                | Self::Game(_)
+                | Self::History(_)
+                | Self::HistoryPage(..)
+                | Self::Activity(_)
+                | Self::Header
+                | Self::Blocks(_)
+                | Self::Changes
+        )
     }
 
     pub(super) fn policy(&self) -> Policy {
@@ -188,6 +223,10 @@ impl ApiRequest {
         let json = |permission, pace| Policy { permission, has_body: true, pace };
         match self {
             Self::ByName(request, _) => request.policy(),
+            Self::Consistent(request, _) => {
+                let policy = request.policy();
+                Policy { pace: if policy.pace == Streams { Streams } else { Waits }, ..policy }
+            }
             Self::OpenApi => bare(Anybody, Short),
             Self::Status
             | Self::Metrics

@@ -14,8 +14,8 @@ use super::answer::Answer;
 pub use super::compat::route::{Route, body_broken, body_too_long, body_too_slow};
 use super::query_string::{Parameter, numeric, only, parameters, with_plus};
 use super::{
-    After, ApiRequest, CauseCode, Code, Follow, HistoryQuery, LABEL_KEYS, Probe, RequestError,
-    names, parse_peer,
+    After, ApiRequest, CauseCode, Code, Consistency, Follow, HistoryQuery, LABEL_KEYS, Probe,
+    RequestError, names, parse_peer,
 };
 
 /// The maximum number of streams, and of long waits, per listener; see
@@ -53,6 +53,22 @@ impl ApiRequest {
     /// Returns the error response to send for an unknown path, a wrong method or an invalid
     /// parameter.
     pub fn parse(method: &str, target: &str) -> Result<Self, Answer> {
+        let Some((path, query)) = target.split_once('?') else {
+            return Self::route(method, target);
+        };
+        let (demand, rest) = Consistency::split(query);
+        let request = Self::route(method, &format!("{path}?{rest}"))?;
+        if !request.reads_chain() {
+            return Self::route(method, target);
+        }
+        Ok(match demand? {
+            demand if demand == Consistency::default() => request,
+            demand => Self::Consistent(Box::new(request), demand),
+        })
+    }
+
+    /// Routes a request without regard to the parameters of a [`Consistency`].
+    pub(super) fn route(method: &str, target: &str) -> Result<Self, Answer> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let segments: Vec<&str> = path.split('/').skip(1).take(MAX_SEGMENTS).collect();
         let ["v1", segments @ ..] = &segments[..] else { return Err(no_path().into()) };

@@ -2,6 +2,7 @@
 
 mod changes;
 mod compat;
+mod consistent;
 mod group;
 mod guests;
 mod host_tools;
@@ -27,7 +28,7 @@ use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
 use self::spending::{parse_spending, parse_transaction};
-use super::answer::{Answer, Body, ErrorBody, Lines, json};
+use super::answer::{Answer, ApiResponse, Body, ErrorBody, Lines, json};
 use super::application::Application;
 use super::blocking::spawn_blocking;
 use super::group_link::GroupLink;
@@ -40,6 +41,9 @@ use super::labels::Labeller;
 use super::night_link::NightLink;
 use super::notices::TableOwners;
 use super::odds_memory::OddsMemory;
+use super::reads::barrier::Barriers;
+use super::reads::progress::Progress;
+use super::reads::reader::Reader;
 use super::request::{ApiRequest, Call, Caller};
 use super::route::{GET, OPENAPI, no_path};
 use super::stream::{EventStream, Snapshot};
@@ -66,6 +70,9 @@ pub struct Service {
     short_codes: short_codes::ShortCodes,
     submitter: Submitter,
     renewals: Renewals,
+    progress: StdArc<Progress>,
+    barriers: Barriers,
+    turns: consistent::Turns,
     timekeeper: StdArc<Mutex<Timekeeper>>,
     labeller: Labeller,
     owners: TableOwners,
@@ -96,6 +103,9 @@ impl Service {
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             renewals: Renewals::new(data_dir),
+            progress: Progress::start(&handle),
+            barriers: Barriers::default(),
+            turns: consistent::Turns::default(),
             timekeeper: Timekeeper::start(&handle, data_dir),
             labeller: Labeller::new(handle.clone()),
             owners: TableOwners::start(&handle),
@@ -192,8 +202,8 @@ impl Service {
     }
 
     /// Returns the node's status, with unreachable peers, plugins and web URL.
-    fn condition(&self) -> ConditionView {
-        let mut view = super::condition(&self.handle);
+    fn condition(&self, status: &Status) -> ConditionView {
+        let mut view = super::condition::describe(&self.handle, status);
         view.web = self.current_page();
         view.link_page = self.current_link_page();
         let plugins = lock(&self.plugins).clone();
@@ -229,11 +239,14 @@ impl Service {
     }
 
     /// Publishes the lifecycle state if it has changed, advances this node's application to
-    /// validate, and ends its group link in real time. The driver calls this every second.
+    /// validate, ends its group link in real time, and has waiting reads check again. The driver
+    /// calls this every second.
     pub fn look(&self) {
         self.hub.note_life(&self.handle.life());
         Application::advance(&self.application, &self.handle);
         Timekeeper::advance(&self.timekeeper, &self.handle);
+        self.progress.wake();
+        self.barriers.wake();
     }
 
     /// Ends the streams of events. All other requests end with the node.
@@ -242,14 +255,42 @@ impl Service {
     }
 
     /// Handles a request within the caller's rights. One that waits for a transaction responds
-    /// without an outcome once `timeout` completes.
+    /// without an outcome once `timeout` completes, and a read that waits for a block then fails.
+    pub async fn serve(
+        &self,
+        request: ApiRequest,
+        call: Call<'_>,
+        timeout: impl Future<Output = ()> + Send,
+    ) -> ApiResponse {
+        let is_strict = matches!(request, ApiRequest::Consistent(..));
+        let reader = Reader::new(&self.handle, &self.progress, is_strict);
+        let answer = self.respond_from(&reader, request, call, timeout).await;
+        ApiResponse { answer, block: reader.stamp() }
+    }
+
+    /// Like [`serve`](Self::serve), without the block that a read shows.
     pub async fn respond(
         &self,
         request: ApiRequest,
         call: Call<'_>,
         timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        self.try_respond(request, call, pin!(timeout)).await.unwrap_or_else(|mut error| {
+        self.serve(request, call, timeout).await.answer
+    }
+
+    /// Returns a reader for a response that names no block.
+    fn reader(&self) -> Reader<'_> {
+        Reader::new(&self.handle, &self.progress, false)
+    }
+
+    async fn respond_from(
+        &self,
+        reader: &Reader<'_>,
+        request: ApiRequest,
+        call: Call<'_>,
+        timeout: impl Future<Output = ()> + Send,
+    ) -> Answer {
+        self.try_respond(reader, request, call, pin!(timeout)).await.unwrap_or_else(|mut error| {
             if let Some(halt) = self.handle.halted().filter(|_| error.cause.is(CauseCode::HALTED)) {
                 error.cause = halt.cause.into();
             }
@@ -259,14 +300,18 @@ impl Service {
 
     async fn try_respond(
         &self,
+        reader: &Reader<'_>,
         request: ApiRequest,
         Call { caller, body, key }: Call<'_>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
         match (caller, request) {
-            (Caller::Owner, request) => self.dispatch(request, body, key, timeout).await,
+            (caller, ApiRequest::Consistent(request, demand)) => {
+                self.read_consistently(reader, *request, demand, caller, timeout).await
+            }
+            (Caller::Owner, request) => self.dispatch(reader, request, body, key, timeout).await,
             (Caller::Plugin(guest), request) => {
-                self.dispatch_guest(guest, request, body, key, timeout).await
+                self.dispatch_guest(reader, guest, request, body, key, timeout).await
             }
             (Caller::Page { address, admit }, ApiRequest::PageKeys) => {
                 self.answer_key_request(address.into(), body, admit).await
@@ -280,15 +325,17 @@ impl Service {
 
     async fn dispatch(
         &self,
+        reader: &Reader<'_>,
         request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
-        let request = if self.is_relay { request } else { self.labeller.route(request).await? };
+        let request =
+            if self.is_relay { request } else { self.labeller.route(reader, request).await? };
         self.admit_chat(&request)?;
         if self.is_light {
-            return self.dispatch_light(request, body, key, timeout).await;
+            return self.dispatch_light(reader, request, body, key, timeout).await;
         }
         if self.is_relay
             && !matches!(
@@ -310,35 +357,35 @@ impl Service {
         Ok(match request {
             ApiRequest::Status => {
                 self.count_budgets().await;
-                Answer::of(&self.condition())
+                Answer::of(&self.condition(&*reader.status().await?))
             }
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
             ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
             ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
             ApiRequest::Supply => {
                 let latest = |node: &Node| (node.header().height, node.state().clone());
-                let (height, state) = ask::query(handle, latest).await?;
+                let (height, state) = reader.query(latest).await?;
                 Answer::of(
                     &spawn_blocking(move || Ok(super::EscrowedSupply::at(height, &state))).await?,
                 )
             }
             ApiRequest::Account(id) => {
                 let find = move |node: &Node| super::find_account(node.state(), &id);
-                Answer::of(&ask::query(handle, find).await??)
+                Answer::of(&reader.query(find).await??)
             }
-            ApiRequest::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
-            ApiRequest::ByName(..) => return Err(nested_name()),
-            ApiRequest::Tables => Answer::of(&ask::query(handle, hosted_tables).await?),
-            ApiRequest::Table(id) => Answer::of(&self.table(id).await?),
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
+            ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
+            ApiRequest::Tables => Answer::of(&reader.query(hosted_tables).await?),
+            ApiRequest::Table(id) => Answer::of(&Self::table(reader, id).await?),
             ApiRequest::Odds(id) => {
-                let (rules, odds) = (self.table(id).await?.table.rules, self.odds.clone());
+                let (rules, odds) = (Self::table(reader, id).await?.table.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             ApiRequest::Seat(id, player) => {
                 let find = move |node: &Node| {
                     Sight::capture(node, id, player.unwrap_or_else(|| node.address().peer))
                 };
-                let (sight, thrown) = ask::query(handle, find).await??;
+                let (sight, thrown) = reader.query(find).await??;
                 let player = sight.player;
                 let labels = self.labeller.at_table(id, &sight.entry).await?;
                 let view = move || Ok(sight.view(thrown.map(|it| seat::result(it, player))));
@@ -347,24 +394,24 @@ impl Service {
                 Answer::of(&view)
             }
             ApiRequest::Hands(id) => {
-                Answer::lines(Lines::Hands(Box::new(HandFile::of(handle, id).await?)))
+                Answer::lines(Lines::Hands(Box::new(HandFile::of(reader, id).await?)))
             }
             ApiRequest::Receipt(table, round, player) => {
-                let material = super::receipt::find_material(handle, table, round).await?;
+                let material = super::receipt::find_material(reader, table, round).await?;
                 Answer::of(&spawn_blocking(move || super::build_receipt(material, player)).await?)
             }
-            ApiRequest::Games => Answer::of(&super::games::list(handle).await?),
-            ApiRequest::Game(host) => Answer::of(&self.game(host).await?),
-            ApiRequest::History(query) => Answer::of(&super::history::find(handle, query).await?),
+            ApiRequest::Games => Answer::of(&super::games::list(reader).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
+            ApiRequest::History(query) => Answer::of(&super::history::find(reader, query).await?),
             ApiRequest::HistoryPage(query, cursor) => {
-                Answer::of(&super::history::page(handle, query, cursor).await?)
+                Answer::of(&super::history::page(reader, query, cursor).await?)
             }
-            ApiRequest::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
-            ApiRequest::Header => Answer::of(&ask::query(handle, super::header).await?),
+            ApiRequest::Activity(after) => Answer::of(&super::activity::find(reader, after).await?),
+            ApiRequest::Header => Answer::of(&reader.query(super::header).await?),
             ApiRequest::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
                 // Queried after the blocks, so that their dice keys are all known.
-                let frame = ask::query(handle, super::blocks_frame).await?;
+                let frame = reader.query(super::blocks_frame).await?;
                 Answer::of(&spawn_blocking(move || super::fill_blocks(frame, records)).await?)
             }
             ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
@@ -392,7 +439,7 @@ impl Service {
             ApiRequest::Rotate => {
                 super::rotation::answer(handle, parse(body)?, &self.inviter).await?
             }
-            ApiRequest::Changes => Answer::of(&self.changes().await?),
+            ApiRequest::Changes => Answer::of(&self.changes(reader).await?),
             ApiRequest::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
             ApiRequest::Snapshot => {
                 let status = handle.status();
@@ -411,6 +458,7 @@ impl Service {
     /// Handles a request on a light node, from headers and its neighbours' proofs.
     async fn dispatch_light(
         &self,
+        reader: &Reader<'_>,
         request: ApiRequest,
         body: &[u8],
         key: Option<&IdempotencyKey>,
@@ -418,39 +466,39 @@ impl Service {
     ) -> Result<Answer, RequestError> {
         let handle = &self.handle;
         Ok(match request {
-            ApiRequest::Status => Answer::of(&self.condition()),
+            ApiRequest::Status => Answer::of(&self.condition(&*reader.status().await?)),
             ApiRequest::Metrics => Answer::metrics(handle.metrics()),
             ApiRequest::Diagnostics => Answer::of(&handle.diagnosis().recent()),
             ApiRequest::Health(probe) => Answer::of(&probe.examine(Some(handle))),
             ApiRequest::Account(id) => {
                 let key = self.labeller.resolve(&id).await?.to_string();
-                Answer::of(&light::account(handle, &key).await?)
+                Answer::of(&light::account(reader, &key).await?)
             }
-            ApiRequest::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
-            ApiRequest::ByName(..) => return Err(nested_name()),
-            ApiRequest::Table(id) => Answer::of(&light::table(handle, id).await?),
+            ApiRequest::Labels(keys) => Answer::of(&self.labeller.read(reader, keys).await?),
+            ApiRequest::ByName(..) | ApiRequest::Consistent(..) => return Err(nested()),
+            ApiRequest::Table(id) => Answer::of(&light::table(reader, id).await?),
             ApiRequest::Odds(id) => {
                 let (rules, odds) =
-                    (light::table(handle, id).await?.table.rules, self.odds.clone());
+                    (light::table(reader, id).await?.table.rules, self.odds.clone());
                 Answer::json(200, spawn_blocking(move || Ok(odds.of(rules))).await?)
             }
             ApiRequest::Seat(id, player) => {
-                Answer::of(&light::seat(handle, &self.labeller, id, player).await?)
+                Answer::of(&light::seat(reader, &self.labeller, id, player).await?)
             }
             ApiRequest::Receipt(table, round, player) => {
-                Answer::of(&light::receipt(handle, table, round, player).await?)
+                Answer::of(&light::receipt(reader, table, round, player).await?)
             }
-            ApiRequest::Header => Answer::of(&light::header(handle).await?),
+            ApiRequest::Header => Answer::of(&light::header(reader).await?),
             ApiRequest::Night => Answer::of(&self.night.request(parse(body)?, timeout).await?),
             ApiRequest::OpenApi => Answer::json(200, OPENAPI.into()),
             ApiRequest::HostTool => self.host_tool(body, timeout).await?,
             ApiRequest::PageKeys | ApiRequest::ShortCode => return Err(no_path()),
             ApiRequest::Events(follow) => self.follow(follow, true).await?,
             ApiRequest::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
-            ApiRequest::Games => Answer::of(&super::games::list(handle).await?),
-            ApiRequest::Game(host) => Answer::of(&self.game(host).await?),
+            ApiRequest::Games => Answer::of(&super::games::list(reader).await?),
+            ApiRequest::Game(host) => Answer::of(&self.game(reader, host).await?),
             ApiRequest::Supply => return Err(light::refuses("add up all chips")),
-            ApiRequest::Tables => Answer::of(&light::tables(handle).await?),
+            ApiRequest::Tables => Answer::of(&light::tables(reader).await?),
             ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
             ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
@@ -512,12 +560,12 @@ impl Service {
         ask::query(&self.handle, find).await
     }
 
-    async fn table(&self, id: TableId) -> Result<super::HostedTable, RequestError> {
+    async fn table(reader: &Reader<'_>, id: TableId) -> Result<super::HostedTable, RequestError> {
         let find = move |node: &Node| {
             let entry = node.state().table(id).ok_or_else(|| table_not_found(id))?;
             Ok(super::HostedTable::of(id, entry, node.state().is_dealt()))
         };
-        ask::query(&self.handle, find).await?
+        reader.query(find).await?
     }
 
     /// Resolves odds without their flat bet against the table's bets.
@@ -628,9 +676,9 @@ impl Service {
     }
 }
 
-/// Returns the error for a [`ApiRequest::ByName`] inside another, which the router never creates.
-fn nested_name() -> RequestError {
-    RequestError::invalid("a request can name only one player")
+/// Returns the error for a wrongly nested request, which the router never creates.
+fn nested() -> RequestError {
+    RequestError::invalid("a request can have only one name and one demand")
 }
 
 fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {

@@ -20,6 +20,7 @@ use futures_channel::oneshot;
 
 use super::idempotency::{Deduplicator, KeyedRequest, Resumed, ScopedKey};
 use super::purse::Reserved;
+use super::reads::barrier::pending_roll;
 use super::route::WAIT;
 use super::{CauseCode, Code, Effect, Hub, InvitationView, RequestError};
 use crate::runtime::Handle;
@@ -64,6 +65,7 @@ enum Job {
         reply: Reply<Accepted>,
     },
     BeforeCancel(Reply<()>),
+    Barrier(Box<Prepared>, Reply<Accepted>),
 }
 
 impl Submitter {
@@ -123,6 +125,16 @@ impl Submitter {
     /// Waits for queued submissions, so that a cancellation covers them.
     pub(super) async fn before_cancel(&self) -> Result<(), RequestError> {
         self.run(Job::BeforeCancel).await
+    }
+
+    /// Queues a read barrier. While a roll is pending, this signs nothing and returns that roll.
+    pub(super) fn submit_barrier(
+        &self,
+        operation: Operation,
+    ) -> impl Future<Output = Result<Accepted, RequestError>> + use<> {
+        let prepared = Box::new(Prepared { operation, reserved: None, invitation: None });
+        let queued = self.enqueue(|reply| Job::Barrier(prepared, reply));
+        async { queued?.await.map_err(|_| RequestError::halted())? }
     }
 
     async fn run<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, RequestError> {
@@ -219,6 +231,7 @@ impl Worker {
     /// Replies fail only if the client has disconnected.
     async fn process(&mut self, job: Job) {
         match job {
+            Job::Barrier(prepared, reply) => self.forward_barrier(prepared, reply).await,
             Job::Resume(_, reply) if reply.is_canceled() => {}
             Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
             Job::BeforeCancel(reply) => drop(reply.send(Ok(()))),
@@ -233,6 +246,17 @@ impl Worker {
             }
             Job::Submit { key: None, prepared, reply, .. } => self.forward(*prepared, reply),
         }
+    }
+
+    async fn forward_barrier(&mut self, prepared: Box<Prepared>, reply: Reply<Accepted>) {
+        for answered in self.in_flight.drain(..) {
+            let _ = answered.await;
+        }
+        if let Some(id) = pending_roll(&self.handle, &self.hub).await {
+            return drop(reply.send(Ok(Accepted { id, invitation: None })));
+        }
+        let deadline = Instant::now() + WAIT;
+        Box::pin(self.process(Job::Submit { key: None, prepared, deadline, reply })).await;
     }
 
     /// Hands an operation to the node without waiting for its answer.

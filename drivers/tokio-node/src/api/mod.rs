@@ -29,8 +29,9 @@ pub use bitcraps_host::api::{
     TransactionRequest, TransactionState, TransactionView, TrustView, UnreachableView,
 };
 pub use bitcraps_host::api::{
-    ActivityEvent, ActivityView, AdapterView, BluetoothView, EscrowedSupply, HistoryCursor,
-    HistoryPageView, HostedSummary, HostedTable, HostingView, NearbyNodeView,
+    ActivityEvent, ActivityView, AdapterView, BlockStamp, BluetoothView, Consistency,
+    EscrowedSupply, HistoryCursor, HistoryPageView, HostedSummary, HostedTable, HostingView,
+    NearbyNodeView,
 };
 pub use bitcraps_host::api::{CauseCode, Effect, RequestError};
 #[expect(deprecated, reason = "released paths")]

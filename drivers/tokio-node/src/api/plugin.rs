@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::api::{Answer, ApiRequest, Call, Caller, Guest, IdempotencyKey, Service};
+use bitcraps_host::api::{ApiRequest, ApiResponse, Call, Caller, Guest, IdempotencyKey, Service};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -32,7 +32,7 @@ impl ThrottledPlugin {
         body: &[u8],
         key: Option<&IdempotencyKey>,
         wait: Duration,
-    ) -> Answer {
+    ) -> ApiResponse {
         let mut due = self.due.lock().await;
         sleep_until(*due).await;
         let started = Instant::now();
@@ -40,11 +40,11 @@ impl ThrottledPlugin {
         let call = Call::new(Caller::Plugin(&self.guest), body).key(key);
         if request.is_mostly_idle() {
             drop(due);
-            return service.respond(request, call, sleep(wait)).await;
+            return service.serve(request, call, sleep(wait)).await;
         }
         // Applies if the plugin disconnects, because the work that it started continues.
         *due = started + MAX_PAUSE;
-        let answer = service.respond(request, call, sleep(wait)).await;
+        let answer = service.serve(request, call, sleep(wait)).await;
         *due = Instant::now() + (PAUSE_FACTOR * started.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE);
         answer
     }

@@ -10,8 +10,8 @@ use bitcraps_host::api::route::{
     truncated_body,
 };
 use bitcraps_host::api::{
-    ActiveRequest, Answer, ApiRequest, Body, Call, Caller, Connection, IdempotencyKey, Lines,
-    RequestError, Service,
+    ActiveRequest, Answer, ApiRequest, ApiResponse, BlockStamp, Body, Call, Caller, Connection,
+    IdempotencyKey, Lines, RequestError, Service,
 };
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
@@ -70,13 +70,17 @@ impl Server {
             Ok(()) => self.handle(request, path_and_query, &connection).await,
             Err(failure) => Err(failure.into()),
         };
-        let (answer, active) = match handled {
+        let (ApiResponse { answer, block, .. }, active) = match handled {
             Ok((answer, active)) => (answer, Some(active)),
-            Err(answer) => (answer, None),
+            Err(answer) => (answer.into(), None),
         };
         self.service.note(method.as_str(), target.path(), &answer);
         let pause_factor = self.plugin.as_ref().map_or(0, |_| PAUSE_FACTOR);
         let mut response = throttled_response(answer, pause_factor, active);
+        for (name, value) in block.into_iter().flat_map(BlockStamp::headers) {
+            let value = HeaderValue::try_from(value).expect("digits are valid in a header");
+            response.headers_mut().insert(name, value);
+        }
         if is_reader {
             // The token is the only credential, so a page that has it may be of any origin.
             let any = HeaderValue::from_static("*");
@@ -90,7 +94,7 @@ impl Server {
         request: Request<Incoming>,
         target: &str,
         connection: &Connection,
-    ) -> Result<(Answer, ActiveRequest), Answer> {
+    ) -> Result<(ApiResponse, ActiveRequest), Answer> {
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
         let route = ApiRequest::parse(request.method().as_str(), target)?;
         let route = route.with_headers(header(ACCEPT), header(LAST_EVENT_ID))?;
@@ -106,7 +110,7 @@ impl Server {
         let answer = match &self.plugin {
             None => {
                 let call = Call::new(Caller::Owner, &body).key(key);
-                self.service.respond(route, call, sleep(wait)).await
+                self.service.serve(route, call, sleep(wait)).await
             }
             Some(plugin) => plugin.answer(&self.service, route, &body, key, wait).await,
         };

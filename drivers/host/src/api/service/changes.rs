@@ -10,7 +10,7 @@ use super::super::application::Phase;
 use super::super::hub::Timeout;
 use super::super::submitter::partial;
 use super::super::{ask, changes};
-use super::{CauseCode, Code, Outcome, RequestError, Service};
+use super::{CauseCode, Code, Outcome, Reader, RequestError, Service};
 use crate::sys::sync::lock;
 
 /// The maximum number of transactions for one request.
@@ -20,14 +20,14 @@ const MAX_STEPS: usize = 16;
 type Pending = Option<TransactionId>;
 
 impl Service {
-    pub(super) async fn changes(&self) -> Result<ChangesView, RequestError> {
+    pub(super) async fn changes(&self, reader: &Reader<'_>) -> Result<ChangesView, RequestError> {
         let application = self.application.clone();
         let view = move |node: &Node| {
             let mut view = changes(node);
             view.application = lock(&application).view(node);
             view
         };
-        ask::query(&self.handle, view).await
+        reader.query(view).await
     }
 
     pub(super) async fn change(
@@ -86,7 +86,7 @@ impl Service {
                 self.pursue(goal, timeout).await?
             }
         };
-        let mut view = self.changes().await?;
+        let mut view = self.changes(&self.reader()).await?;
         view.pending = pending.map(|id| id.to_string());
         Ok(view)
     }

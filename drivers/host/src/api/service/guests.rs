@@ -12,7 +12,7 @@ use super::super::purse::{Reserved, Wanted};
 use super::super::{After, PluginView, ask};
 use super::{
     Answer, ApiRequest, CauseCode, Code, EventId, EventStream, Follow, Guest, IdempotencyKey,
-    RequestError, Service, Timeout, parse, spawn_blocking,
+    Reader, RequestError, Service, Timeout, parse, spawn_blocking,
 };
 use crate::sys::sync::{StdArc, lock};
 
@@ -32,6 +32,7 @@ impl Service {
     /// Handles a plugin's request, within its rights.
     pub(super) async fn dispatch_guest(
         &self,
+        reader: &Reader<'_>,
         guest: &Guest,
         request: ApiRequest,
         body: &[u8],
@@ -42,7 +43,7 @@ impl Service {
         match request {
             ApiRequest::Events(follow) => self.follow(follow, guest.hears_chat()).await,
             ApiRequest::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
-            other => self.dispatch(other, body, None, timeout).await,
+            other => self.dispatch(reader, other, body, None, timeout).await,
         }
     }
 

@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{LightNode, Node};
 use serde::Serialize;
 
-use super::{Answer, Code, RequestError, Service};
+use super::{Answer, Code, Reader, RequestError, Service};
 use crate::api::night_link::{NightLink, NightState};
 use crate::api::timeline::keeper::LIGHT_TOLERANCE_MS;
 use crate::api::{Body, GameView, StandingsView, ask};
@@ -54,8 +54,12 @@ impl Service {
     }
 
     /// `GET /v1/games/{host}`
-    pub(super) async fn game(&self, host: PeerId) -> Result<GameView, RequestError> {
-        Ok(self.game_with_state(host).await?.0)
+    pub(super) async fn game(
+        &self,
+        reader: &Reader<'_>,
+        host: PeerId,
+    ) -> Result<GameView, RequestError> {
+        Ok(self.game_with_state(reader, host).await?.0)
     }
 
     /// Handles a page's request for the night of `host`.
@@ -69,7 +73,7 @@ impl Service {
         {
             return Ok(Answer::json(200, body));
         }
-        let (game, origin) = match self.game_with_state(host).await {
+        let (game, origin) = match self.game_with_state(&self.reader(), host).await {
             Err(failure) if failure.code == Code::NotFound => return Ok(Answer::of(&())),
             found => found?,
         };
@@ -100,8 +104,12 @@ impl Service {
     }
 
     /// Returns a game with its off-chain state.
-    async fn game_with_state(&self, host: PeerId) -> Result<(GameView, Origin), RequestError> {
-        let mut game = crate::api::games::find(&self.handle, host).await?;
+    async fn game_with_state(
+        &self,
+        reader: &Reader<'_>,
+        host: PeerId,
+    ) -> Result<(GameView, Origin), RequestError> {
+        let mut game = crate::api::games::find(reader, host).await?;
         if let Some(link) = &mut game.invitation {
             let mut timekeeper = lock(&self.timekeeper);
             if host == self.handle.status().peer {
