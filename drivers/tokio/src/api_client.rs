@@ -3,6 +3,8 @@
 //!
 //! The request and response types are in [`api`](crate::api).
 
+mod reads;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -57,6 +59,7 @@ pub struct Client {
     socket: PathBuf,
     key: Option<IdempotencyKey>,
     retries: u32,
+    reads: reads::Reads,
 }
 
 /// An error from a [`Client`] request.
@@ -122,7 +125,12 @@ pub struct Lines {
 impl Client {
     /// Creates a client for the node with this data directory. Does not connect yet.
     pub fn new(data_dir: &Path) -> Self {
-        Self { socket: data_dir.join(SOCKET_NAME), key: None, retries: 0 }
+        Self {
+            socket: data_dir.join(SOCKET_NAME),
+            key: None,
+            retries: 0,
+            reads: reads::Reads::default(),
+        }
     }
 
     /// Returns a client that sends `key` with its requests, so that a transaction or invitation
@@ -518,6 +526,8 @@ impl Client {
             http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
         // Drives the connection; its errors surface through the response.
         tokio::spawn(connection);
+        let demanding = self.reads.demanding(&method, path);
+        let path = demanding.as_deref().unwrap_or(path);
         let mut request = Request::builder().method(method).uri(path).header(HOST, "localhost");
         if !body.is_empty() {
             request = request.header(CONTENT_TYPE, "application/json");
@@ -526,7 +536,9 @@ impl Client {
             request = request.header(IdempotencyKey::HEADER, key.as_str());
         }
         let request = request.body(Full::new(body)).map_err(broken)?;
-        sender.send_request(request).await.map_err(broken)
+        let response = sender.send_request(request).await.map_err(broken)?;
+        self.reads.check(&response, demanding.is_some())?;
+        Ok(response)
     }
 }
 

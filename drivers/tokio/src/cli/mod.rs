@@ -9,6 +9,7 @@ mod args;
 mod dev;
 mod events;
 mod exit;
+mod freshness;
 mod host;
 mod network;
 mod operate;
@@ -121,13 +122,19 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     config.remember_flags()?;
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
+        let client = Client::new(DataDir::new(&config.data_dir.value).directory());
+        let client = freshness::client(client, cli.demand.unwrap_or_default()).await?;
         let command = if tables.is_empty() {
             cli.command
         } else {
-            let client = Client::new(DataDir::new(&config.data_dir.value).directory());
             Cli::read(&TableNames::new(which_table::numbers(&client, tables).await?)).command
         };
-        dispatch(command, config.clone(), output).await
+        let session = Session { client: client.clone(), output };
+        let done = dispatch(command, config.clone(), session).await;
+        if cli.demand.is_some_and(|demand| !demand.fresh) {
+            freshness::warn(&client).await;
+        }
+        done
     });
     let done = done.map_err(|error| {
         // A bucket needs the runtime.
@@ -171,7 +178,7 @@ async fn wait_to_listen(command: &Command, config: &Settings) -> Result<(), RunE
     waited.map_err(|(at, source)| RunError::Listen { at, source })
 }
 
-async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow::Result<()> {
+async fn dispatch(command: Command, config: Settings, session: Session) -> anyhow::Result<()> {
     if config.isolated.value && matches!(command, Command::Join(_) | Command::Relay(_)) {
         let source = &config.isolated.source;
         let text = format!("`join` and `relay` need other nodes: remove `isolated` ({source})");
@@ -181,7 +188,7 @@ async fn dispatch(command: Command, config: Settings, output: Output) -> anyhow:
     let config = if is_start { config.for_start() } else { config };
     wait_to_listen(&command, &config).await?;
     let data_dir = DataDir::new(&config.data_dir.value);
-    let session = Session { client: Client::new(data_dir.directory()), output };
+    let output = session.output;
     match command {
         Command::Dev(arguments) => dev::run(arguments, output).await,
         Command::Host(arguments) => host::run(config, arguments, &session).await,

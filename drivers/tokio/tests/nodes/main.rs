@@ -67,6 +67,7 @@ mod paths;
 mod plugins;
 mod private;
 mod process;
+mod reads;
 mod receipts;
 mod released;
 mod requests;

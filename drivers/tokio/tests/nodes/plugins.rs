@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Code, OperationRequest, PluginView, StatusView};
+use bitcraps_host::api::{Code, Consistency, OperationRequest, PluginView, StatusView};
 use bitcraps_tokio::api_client::{Client, ClientError};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
@@ -177,6 +177,13 @@ async fn plugin_is_limited_by_its_rights_and_budget() {
     assert_eq!(code(reader.table(table).await), None);
     assert_eq!(code(reader.submit(sit.clone(), true).await), Some(Code::Forbidden));
     assert_eq!(code(reader.lines_of(Some(table), None).await), Some(Code::Forbidden));
+    for (plugin, demand, expected) in [
+        (&reader, Consistency::at_least(1), None),
+        (&reader, Consistency::FRESH, Some(Code::Forbidden)),
+        (&player, Consistency::FRESH, None),
+    ] {
+        assert_eq!(code(plugin.with_consistency(demand).table(table).await), expected);
+    }
     assert_eq!(code(player.cancel().await), Some(Code::Forbidden));
     let to = cluster.members[0].address().await;
     for tool in [

@@ -166,6 +166,11 @@ async fn limits_work_on_smol() {
     crate::limits::overload_has_a_retry_hint(light().await).await;
 }
 
+#[tokio::test]
+async fn consistent_reads_work_on_smol() {
+    crate::reads::demands_are_met(light().await, &[]).await;
+}
+
 async fn single_validator(program: PathBuf) -> Cluster {
     Cluster::made_of(&[program], |_| Vec::new(), &[]).await
 }

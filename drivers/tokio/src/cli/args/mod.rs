@@ -13,12 +13,13 @@ mod network;
 mod node;
 mod node_flags;
 mod play;
+mod reads;
 mod table;
 mod words;
 
 use std::path::PathBuf;
 
-use bitcraps_host::api::IdempotencyKey;
+use bitcraps_host::api::{Consistency, IdempotencyKey};
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_tokio::config::Overrides;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
@@ -48,11 +49,15 @@ const GLOBAL: &str = "Options for every command";
 /// A peer-to-peer craps table: nodes agree on bets, dice and chips without trusting each other
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps", version, after_help = EXAMPLES, max_term_width = 100)]
+#[command(mut_subcommands(reads::add_options))]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: Global,
     #[command(subcommand)]
     pub(crate) command: Command,
+    /// What the command demands of its reads, if it shows the chain's state once.
+    #[arg(skip)]
+    pub(crate) demand: Option<Consistency>,
 }
 
 impl Cli {
@@ -68,7 +73,8 @@ impl Cli {
     /// Converts a parsed command line.
     pub(crate) fn of(mut matches: clap::ArgMatches) -> Result<Self, clap::Error> {
         let typed = matches.subcommand_matches("host").map(host::typed);
-        let mut cli = Self::from_arg_matches_mut(&mut matches)?;
+        let demand = reads::demand(&matches);
+        let mut cli = Self { demand, ..Self::from_arg_matches_mut(&mut matches)? };
         if let (Command::Host(host), Some(typed)) = (&mut cli.command, typed) {
             host.typed = typed;
         }

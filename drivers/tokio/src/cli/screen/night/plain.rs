@@ -1,7 +1,7 @@
 //! Re-buys, standings and the owner's tools in line mode.
 
 use bitcraps_host::api::GameView;
-use clap::{Parser as _, Subcommand as _};
+use clap::{CommandFactory as _, Subcommand as _};
 
 use super::feed::{Feed, Update};
 use super::text;
@@ -9,6 +9,7 @@ use crate::cli::args::game::Game;
 use crate::cli::args::game::GameCommand;
 use crate::cli::args::{Cli, Command, reworded};
 use crate::cli::exit::Usage;
+use crate::cli::freshness;
 use crate::cli::host::game::text::news;
 use crate::cli::host::{game, standings};
 use crate::cli::output::aside;
@@ -79,8 +80,11 @@ pub(in crate::cli::screen) async fn act(
     table: u32,
     line: &str,
 ) -> anyhow::Result<()> {
+    let Cli { command, demand, .. } = parse(line)?;
+    let client = freshness::client(session.client.clone(), demand.unwrap_or_default()).await?;
+    let session = &Session { client, output: session.output };
     let owner = async || session.client.table(table).await.map(|table| table.owner);
-    match parse(line)? {
+    match command {
         Command::Standings(mut arguments) => {
             arguments.game.host.get_or_insert(owner().await?);
             standings::run(session, arguments).await
@@ -109,20 +113,23 @@ pub(in crate::cli::screen) async fn act(
 
 /// Parses a line in which the word `game` is optional. `rebuy` is the player's request, and
 /// `rebuy PLAYER` the host's payment.
-fn parse(line: &str) -> Result<Command, Usage> {
+fn parse(line: &str) -> Result<Cli, Usage> {
     let words = split(line);
     let start: &[&str] = match words[..] {
         ["game" | "standings" | "break", ..] | ["rebuy"] => &["bitcraps"],
         ["rebuy", next, ..] if next.starts_with("--") => &["bitcraps"],
         _ => &["bitcraps", "game"],
     };
-    Cli::try_parse_from(start.iter().chain(&words)).map(|cli| cli.command).map_err(|error| {
-        let text = reworded(error).to_string();
-        let why: Vec<&str> = text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
-        let why = why.join(" ");
-        let why = why.strip_prefix("error: ").unwrap_or("the command is incomplete");
-        Usage(format!("{why}; type help for a list of commands"))
-    })
+    Cli::command().try_get_matches_from(start.iter().chain(&words)).and_then(Cli::of).map_err(
+        |error| {
+            let text = reworded(error).to_string();
+            let why: Vec<&str> =
+                text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
+            let why = why.join(" ");
+            let why = why.strip_prefix("error: ").unwrap_or("the command is incomplete");
+            Usage(format!("{why}; type help for a list of commands"))
+        },
+    )
 }
 
 /// Splits a line at whitespace, except between double quotes.
@@ -138,6 +145,10 @@ fn split(line: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn parse(line: &str) -> Result<Command, Usage> {
+        super::parse(line).map(|cli| cli.command)
+    }
 
     #[test]
     fn rebuy_is_a_payment_only_with_a_player() {

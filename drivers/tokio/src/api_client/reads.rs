@@ -1,0 +1,57 @@
+//! The consistency of a client's reads, and the blocks that they have shown.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use bitcraps_host::api::{ApiRequest, BlockStamp, CauseCode, Code, Consistency, RequestError};
+use hyper::{Method, Response, StatusCode};
+
+use super::Client;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reads {
+    demand: Consistency,
+    newest: Arc<Mutex<Option<BlockStamp>>>,
+}
+
+impl Client {
+    /// Returns a client whose reads of the chain meet `demand` or fail, as they do on nodes before
+    /// 0.7.0. It has its own [`newest_block`](Self::newest_block).
+    #[must_use]
+    pub fn with_consistency(&self, demand: Consistency) -> Self {
+        Self { reads: Reads { demand, newest: Arc::default() }, ..self.clone() }
+    }
+
+    /// Returns the highest block that a read of this client or its clones has shown, with its age at
+    /// that time. Nodes before 0.7.0 name none.
+    pub fn newest_block(&self) -> Option<BlockStamp> {
+        *self.reads.newest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Reads {
+    /// Returns `target` with the demand, if there is one and it applies to this request.
+    pub(super) fn demanding(&self, method: &Method, target: &str) -> Option<String> {
+        let applies = self.demand != Consistency::default()
+            && ApiRequest::parse(method.as_str(), target).is_ok_and(|it| it.reads_chain());
+        let separator = if target.contains('?') { '&' } else { '?' };
+        applies.then(|| format!("{target}{separator}{}", self.demand.query()))
+    }
+
+    /// Records the block of a response. Fails if the node has ignored a demand.
+    pub(super) fn check<B>(
+        &self,
+        response: &Response<B>,
+        has_demand: bool,
+    ) -> Result<(), RequestError> {
+        let block = BlockStamp::from_headers(|name| response.headers().get(name)?.to_str().ok());
+        let shows_state = matches!(response.status(), StatusCode::OK | StatusCode::NOT_FOUND);
+        if has_demand && shows_state && block.is_none() {
+            let message = "the node supports neither fresh reads nor a minimum height: restart it \
+                           with release 0.7.0 or later";
+            return Err(RequestError::new(Code::Refused, CauseCode::INVALID_REQUEST, message));
+        }
+        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        *newest = newest.iter().copied().chain(block).max_by_key(|it| it.height);
+        Ok(())
+    }
+}
