@@ -114,6 +114,7 @@ pub struct Events {
     last_id: Option<String>,
     last_cause: Option<Cause>,
     last_is_notice: bool,
+    last_skipped: u64,
 }
 
 /// A response that is streamed line by line.
@@ -444,20 +445,16 @@ impl Client {
         Ok(view)
     }
 
-    /// Subscribes to events. Every later event is either delivered or reported as missed.
+    /// Subscribes to events. Every later event is either delivered or reported as missed, except
+    /// for the blocks that a light node [skips](Events::last_skipped).
     pub async fn events(&self) -> Result<Events, ClientError> {
-        Ok(Events {
-            lines: self.lines("/v1/events").await?,
-            last_id: None,
-            last_cause: None,
-            last_is_notice: false,
-        })
+        Ok(Events::new(self.lines("/v1/events").await?, None))
     }
 
     /// Resumes the event stream after `id` (see [`Events::last_id`]), even across a node restart.
     pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
         let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
-        Ok(Events { lines, last_id: Some(id.to_owned()), last_cause: None, last_is_notice: false })
+        Ok(Events::new(lines, Some(id.to_owned())))
     }
 
     async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
@@ -543,6 +540,10 @@ impl Client {
 }
 
 impl Events {
+    const fn new(lines: Lines, last_id: Option<String>) -> Self {
+        Self { lines, last_id, last_cause: None, last_is_notice: false, last_skipped: 0 }
+    }
+
     /// Returns the next event, or `None` when the node has stopped. Cancel-safe.
     pub async fn next(&mut self) -> Result<Option<EventView>, ClientError> {
         let Some(line) = self.lines.next().await? else { return Ok(None) };
@@ -552,7 +553,18 @@ impl Events {
         self.last_cause = cause;
         self.last_is_notice = matches!(event, EventView::Said { .. })
             && serde_json::from_slice::<ChatLine>(&line).map_err(broken)?.notice;
+        self.last_skipped = 0;
+        if matches!(event, EventView::Finalized { .. }) {
+            let fields: serde_json::Value = serde_json::from_slice(&line).map_err(broken)?;
+            self.last_skipped = fields["skipped"].as_u64().unwrap_or(0);
+        }
         Ok(Some(event))
+    }
+
+    /// Returns the number of blocks that the stream left out before the last event, if that was a
+    /// final block. A light node skips blocks, and omits most settlements even of the others.
+    pub fn last_skipped(&self) -> u64 {
+        self.last_skipped
     }
 
     /// Returns the cause of the last event, if that was a failure or a halt.

@@ -41,12 +41,17 @@ impl ChainPosition {
         Self { height: height + 1, emitted: 0 }
     }
 
+    /// Returns the height of the first block whose events are all still to come.
+    pub(super) fn next_block(self) -> u64 {
+        self.height.saturating_add(u64::from(self.emitted > 0))
+    }
+
     /// Returns the positions before and after an event.
     fn around(self, notice: &Notice) -> (Self, Self) {
         match notice {
             Notice::Finalized { height, .. } => {
                 // There is a gap if a block was finalized before the subscription started.
-                let follows = self.height + u64::from(self.emitted > 0) == height.0;
+                let follows = self.next_block() == height.0;
                 let before = if follows { self } else { Self { height: height.0, emitted: 0 } };
                 (before, Self { height: height.0, emitted: 1 })
             }
@@ -124,6 +129,7 @@ pub(super) struct Event {
     before: ChainPosition,
     pub(super) after: ChainPosition,
     pub(super) is_chat: bool,
+    pub(super) is_finalized: bool,
     /// The player whose label readers add to the event.
     pub(super) player: Option<PeerId>,
     /// The table of a chat line that is a notice if `player` owns the table.
@@ -192,7 +198,9 @@ impl Events {
             _ => None,
         };
         let tagged_table = tagged_table(notice);
-        buffer.events.push_back(Event { json, before, after, is_chat, player, tagged_table });
+        let is_finalized = matches!(notice, Notice::Finalized { .. });
+        let event = Event { json, before, after, is_chat, is_finalized, player, tagged_table };
+        buffer.events.push_back(event);
         while buffer.events.len() > EVENTS || buffer.bytes > BYTES {
             let Some(oldest) = buffer.events.pop_front() else { break };
             buffer.bytes -= oldest.json.len();

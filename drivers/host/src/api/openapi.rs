@@ -312,9 +312,17 @@ impl Description {
         house::add_rules(&mut schemas);
         describe_kept_terms(&mut schemas);
         clients::adapt(&mut schemas);
-        // The event stream appends this key.
+        // The event stream appends these keys.
         let notice = schemas["LineView"]["properties"]["notice"].clone();
         schemas["SaidEvent"]["allOf"][1]["properties"]["notice"] = notice;
+        let finalized = &mut schemas["FinalizedEvent"]["allOf"][1]["properties"];
+        finalized["skipped"] = integer(0, u64::MAX);
+        finalized["skipped"]["description"] =
+            "The number of blocks before this one that the stream left out; 0 if absent.".into();
+        finalized["partial"] = json!({
+            "description": "Set by a light node, which reports 0 `transactions` and may omit `settled`.",
+            "type": "boolean",
+        });
         let mut paths = json!(api.paths);
         examples::add(&mut paths);
         let license = env!("CARGO_PKG_LICENSE");

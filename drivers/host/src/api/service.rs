@@ -535,7 +535,7 @@ impl Service {
         let (events, history) = (self.hub.events(), self.handle.history());
         let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
-        stream.annotate(self.labeller.clone(), self.owners.clone());
+        stream.annotate(self.labeller.clone(), self.owners.clone(), self.is_light);
         if wants_snapshot {
             let (snapshot, at) = self.snapshot().await?;
             stream.begin_with(&snapshot, at);

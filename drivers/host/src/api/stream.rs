@@ -41,6 +41,8 @@ pub struct EventStream {
     ready: VecDeque<Bytes>,
     server_sent: bool,
     hears_chat: bool,
+    /// Whether the node knows only the headers of blocks.
+    is_partial: bool,
     labeller: Option<Labeller>,
     owners: Option<TableOwners>,
 }
@@ -93,13 +95,16 @@ impl EventStream {
             ready: VecDeque::new(),
             server_sent: false,
             hears_chat,
+            is_partial: false,
             labeller: None,
             owners: None,
         }
     }
 
-    /// Adds a `label` to the events that are about a player, and marks the host's notices.
-    pub(super) fn annotate(&mut self, labeller: Labeller, owners: TableOwners) {
+    /// Adds a `label` to the events that are about a player, and marks the host's notices and a
+    /// light node's blocks.
+    pub(super) fn annotate(&mut self, labeller: Labeller, owners: TableOwners, is_light: bool) {
+        self.is_partial = is_light;
         self.labeller = Some(labeller);
         self.owners = self.hears_chat.then_some(owners);
     }
@@ -199,6 +204,9 @@ impl EventStream {
                     if event.is_of_chain() && event.after <= self.position {
                         continue;
                     }
+                    if event.is_finalized {
+                        event.json = self.declare_gaps(event.json, event.after.height);
+                    }
                     self.position = self.position.max(event.after);
                     if event.is_chat && !self.hears_chat {
                         continue;
@@ -212,6 +220,17 @@ impl EventStream {
     /// Returns the cursor after all events produced so far.
     pub fn id(&self) -> EventId {
         EventId { run: self.events.run, next: self.next, position: self.position }
+    }
+
+    /// Adds to the `finalized` event of the block at `height` what this reader does not receive.
+    fn declare_gaps(&self, json: Bytes, height: u64) -> Bytes {
+        let skipped = height.saturating_sub(self.position.next_block());
+        if skipped == 0 && !self.is_partial {
+            return json;
+        }
+        let partial = if self.is_partial { ",\"partial\":true" } else { "" };
+        let end = format!(",\"skipped\":{skipped}{partial}}}");
+        [&json[..json.len() - "}".len()], end.as_bytes()].concat().into()
     }
 
     /// Replays a batch of the blocks before `until`.
@@ -324,6 +343,7 @@ mod tests {
     use std::pin::pin;
     use std::task::{Context, Poll, Waker};
 
+    use bitcraps_protocol::block::{Height, View};
     use bitcraps_protocol::event::Notice;
     use bitcraps_protocol::identity::NetworkId;
 
@@ -355,6 +375,29 @@ mod tests {
             assert!(line.starts_with(&expected), "{line}");
         }
         assert_eq!(now(&mut stream), Poll::Ready(None));
+    }
+
+    #[test]
+    fn skipped_blocks_are_counted_from_the_cursor_of_each_reader() {
+        for (after, is_partial, expected) in [
+            (10, true, [Some(0), Some(8), Some(0)]),
+            (4, true, [Some(6), Some(8), Some(0)]),
+            (10, false, [None, Some(8), None]),
+        ] {
+            let events = StdArc::new(Events::new(NetworkId::default(), 10));
+            let follow = Follow { after: Some(After::Block(after)), ..Follow::default() };
+            let (mut stream, _) = EventStream::new(&events, follow, None, true).unwrap();
+            stream.is_partial = is_partial;
+            let skipped = [11, 20, 21].map(Height).map(|height| {
+                let (view, hash, time) = (View(height.0), Default::default(), Default::default());
+                events.add(&Notice::Finalized { height, view, hash, time, transactions: 0 }, None);
+                let Poll::Ready(Some(line)) = now(&mut stream) else { panic!("no event") };
+                let event: serde_json::Value = serde_json::from_str(&line).unwrap();
+                assert_eq!(event["partial"].as_bool(), is_partial.then_some(true));
+                event["skipped"].as_u64()
+            });
+            assert_eq!(skipped, expected);
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bitcraps_host::api::route::CONNECTIONS;
 use bitcraps_host::api::{
-    CauseCode, Consistency, HistoryQuery, OperationRequest, TransactionState,
+    CauseCode, Consistency, EventView, HistoryQuery, OperationRequest, TransactionState,
 };
 use bitcraps_tokio::api_client::{Client, ClientError};
 use futures_util::future::{join_all, select_all};
@@ -73,8 +73,16 @@ pub(crate) async fn demands_are_met(program: PathBuf, flags: &[&str]) -> Cluster
 }
 
 #[tokio::test]
-async fn light_node_meets_demands() {
-    demands_are_met(BITCRAPS.into(), &["--light"]).await;
+async fn light_node_meets_demands_and_declares_skipped_blocks() {
+    let cluster = demands_are_met(BITCRAPS.into(), &["--light"]).await;
+    let client = cluster.members[1].client.with_consistency(Consistency::FRESH).with_retries(10);
+    let mut events = client.events_after("1").await.unwrap();
+    client.header().await.unwrap();
+    loop {
+        if let EventView::Finalized { height, .. } = events.next().await.unwrap().unwrap() {
+            return assert_eq!(events.last_skipped(), height - 2);
+        }
+    }
 }
 
 #[tokio::test]
