@@ -60,6 +60,25 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     ExitCode::from(code)
 }
 
+/// Exits with the parser's help or error. With `--json`, an error is also printed as an object.
+pub(crate) fn with_usage(error: &clap::Error) -> ! {
+    // The parser may have stopped before that flag.
+    let json = std::env::args_os().take_while(|word| word != "--").any(|word| word == "--json");
+    if json && error.use_stderr() {
+        let failure = RequestError::new(api_code(USAGE), cause_code(USAGE), usage_summary(error));
+        // If printing fails, the exit code still reports the error.
+        let _ = Output { json, plain: false }.answer(&ErrorBody::from(failure), String::new);
+    }
+    error.exit()
+}
+
+/// Returns the parser's error in one line, without the usage and the tips.
+pub(crate) fn usage_summary(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let lines: Vec<&str> = text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
+    lines.join(" ").strip_prefix("error: ").unwrap_or("the command is incomplete").into()
+}
+
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     exit::sentence(error.chain())
 }

@@ -60,6 +60,10 @@ async fn errors_of_the_command_line_itself_have_a_cause() {
     for (line, exit, code, cause) in [
         ("balance", 3, "unreachable", "node_unreachable"),
         ("verify no-such-receipt --genesis no-such-genesis", 2, "bad_request", "invalid_usage"),
+        ("transfer guest 12.5", 2, "bad_request", "invalid_usage"),
+        ("table open kitchen", 2, "bad_request", "invalid_usage"),
+        ("table", 2, "bad_request", "invalid_usage"),
+        ("balanse", 2, "bad_request", "invalid_usage"),
     ] {
         let (found, error) = error_of(directory.path(), line).await;
         let expected = (Some(exit), &json!(code), &json!({ "code": cause }));

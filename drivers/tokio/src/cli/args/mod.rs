@@ -28,6 +28,7 @@ use help::{
     VERIFY_EXAMPLES,
 };
 
+use super::exit;
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
 pub(crate) use host::Host;
@@ -65,9 +66,9 @@ impl Cli {
     pub(crate) fn read(names: &TableNames) -> Self {
         let mut command = names.attach_to(layout::arrange(Self::command()));
         let matches = command.try_get_matches_from_mut(std::env::args_os());
-        let matches =
-            matches.unwrap_or_else(|error| reworded(layout::with_simulator_tip(error)).exit());
-        Self::of(matches).unwrap_or_else(|error| error.format(&mut command).exit())
+        let matches = matches
+            .unwrap_or_else(|error| exit::with_usage(&reworded(layout::with_simulator_tip(error))));
+        Self::of(matches).unwrap_or_else(|error| exit::with_usage(&error.format(&mut command)))
     }
 
     /// Converts a parsed command line.

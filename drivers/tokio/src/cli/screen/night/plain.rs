@@ -8,7 +8,7 @@ use super::text;
 use crate::cli::args::game::Game;
 use crate::cli::args::game::GameCommand;
 use crate::cli::args::{Cli, Command, reworded};
-use crate::cli::exit::Usage;
+use crate::cli::exit::{Usage, usage_summary};
 use crate::cli::freshness;
 use crate::cli::host::game::text::news;
 use crate::cli::host::{game, standings};
@@ -122,11 +122,7 @@ fn parse(line: &str) -> Result<Cli, Usage> {
     };
     Cli::command().try_get_matches_from(start.iter().chain(&words)).and_then(Cli::of).map_err(
         |error| {
-            let text = reworded(error).to_string();
-            let why: Vec<&str> =
-                text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
-            let why = why.join(" ");
-            let why = why.strip_prefix("error: ").unwrap_or("the command is incomplete");
+            let why = usage_summary(&reworded(error));
             Usage(format!("{why}; type help for a list of commands"))
         },
     )
