@@ -458,7 +458,8 @@ impl Client {
     }
 
     async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
-        let response = self.send(Method::GET, path, Bytes::new()).await?;
+        let response = timeout(REQUEST_TIMEOUT, self.send(Method::GET, path, Bytes::new())).await;
+        let response = response.map_err(|_| ClientError::Broken("timed out".into()))??;
         if !response.status().is_success() {
             return Err(failure(&collect(response).await?));
         }

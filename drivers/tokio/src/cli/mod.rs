@@ -19,6 +19,7 @@ mod play;
 mod screen;
 mod session;
 mod shell;
+mod suspended;
 mod sys;
 
 use std::process::ExitCode;
@@ -121,7 +122,9 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     }
     config.remember_flags()?;
     let runtime = start_runtime()?;
-    let done = runtime.block_on(async {
+    // A note would garble the full-screen table, which shows its own errors.
+    let is_client = !is_server(&cli.command) && !matches!(cli.command, Command::Screen(_));
+    let work = Box::pin(async {
         let client = Client::new(DataDir::new(&config.data_dir.value).directory());
         let client = freshness::client(client, cli.demand.unwrap_or_default()).await?;
         let command = if tables.is_empty() {
@@ -135,6 +138,12 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
             freshness::warn(&client).await;
         }
         done
+    });
+    let done = runtime.block_on(async {
+        tokio::select! {
+            done = work => done,
+            never = suspended::report(&config.data_dir.value), if is_client => match never {},
+        }
     });
     let done = done.map_err(|error| {
         // A bucket needs the runtime.

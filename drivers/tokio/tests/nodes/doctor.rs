@@ -1,12 +1,14 @@
 //! `bitcraps doctor` on set-ups that are broken in one way each, and what a report of a fault holds.
 
 use std::fs;
-use std::io::Read as _;
+use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
+use rustix::process::{Pid, Signal, WaitOptions, waitpid};
 use serde_json::Value;
 
 use crate::cli::blocking::{command, json, run};
@@ -307,4 +309,30 @@ fn advice_to_install_a_feature_keeps_those_of_the_build() {
         let (view, _) = examine(&home, &[(variable, value.into())]);
         assert!(view.to_string().contains(features), "{view}");
     }
+}
+
+#[test]
+fn suspended_node_is_named_by_doctor_a_second_start_and_a_waiting_command() {
+    let directory = tempfile::tempdir().unwrap();
+    let home = dealt_validator(directory.path());
+    let start = ["node", "--listen", "off"];
+    let node = Process::spawn_ready(&mut command(&home, &start));
+    node.signal(Signal::STOP);
+    waitpid(Some(Pid::from_child(&node.child)), WaitOptions::UNTRACED).unwrap();
+    let problem = format!("the node's process {} is suspended, as by Ctrl-Z", node.child.id());
+
+    let (view, code) = examine(&home, &[]);
+    let check = view["checks"].as_array().unwrap().iter().find(|it| it["name"] == "node").unwrap();
+    assert_eq!((code, check["state"].as_str()), (Some(1), Some(problem.as_str())));
+    assert!(!view.to_string().contains("is in use"), "{view}");
+    let second = run(&home, &start);
+    assert_eq!(second.status.code(), Some(4));
+    assert!(String::from_utf8_lossy(&second.stderr).contains(&problem));
+
+    let mut balance =
+        Process::spawn(command(&home, &["balance"]).stdout(Stdio::null()).stderr(Stdio::piped()));
+    let mut lines = BufReader::new(balance.child.stderr.take().unwrap()).lines();
+    assert!(lines.next().unwrap().unwrap().starts_with(&format!("note: {problem}")));
+    node.signal(Signal::CONT);
+    assert!(balance.child.wait().unwrap().success());
 }

@@ -21,10 +21,11 @@ use bitcraps_tokio::backup::{target, unix_seconds};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 
-use crate::cli::exit::{Unsafe, Usage, sentence};
+use crate::cli::exit::{Unsafe, Usage, cause, sentence};
 use crate::cli::operate::{backup_wait, key};
 use crate::cli::output::aside;
 use crate::cli::shell;
+use crate::cli::suspended::Suspended;
 
 /// Returns a guide that knows no settings.
 pub(crate) fn guide(data_dir: &DataDir) -> Guide<'_> {
@@ -166,6 +167,13 @@ pub(crate) fn explain(config: &Settings, error: anyhow::Error) -> anyhow::Error 
     let home = &config.data_dir.value;
     if let Some(step) = error.downcast_ref().and_then(|error| identity_step(home, error)) {
         return with_step(error, &step);
+    }
+    // The latter is the cause when the data directory is in use.
+    let causes = [CauseCode::NODE_UNREACHABLE, CauseCode::UNSAFE_TO_CONTINUE];
+    if causes.into_iter().any(|code| cause(&error).is(code))
+        && let Some(found) = Suspended::find(home)
+    {
+        return with_step(error, &found);
     }
     let is_stopped = matches!(
         error.downcast_ref(),

@@ -36,7 +36,7 @@ pub(crate) async fn run(
     out: Option<PathBuf>,
     output: Output,
 ) -> anyhow::Result<()> {
-    let Diagnosis { health, mut settings, config } = diagnose(flags).await;
+    let Diagnosis { health, mut settings, config, condition } = diagnose(flags).await;
     // A plugin's command line may contain a password.
     for plugin in settings.iter_mut().filter(|setting| setting.name == "plugin") {
         plugin.value.truncate(plugin.value.find(':').unwrap_or_default());
@@ -53,15 +53,16 @@ pub(crate) async fn run(
             pretty(&files(&data_dir)),
         ),
     ];
-    if let Ok(mut condition) = client.condition().await {
+    let responds = condition.is_some();
+    if let Some(mut condition) = condition {
         // So may its error output.
         condition.plugins.iter_mut().for_each(|plugin| plugin.reason = None);
         parts.push(("status.json", "the node's view of its network", pretty(&condition)));
     }
-    if let Ok(recent) = client.diagnostics().await {
+    if responds && let Ok(recent) = client.diagnostics().await {
         parts.push(("diagnostics.json", "recent failed views and other events", pretty(&recent)));
     }
-    if let Ok(mut lines) = client.metrics().await {
+    if responds && let Ok(mut lines) = client.metrics().await {
         let mut text = Vec::new();
         while let Ok(Some(line)) = lines.next().await {
             text.extend_from_slice(&line);

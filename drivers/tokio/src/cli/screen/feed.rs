@@ -19,6 +19,7 @@ use crate::cli::events::non_table_event;
 use crate::cli::host::unseat::skip_shooter;
 use crate::cli::outcome::{OnDoubt, is_open, send, wait_until_final};
 use crate::cli::output::{absence, dice_wait};
+use crate::cli::suspended::Suspended;
 
 /// The minimum time between refreshes; blocks can arrive faster than anyone can read.
 const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(150);
@@ -52,11 +53,19 @@ impl Feed {
         let mut task = JoinSet::new();
         task.spawn(async move {
             loop {
-                let ended = match table {
-                    Some(table) => follow(&client, table, &sender).await,
-                    None => list(&client, &sender).await,
+                let work = async {
+                    match table {
+                        Some(table) => follow(&client, table, &sender).await,
+                        None => list(&client, &sender).await,
+                    }
                 };
-                let Err(error) = ended;
+                let Err(error) = tokio::select! {
+                    ended = work => ended,
+                    found = Suspended::wait(client.data_dir()) => {
+                        let _ = sender.send(Update::Error(found.to_string())).await;
+                        continue;
+                    }
+                };
                 let update = match error {
                     ClientError::Refused(failure) if failure.code == Code::NotFound => {
                         Update::Closed

@@ -77,6 +77,11 @@ pub(crate) fn suspend() -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::Unsupported, "Windows cannot suspend a program"))
 }
 
+/// Always `false`: Windows has no job control.
+pub(crate) fn is_suspended(_process: u32) -> bool {
+    false
+}
+
 /// Creates a new directory in the temporary directory, which is this user's own. Fails if it exists.
 pub(crate) fn create_temporary_directory(path: &Path) -> io::Result<()> {
     fs::create_dir(path)

@@ -1,7 +1,6 @@
 //! Checks of the Bluetooth radio. Their problems are warnings, since a node may have other links.
 
-use bitcraps_host::api::CheckView;
-use bitcraps_tokio::api_client::Client;
+use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::radio::inspect;
 
@@ -10,17 +9,23 @@ use crate::cli::output::radio;
 const BLUETOOTH: &str = "bluetooth";
 
 /// Adds a running node's radio to `checks`, or else tries the adapters if Bluetooth is enabled.
-pub(super) async fn amend(client: &Client, config: &Settings, checks: &mut Vec<CheckView>) {
-    let lines = match client.condition().await {
-        Ok(condition) => {
+pub(super) async fn amend(
+    condition: Option<&ConditionView>,
+    config: &Settings,
+    checks: &mut Vec<CheckView>,
+) {
+    let lines = match condition {
+        Some(condition) => {
             // The failure of the whole radio is among the checks, as a failed service.
-            let Some(view) = condition.bluetooth.filter(|it| it.failure.is_none()) else { return };
-            radio::lines(&view, Some(&condition.status.network))
+            let Some(view) = condition.bluetooth.as_ref().filter(|it| it.failure.is_none()) else {
+                return;
+            };
+            radio::lines(view, Some(&condition.status.network))
         }
-        Err(_) if config.bluetooth.value => {
+        None if config.bluetooth.value => {
             inspect(config).await.map(|view| radio::lines(&view, None)).unwrap_or_default()
         }
-        Err(_) => return,
+        None => return,
     };
     checks.extend(lines.iter().map(|line| CheckView::passed(BLUETOOTH, line)));
 }

@@ -1,7 +1,6 @@
 //! Checks of a node's gateways and of its links through them.
 
 use bitcraps_host::api::{CheckView, ConditionView, GatewayProblem, GatewayView, PeerView};
-use bitcraps_tokio::api_client::Client;
 use bitcraps_tokio::config::Settings;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::internet::{self, Via};
@@ -10,13 +9,15 @@ const GATEWAY: &str = "gateway";
 
 /// Reports what a running node sees, or else connects to each gateway. Empty without gateways.
 pub(super) async fn checks(
-    client: &Client,
+    condition: Option<&ConditionView>,
     config: &Settings,
     data_dir: &DataDir,
 ) -> Vec<CheckView> {
-    match client.condition().await {
-        Ok(condition) => condition.gateways.iter().map(observed).chain(links(&condition)).collect(),
-        Err(_) => probe(config, data_dir).await,
+    match condition {
+        Some(condition) => {
+            condition.gateways.iter().map(observed).chain(links(condition)).collect()
+        }
+        None => probe(config, data_dir).await,
     }
 }
 

@@ -9,9 +9,11 @@ mod stall;
 mod start;
 mod stopped;
 
-use bitcraps_host::api::{CheckView, HealthView, StatusView};
+use std::time::Duration;
+
+use bitcraps_host::api::{CheckView, ConditionView, HealthView, StatusView};
 use bitcraps_host::launch::preflight::{Purpose, Role};
-use bitcraps_tokio::api_client::Client;
+use bitcraps_tokio::api_client::{Client, ClientError};
 use bitcraps_tokio::config::{Choice, LoadedSettings, Overrides, Problems, Settings};
 use bitcraps_tokio::data_dir::DataDir;
 
@@ -19,13 +21,19 @@ use crate::cli::exit::No;
 use crate::cli::host::game::page;
 use crate::cli::host::{advice, backups};
 use crate::cli::output::Output;
+use crate::cli::suspended::Suspended;
 use crate::cli::variables;
+
+/// The time limit of the status, which a node reports even while its disk hangs.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The results of all checks, and the settings they ran with.
 pub(super) struct Diagnosis {
     pub(super) health: HealthView,
     pub(super) settings: Vec<Choice>,
     pub(super) config: Settings,
+    /// The node's status, if it responds.
+    pub(super) condition: Option<ConditionView>,
 }
 
 pub(crate) async fn run(flags: Overrides, output: Output) -> anyhow::Result<()> {
@@ -62,9 +70,15 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
     let data_dir = DataDir::new(&config.data_dir.value);
     config.choose_port(&data_dir);
     let client = Client::new(data_dir.directory());
-    let condition = client.condition().await;
+    let suspended = Suspended::find(data_dir.directory());
+    let condition = match &suspended {
+        Some(found) => Err(ClientError::Broken(found.problem())),
+        None => condition(&client).await,
+    };
     let (role, purpose) = match &condition {
         Ok(condition) => (running_role(&condition.status), Purpose::Restart),
+        // It holds its own lock and ports.
+        Err(_) if suspended.is_some() => (stopped_role(&config, &data_dir), Purpose::Restart),
         Err(_) => (stopped_role(&config, &data_dir), Purpose::DryRun),
     };
     let mut start = start::check(&config, role, purpose);
@@ -80,27 +94,30 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
         checks.push(CheckView::passed("second disk", &format!("warning: {reminder}")));
     }
     checks.push(address::addresses(&config));
-    match condition {
+    match &condition {
         Ok(condition) => {
-            let mut more = running::checks(&client, &condition).await;
+            let mut more = running::checks(&client, condition).await;
             // The node may report a problem that was also found above.
             more.retain(|new| new.ok || checks.iter().all(|old| old.state != new.state));
             checks.extend(more.into_iter().map(|check| CheckView {
-                state: advice::abstention(&check.state, &condition),
+                state: advice::abstention(&check.state, condition),
                 ..check
             }));
-            stall::amend(&condition, &mut checks);
+            stall::amend(condition, &mut checks);
             checks.extend(advice::warning_checks(&advice::guide(&data_dir).reminders()));
         }
         Err(error) => {
-            let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
+            let more = stopped::checks(&config, role, &start, error, &mut checks).await;
             checks.extend(more);
             advice::amend_checks(&config, &mut checks);
         }
     }
-    checks.extend(gateways::checks(&client, &config, &data_dir).await);
-    bluetooth::amend(&client, &config, &mut checks).await;
-    if let Some(copies) = page::try_key_copies(&client).await {
+    let condition = condition.ok();
+    checks.extend(gateways::checks(condition.as_ref(), &config, &data_dir).await);
+    bluetooth::amend(condition.as_ref(), &config, &mut checks).await;
+    if condition.is_some()
+        && let Some(copies) = page::try_key_copies(&client).await
+    {
         let finding = match copies.problem {
             Some(problem) => Err((problem, page::REPAIR)),
             None => Ok(format!("{} stored for web players", copies.players.len())),
@@ -108,7 +125,13 @@ pub(super) async fn diagnose(flags: Overrides) -> Diagnosis {
         checks.push(check("key copies", finding));
     }
     let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
-    Diagnosis { health, settings, config }
+    Diagnosis { health, settings, config, condition }
+}
+
+async fn condition(client: &Client) -> Result<ConditionView, ClientError> {
+    let silence = format!("no response within {} s", STATUS_TIMEOUT.as_secs());
+    let response = tokio::time::timeout(STATUS_TIMEOUT, client.condition()).await;
+    response.unwrap_or(Err(ClientError::Broken(silence)))
 }
 
 fn running_role(status: &StatusView) -> Role {

@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use super::start::Start;
 use super::{Finding, check};
+use crate::cli::suspended::Suspended;
 
 /// The largest journal that is read in full here; that takes a few seconds.
 const MAX_JOURNAL_BYTES: u64 = 512 * 1024 * 1024;
@@ -29,6 +30,9 @@ pub(super) async fn checks(
     earlier: &mut Vec<CheckView>,
 ) -> Vec<CheckView> {
     let data_dir = DataDir::new(&config.data_dir.value);
+    if let Some(found) = Suspended::find(data_dir.directory()) {
+        return vec![CheckView::failed("node", found.problem(), None, &found.remedy())];
+    }
     if let Err(held @ LockError::Held { .. }) = Lock::check(data_dir.directory()) {
         let state = format!("{held}; its API is not responding: {error}");
         let next = "wait if it has just started; otherwise stop that process, and start the node \

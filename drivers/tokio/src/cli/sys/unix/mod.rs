@@ -71,6 +71,17 @@ pub(crate) fn set_paused(process: u32, is_paused: bool) -> io::Result<()> {
     signal(process, if is_paused { Signal::STOP } else { Signal::CONT })
 }
 
+/// Returns whether a signal has stopped a process.
+pub(crate) fn is_suspended(process: u32) -> bool {
+    if cfg!(target_os = "linux") {
+        let status = std::fs::read_to_string(format!("/proc/{process}/status"));
+        return status.is_ok_and(|status| status.contains("\nState:\tT"));
+    }
+    let mut ps = std::process::Command::new("/bin/ps");
+    let state = ps.args(["-o", "state=", "-p", &process.to_string()]).output();
+    state.is_ok_and(|state| state.stdout.trim_ascii().starts_with(b"T"))
+}
+
 fn signal(process: u32, signal: Signal) -> io::Result<()> {
     Pid::from_raw(process.cast_signed()).map_or(Ok(()), |id| Ok(kill_process(id, signal)?))
 }
