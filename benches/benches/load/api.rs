@@ -22,17 +22,27 @@ pub(crate) fn get<T: DeserializeOwned>(socket: &Path, route: &str) -> Result<T> 
 
 /// Sends a request without a body, and returns the body of a successful response.
 pub(crate) fn request(socket: &Path, method: &str, route: &str) -> Result<String> {
+    receive(send(socket, method, route)?).with_context(|| format!("{method} /v1/{route} failed"))
+}
+
+/// Sends a request without a body on a new connection.
+pub(crate) fn send(socket: &Path, method: &str, route: &str) -> Result<UnixStream> {
     let mut stream = UnixStream::connect(socket).context("cannot connect to the API")?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     // With HTTP/1.0 the body is not chunked and ends with the connection.
     let head = format!("{method} /v1/{route} HTTP/1.0\r\nHost: localhost\r\n\r\n");
     stream.write_all(head.as_bytes())?;
+    Ok(stream)
+}
+
+/// Returns the body of a successful response.
+pub(crate) fn receive(stream: UnixStream) -> Result<String> {
     let mut response = String::new();
     stream.take(RESPONSE_BYTES).read_to_string(&mut response)?;
 
     let (head, body) = response.split_once("\r\n\r\n").context("incomplete HTTP response")?;
     let is_success = head.split(' ').nth(1).is_some_and(|status| status.starts_with('2'));
-    ensure!(is_success, "{method} /v1/{route} failed: {body}");
+    ensure!(is_success, "{body}");
     Ok(body.to_owned())
 }

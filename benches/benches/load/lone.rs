@@ -24,10 +24,10 @@ const MAX_PERCENT_OF_BASELINE: f64 = 100.0;
 const BETS_PER_ROUND: usize = 20;
 const PLAYER: usize = 0;
 
-struct Contender<'a> {
+pub(crate) struct Contender<'a> {
     phase: &'static str,
-    client: Client<'a>,
-    measured: Measured,
+    pub(crate) client: Client<'a>,
+    pub(crate) measured: Measured,
 }
 
 pub(crate) fn run(bench: &Bench) -> Result<Section> {
@@ -58,14 +58,14 @@ pub(crate) fn run(bench: &Bench) -> Result<Section> {
 }
 
 impl<'a> Contender<'a> {
-    fn start(bench: &'a Bench, phase: &'static str, program: &Path) -> Result<Self> {
+    pub(crate) fn start(bench: &'a Bench, phase: &'static str, program: &Path) -> Result<Self> {
         let mut client = Client::start(bench, program, 1)?;
         client.set_up("opening a table", open_tables(1, rules_without_rolls()))?;
         client.set_up("sitting down", iter::once((PLAYER, sit(0))))?;
         Ok(Self { phase, client, measured: Measured::default() })
     }
 
-    fn play_round(&mut self) -> Result<()> {
+    pub(crate) fn play_round(&mut self) -> Result<()> {
         let client = &mut self.client;
         let step = (PLAYER, bet(0, Round(1), Bet::Pass));
         // The first bet opens a betting window, which takes further blocks.

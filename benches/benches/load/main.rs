@@ -29,6 +29,7 @@ mod client;
 mod counts;
 mod curve;
 mod etcd;
+mod fresh;
 mod link;
 mod lone;
 mod meter;
@@ -105,6 +106,7 @@ fn run_part(bench: &Bench, part: Part, report: &mut Report) -> Result<String> {
         Part::Crowded => saturation::crowded(bench)?,
         Part::Accounts => accounts::run(bench)?,
         Part::Lone => lone::run(bench)?,
+        Part::Fresh => fresh::run(bench)?,
         Part::Simulate => simulate::run(bench)?,
         Part::Etcd => etcd::run(bench)?,
         Part::Curve => curve::run(bench)?,

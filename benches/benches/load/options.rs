@@ -25,6 +25,7 @@ Parts, in the order in which they run [default: all but night]:
   crowded     a bet beside 20 others, and beside 640
   accounts    the node thread's longest turn, with many accounts and snapshots
   lone        a lone bet on an idle network
+  fresh       a fresh read beside a lone bet, and 100 at once
   simulate    `bitcraps hand simulate`
   etcd        writes to an etcd cluster of the same size
   curve       latency against offered load, for BitCraps and etcd
@@ -68,6 +69,7 @@ pub(crate) enum Part {
     Crowded,
     Accounts,
     Lone,
+    Fresh,
     Simulate,
     Etcd,
     Curve,
@@ -77,13 +79,14 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 12] = [
         Self::Signature,
         Self::Transfers,
         Self::Bets,
         Self::Crowded,
         Self::Accounts,
         Self::Lone,
+        Self::Fresh,
         Self::Simulate,
         Self::Etcd,
         Self::Curve,
@@ -99,6 +102,7 @@ impl Part {
             Self::Crowded => "crowded",
             Self::Accounts => "accounts",
             Self::Lone => "lone",
+            Self::Fresh => "fresh",
             Self::Simulate => "simulate",
             Self::Etcd => "etcd",
             Self::Curve => "curve",
