@@ -3,7 +3,7 @@
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Command, CommandError, CommandId};
 use bitcraps_protocol::light::{Proven, Query};
-use bitcraps_protocol::node::{LightNode, Node, SubmitError};
+use bitcraps_protocol::node::{LightNode, Node};
 use bytes::Bytes;
 use futures_channel::oneshot;
 
@@ -55,21 +55,9 @@ pub(crate) fn prove(
 
 /// Submits a command. A light node responds once a neighbour has accepted it.
 pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandId, RequestError> {
-    Ok(try_submit(handle, command).await?)
-}
-
-/// Like [`submit`], but returns the exact reason for a refusal.
-pub(super) async fn try_submit(
-    handle: &Handle,
-    command: Command,
-) -> Result<CommandId, SubmitError> {
     let (reply, result) = callback();
-    if handle.status().light {
-        handle.submit_light(command, reply);
-    } else {
-        handle.submit(command, |answer| reply(answer.map_err(SubmitError::Refused)));
-    }
-    result.await.unwrap_or(Err(SubmitError::Refused(CommandError::Halted)))
+    handle.submit_command(command, reply);
+    result.await.unwrap_or_else(|_| Err(CommandError::Halted.into()))
 }
 
 /// Returns a callback and a future of its argument, which fails if the callback is dropped.

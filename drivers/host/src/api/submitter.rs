@@ -276,12 +276,7 @@ impl Worker {
             drop(reply.send(result.map(|id| Accepted { id, invitation })));
             drop(pending);
         };
-        let command = Command::Operate(operation);
-        if self.handle.status().light {
-            self.handle.submit_light(command, |result| done(result.map_err(RequestError::from)));
-        } else {
-            self.handle.submit(command, |result| done(result.map_err(RequestError::from)));
-        }
+        self.handle.submit_command(Command::Operate(operation), done);
     }
 }
 

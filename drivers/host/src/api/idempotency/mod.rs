@@ -337,15 +337,14 @@ impl Deduplicator {
                 Err(_) => Err(outcome_unknown(id)),
             };
         }
-        let was_final = matches!(record.state, State::Final { .. });
         let state = State::Signed { transaction: Box::new(signed.clone()), after, doubt: None };
         let record = Record { state, sent: None, ..record };
         self.commit(vec![(key.clone(), Some(record.clone()))])
             .map_err(|error| error.uncertain(Some(id)))?;
         let Err(mut error) = self.send(key, signed).await else { return Ok(Some(record.into())) };
         let is_open = is_overload(&error) || error.cause.is(CauseCode::NONCE_USED);
-        // Only a light node's refusals rule out the copies that other nodes hold.
-        if was_refused || self.is_light && !is_open && !was_final {
+        // Otherwise a refusal does not rule out the copies that other nodes hold.
+        if was_refused {
             return Err(self.conclude(key, record, error));
         }
         if is_open {
