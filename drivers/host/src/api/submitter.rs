@@ -225,6 +225,7 @@ impl Worker {
             }
             self.keys.store_outcomes();
             self.keys.watch_clock();
+            self.keys.compact_if_due();
         }
     }
 

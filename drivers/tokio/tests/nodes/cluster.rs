@@ -164,6 +164,15 @@ impl Cluster {
         self.agreement.follow(member).await;
     }
 
+    /// Ends a node with SIGTERM.
+    pub(crate) async fn stop(&mut self, index: usize) {
+        use rustix::process::{Pid, Signal, kill_process};
+        let mut process = self.members[index].process.take().unwrap();
+        let id = Pid::from_raw(process.id().unwrap().cast_signed()).unwrap();
+        kill_process(id, Signal::TERM).unwrap();
+        process.wait().await.unwrap();
+    }
+
     /// Ends a node with SIGKILL.
     pub(crate) async fn kill(&mut self, index: usize) {
         self.members[index].process.take().unwrap().kill().await.unwrap();

@@ -112,17 +112,35 @@ async fn a_payment_whose_outcome_was_not_stored_is_found() {
 }
 
 #[tokio::test]
-async fn a_light_node_that_cannot_find_the_outcome_does_not_pay_again() {
+async fn a_light_node_finds_an_old_outcome_in_the_blocks_of_its_peer() {
     let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
-    pay(&player, "a", &to, 100).await.unwrap();
+    let first = pay(&player, "a", &to, 100).await.unwrap();
     cluster.members[1].pay(&to).await;
-    // Neighbours prove transactions of the newest 64 blocks only.
+    // The usual proof covers only the newest 64 blocks.
     for _ in 0..64 {
         cluster.members[0].client.with_retries(60).execute(transfer(&to, 1), |_| {}).await.unwrap();
     }
     crash_before_outcome(&mut cluster, 1).await;
-    assert_eq!(pay(&player, "a", &to, 100).await, Err(Code::NotFound));
+    assert_eq!(pay(&player, "a", &to, 100).await, Ok(first.clone()));
     assert_eq!(received(&cluster, &to).await, 101);
+
+    // A stored outcome needs no peer.
+    assert_eq!(pay(&player, "a", &to, 100).await, Ok(first.clone()));
+    cluster.kill(0).await;
+    cluster.stop(1).await;
+    cluster.restart(1).await;
+    assert_eq!(pay(&player, "a", &to, 100).await, Ok(first));
+}
+
+#[tokio::test]
+async fn a_light_node_that_cannot_find_the_outcome_does_not_pay_again() {
+    let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+    cluster.members[1].pay(&to).await;
+    assert_eq!(pay(&player, "a", &to, u64::MAX / 2).await, Err(Code::Refused));
+    // This takes its nonce. The next run cannot tell that the stored refusal was confirmed.
+    cluster.members[1].pay(&to).await;
+    crash(&mut cluster, 1).await;
+    assert_eq!(pay(&player, "a", &to, u64::MAX / 2).await, Err(Code::NotFound));
 }
 
 #[tokio::test]

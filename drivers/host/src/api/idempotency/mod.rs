@@ -12,7 +12,7 @@ mod store;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Rejection, SignedTransaction, TransactionId};
@@ -32,6 +32,7 @@ use crate::sys::sync::StdArc;
 
 /// The smallest jump of the clock that is kept from ageing the keys.
 const MIN_STEP_MS: u64 = 60_000;
+const COMPACTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Executes keyed requests, one at a time. Blocks on the disk.
 pub(super) struct Deduplicator {
@@ -45,6 +46,10 @@ pub(super) struct Deduplicator {
     watched: BTreeMap<ScopedKey, TransactionId>,
     /// The last reading of the monotonic clock, and of the wall clock in Unix milliseconds.
     clock: (Instant, u64),
+    /// The height up to which the node has continued the chain on which it stored its outcomes. It
+    /// would have halted on another.
+    continued: Height,
+    compact_at: Instant,
 }
 
 /// The result of [`Deduplicator::resume`].
@@ -78,7 +83,9 @@ impl Deduplicator {
     pub(super) fn new(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
         let (is_light, path) = (handle.status().light, data_dir.join(FILE));
         let clock = (Instant::now(), unix_ms());
-        Self { handle, hub, is_light, path, store: None, watched: BTreeMap::new(), clock }
+        let continued = if was_reset(data_dir) { Height(0) } else { handle.status().height };
+        let (watched, compact_at) = (BTreeMap::new(), clock.0);
+        Self { handle, hub, is_light, path, store: None, watched, clock, continued, compact_at }
     }
 
     /// Continues an earlier request with this key. Unless that is accepted, call [`Self::submit`].
@@ -89,10 +96,9 @@ impl Deduplicator {
             Lookup::Untracked(record, _) if request.key.plugin.is_some() => {
                 Resumed::NeedsBudget(record.id)
             }
-            Lookup::Untracked(record, attempt) => self
-                .resend(&request.key, record, attempt)
-                .await?
-                .map_or(Resumed::Free, Resumed::Accepted),
+            Lookup::Untracked(record, attempt) => {
+                Resumed::Accepted(self.resend(&request.key, record, attempt).await?)
+            }
         })
     }
 
@@ -107,7 +113,7 @@ impl Deduplicator {
             Lookup::Free => None,
             Lookup::Tracked(record) => Some(Ok(record.into())),
             Lookup::Untracked(record, attempt) => {
-                self.resend(&request.key, record, attempt).await.transpose()
+                Some(self.resend(&request.key, record, attempt).await)
             }
         };
         let result = match earlier {
@@ -170,6 +176,21 @@ impl Deduplicator {
         }
     }
 
+    /// Drops expired keys and merged copies from the file, of which each backup takes a copy.
+    pub(super) fn compact_if_due(&mut self) {
+        let ((now, now_ms), block_ms) = (self.clock, self.handle.status().time.as_millis());
+        if now < self.compact_at {
+            return;
+        }
+        self.compact_at = now + COMPACTION_INTERVAL;
+        if self.path.exists()
+            && let Ok(store) = self.store()
+            && let Err(error) = store.compact(now_ms, block_ms)
+        {
+            tracing::warn!(%error, "cannot remove expired idempotency keys; check the disk");
+        }
+    }
+
     async fn look_up(&mut self, request: &KeyedRequest) -> Result<Lookup, RequestError> {
         self.store_outcomes();
         self.watch_clock();
@@ -221,7 +242,11 @@ impl Deduplicator {
             may_be_final = !matches!(fate, Fate::Absent);
             // Releases up to 0.6.0 discard the transaction, which leaves nothing more to check.
             let is_only_evidence = may_be_final && record.transaction().is_none();
-            if is_only_evidence || matches!(fate, Fate::Included(at, _) if at == height) {
+            let is_continued = matches!(fate, Fate::Unknown) && height <= self.continued;
+            if is_only_evidence
+                || is_continued
+                || matches!(fate, Fate::Included(at, _) if at == height)
+            {
                 self.restore_dice(&record);
                 self.hub.restore(&Notice::Done { id, height, table });
                 self.hub.expect(id, roll.map(|(table, round, _)| (table, round)));
@@ -235,6 +260,9 @@ impl Deduplicator {
         if !is_nonce_used && tip >= transaction.expires {
             // The nonces of an account restart if it is removed and created again.
             return if may_be_final { Err(outcome_unknown(id)) } else { Ok(Lookup::Free) };
+        }
+        if self.is_light && is_nonce_used && is_ruled_out(&record) {
+            return Ok(Lookup::Free);
         }
         if self.is_light || !is_nonce_used {
             return Ok(Lookup::Untracked(
@@ -315,25 +343,24 @@ impl Deduplicator {
         })
     }
 
-    /// Submits a stored transaction again. Returns `None` if that shows that the key is free.
+    /// Submits a stored transaction again.
     async fn resend(
         &mut self,
         key: &ScopedKey,
         record: Record,
         Attempt { signed, after, is_nonce_used }: Attempt,
-    ) -> Result<Option<Accepted>, RequestError> {
-        let (id, was_refused) = (record.id, was_refused(&record));
+    ) -> Result<Accepted, RequestError> {
+        let (id, was_refused) = (record.id, is_ruled_out(&record));
         if is_nonce_used {
             return match self.send(key, signed).await {
                 Ok(()) => {
                     self.restore_dice(&record);
-                    Ok(Some(record.into()))
+                    Ok(record.into())
                 }
                 Err(error) if error.code == Code::Halted => Err(error.uncertain(Some(id))),
                 Err(error) if is_overload(&error) || pending_id(&error).is_some() => {
                     Err(undecided(id))
                 }
-                Err(_) if was_refused => self.commit(vec![(key.clone(), None)]).map(|()| None),
                 Err(_) => Err(outcome_unknown(id)),
             };
         }
@@ -341,7 +368,7 @@ impl Deduplicator {
         let record = Record { state, sent: None, ..record };
         self.commit(vec![(key.clone(), Some(record.clone()))])
             .map_err(|error| error.uncertain(Some(id)))?;
-        let Err(mut error) = self.send(key, signed).await else { return Ok(Some(record.into())) };
+        let Err(mut error) = self.send(key, signed).await else { return Ok(record.into()) };
         let is_open = is_overload(&error) || error.cause.is(CauseCode::NONCE_USED);
         // Otherwise a refusal does not rule out the copies that other nodes hold.
         if was_refused {
@@ -412,12 +439,24 @@ impl From<Record> for Accepted {
 fn refused(mut record: Record) -> Record {
     if let State::Signed { doubt, .. } = &mut record.state {
         *doubt = Some(Doubt::Refused);
+        record.is_confirmed = true;
     }
     record
 }
 
 fn was_refused(record: &Record) -> bool {
     matches!(record.state, State::Signed { doubt: Some(Doubt::Refused), .. })
+}
+
+/// Whether this run has seen its refusal confirmed. Releases up to 0.6.0 stored any refusal.
+fn is_ruled_out(record: &Record) -> bool {
+    record.is_confirmed && was_refused(record)
+}
+
+/// Whether the node's chain has ever been set aside, so that a stored outcome may be of another.
+fn was_reset(data_dir: &Path) -> bool {
+    let mut entries = std::fs::read_dir(data_dir).into_iter().flatten().flatten();
+    entries.any(|entry| entry.file_name().to_string_lossy().starts_with("journal.replaced-"))
 }
 
 fn undecided(id: TransactionId) -> RequestError {

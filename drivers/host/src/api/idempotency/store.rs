@@ -34,6 +34,8 @@ pub(super) struct Store {
     log: Option<File>,
     lines: usize,
     swept_ms: u64,
+    /// Whether the file has expired keys, or the copies of a restore.
+    has_excess: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +49,7 @@ pub(super) struct Record {
     /// The transaction and `after` of a final record. The log has them in the preceding change.
     #[serde(skip)]
     pub(super) sent: Option<(Box<SignedTransaction>, Height)>,
-    /// Whether this run of the node has seen the transaction in a final block.
+    /// Whether this run of the node has seen the transaction in a final block, or ruled out.
     #[serde(skip)]
     pub(super) is_confirmed: bool,
 }
@@ -122,6 +124,7 @@ impl Store {
             log: None,
             lines: 0,
             swept_ms: 0,
+            has_excess: false,
         };
         let (mut store, mut copies) = (empty(), Vec::new());
         let mut reader = match File::open(path) {
@@ -147,6 +150,7 @@ impl Store {
             }
             if line == HEADER.as_bytes() {
                 copies.push(empty());
+                store.has_excess = true;
             } else if let Some(copy) = copies.last_mut() {
                 // Damage in an old copy must not lock the directory's own keys.
                 copy.apply(decode_line(&line).unwrap_or_default());
@@ -193,9 +197,20 @@ impl Store {
                 let age_ms = block_ms
                     .saturating_sub(record.created_ms)
                     .min(now_ms.abs_diff(record.created_ms));
+                self.has_excess |= age_ms > RETENTION_MS;
                 age_ms <= RETENTION_MS
             });
         }
+    }
+
+    /// Expires keys, and rewrites the log if that makes it shorter.
+    pub(super) fn compact(&mut self, now_ms: u64, block_ms: u64) -> io::Result<()> {
+        self.expire(now_ms, block_ms);
+        if self.has_excess {
+            self.log = None;
+            self.log = Some(self.rewrite()?);
+        }
+        Ok(())
     }
 
     /// Discounts a jump of the clock by `step_ms`, to `now_ms`, from the age of every key.
@@ -238,6 +253,7 @@ impl Store {
         text.extend(records.iter().map(|(key, record)| encode_line(&record.changes(key))));
         files::create_whole(&self.path, text.as_bytes())?;
         self.lines = records.len();
+        self.has_excess = false;
         files::private().append(true).open(&self.path)
     }
 
@@ -380,6 +396,8 @@ mod tests {
         assert!(survives(late, soon) && survives(soon, late) && !survives(late, late));
         store.skip_time(late - soon, late).unwrap();
         assert!(survives(late, late) && !survives(late + RETENTION_MS, late + RETENTION_MS));
+        store.compact(2 * late, 2 * late).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), HEADER);
     }
 
     #[test]
