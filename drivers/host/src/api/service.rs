@@ -415,7 +415,13 @@ impl Service {
                 Answer::of(&spawn_blocking(move || super::fill_blocks(frame, records)).await?)
             }
             ApiRequest::Submit => self.submit(None, parse_transaction(body)?, key, timeout).await?,
-            ApiRequest::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            ApiRequest::Transaction { id, wait } => {
+                if self.hub.outcome(id) == Outcome::Unknown {
+                    // Without the history, the transaction stays unknown.
+                    let _ = inclusion::recall(handle, &self.hub, id).await;
+                }
+                self.transaction(id, wait, timeout).await?
+            }
             ApiRequest::Cancel => Answer::of(&self.cancel(timeout).await?),
             ApiRequest::Say => {
                 let (room, words) = self.labeller.chat(parse(body)?).await?.into_message()?;
@@ -625,16 +631,12 @@ impl Service {
         wait: bool,
         timeout: Timeout<'_>,
     ) -> Result<Answer, RequestError> {
-        if self.hub.outcome(id) == Outcome::Unknown {
-            // Without the history, the transaction stays unknown.
-            let _ = inclusion::recall(&self.handle, &self.hub, id).await;
-        }
         let outcome = self.outcome(id, wait, timeout).await;
         if outcome == Outcome::Unknown {
             let message = if self.is_light {
                 "this light node does not know the transaction: ask a full node"
             } else {
-                "this node does not find the transaction in its blocks, but other nodes may hold it"
+                "this node does not find the transaction, but other nodes may hold it"
             };
             let error = RequestError::new(Code::NotFound, CauseCode::UNKNOWN_TRANSACTION, message);
             return Err(error.uncertain(Some(id)));

@@ -43,6 +43,10 @@ impl Service {
         match request {
             ApiRequest::Events(follow) => self.follow(follow, guest.hears_chat()).await,
             ApiRequest::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
+            // Searching the history is not throttled, and its results evict the owner's outcomes.
+            ApiRequest::Transaction { id, wait } if !self.is_relay => {
+                self.transaction(id, wait, timeout).await
+            }
             other => self.dispatch(reader, other, body, None, timeout).await,
         }
     }
