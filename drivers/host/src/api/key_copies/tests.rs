@@ -1,6 +1,5 @@
-#[cfg(unix)]
 use std::fs;
-
+#[cfg(unix)]
 use std::os::unix::fs::PermissionsExt as _;
 
 use bitcraps_api::key_copy::Deposit;
