@@ -90,6 +90,11 @@ impl ClientError {
     /// Returns whether a write that ended in this error can have had an effect.
     pub fn effect(&self) -> Effect {
         match self {
+            Self::Unreachable { source, .. }
+                if source.get_ref().is_some_and(|it| it.is::<AfterSubmission>()) =>
+            {
+                Effect::Unknown
+            }
             Self::Unreachable { .. } => Effect::None,
             Self::Refused(error) => error.effect(),
             Self::Broken(_) => Effect::Unknown,
@@ -97,16 +102,23 @@ impl ClientError {
     }
 
     /// Converts the error of a request for the outcome of `id` to an error of its submission.
-    fn after_submitting(self, id: &str) -> Self {
-        let open =
-            |reason| Self::Broken(format!("{reason}; transaction {id} may still take effect"));
-        match self {
-            Self::Refused(error) => error.uncertain(id.parse().ok()).into(),
-            Self::Unreachable { source, .. } => open(source.to_string()),
-            Self::Broken(reason) => open(reason),
+    fn after_submitting(mut self, id: &str) -> Self {
+        let open = |reason: String| format!("{reason}; transaction {id} may still take effect");
+        match &mut self {
+            Self::Refused(error) => *error = error.clone().uncertain(id.parse().ok()),
+            Self::Unreachable { source, .. } => {
+                *source = io::Error::new(source.kind(), AfterSubmission(open(source.to_string())));
+            }
+            Self::Broken(reason) => *reason = open(reason.clone()),
         }
+        self
     }
 }
+
+/// The source of a [`ClientError::Unreachable`] whose transaction has already been submitted.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct AfterSubmission(String);
 
 /// A stream of events; see [`Client::events`].
 pub struct Events {

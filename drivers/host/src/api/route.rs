@@ -61,7 +61,7 @@ impl ApiRequest {
         if !request.reads_chain() {
             return Self::route(method, target);
         }
-        Ok(match demand? {
+        Ok(match demand {
             demand if demand == Consistency::default() => request,
             demand => Self::Consistent(Box::new(request), demand),
         })

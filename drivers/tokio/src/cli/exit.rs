@@ -49,7 +49,7 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     if output.json && !error.is::<No>() {
         let failure = match error.downcast_ref() {
             Some(ClientError::Refused(failure)) => failure.clone(),
-            Some(ClientError::Broken(_)) => {
+            Some(other) if other.effect() != Effect::None => {
                 RequestError::new(api_code(code), cause(error), text).uncertain(None)
             }
             _ => RequestError::new(api_code(code), cause(error), text),

@@ -11,7 +11,7 @@ use crate::api::inclusion::{self, Search};
 use crate::api::{RequestError, ask, latest_account};
 use crate::runtime::Handle;
 
-/// What a full node's chain says about one of the node's own transactions.
+/// The inclusion status of one of a full node's own transactions.
 pub(super) enum Fate {
     /// It is in this block, with the table that it opened if that is known.
     Included(Height, Option<TableId>),

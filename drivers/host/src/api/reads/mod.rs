@@ -11,10 +11,9 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::BlockHash;
 
-use super::RequestError;
 use super::query_string::{numeric, parameters};
 
-/// What a read demands of the block that it shows. The default accepts the node's latest.
+/// The consistency level of a read. The default accepts the node's latest block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Consistency {
@@ -43,30 +42,26 @@ impl Consistency {
     }
 
     /// Splits a query string into its demand and its other parameters.
-    pub(super) fn split(query: &str) -> (Result<Self, RequestError>, String) {
+    pub(super) fn split(query: &str) -> (Self, String) {
         let is_own =
             |pair: &&str| parameters(pair).any(|(name, _)| name == "min_height" || name == "fresh");
         let (own, rest): (Vec<_>, Vec<_>) = query.split('&').partition(is_own);
         (Self::parse(&own.join("&")), rest.join("&"))
     }
 
-    fn parse(query: &str) -> Result<Self, RequestError> {
-        let (mut min_height, mut fresh) = (None, None);
+    /// Refuses nothing, because released nodes ignore both parameters. The strictest repeat wins.
+    fn parse(query: &str) -> Self {
+        let mut demand = Self::default();
         for (name, value) in parameters(query) {
-            let invalid =
-                |form| RequestError::invalid(format!("{name} must be {form}, not {value:?}"));
-            let is_repeated = if name == "fresh" {
-                // Released nodes ignore any value, such as a timestamp that defeats a cache.
-                fresh.replace(matches!(&*value.to_lowercase(), "" | "true" | "1" | "yes")).is_some()
+            if name == "fresh" {
+                demand.fresh |= matches!(&*value.to_lowercase(), "" | "true" | "1" | "yes");
+            } else if let Ok(height) = numeric(&value) {
+                demand.min_height = demand.min_height.max(Some(height));
             } else {
-                let height = numeric(&value).map_err(|_| invalid("a block height"))?;
-                min_height.replace(height).is_some()
-            };
-            if is_repeated {
-                return Err(RequestError::invalid(format!("{name} is given twice")));
+                tracing::warn!("a read's min_height is not a block height, and is ignored");
             }
         }
-        Ok(Self { min_height, fresh: fresh.unwrap_or(false) })
+        demand
     }
 }
 
@@ -137,10 +132,12 @@ mod tests {
     }
 
     #[test]
-    fn invalid_demand_is_refused() {
-        for query in ["fresh&fresh=false", "min_height", "min_height=-1"] {
-            assert_eq!(get(&format!("tables?{query}")), Err(400), "{query}");
+    fn malformed_or_repeated_demand_is_not_refused() {
+        for query in ["fresh=1798866557", "min_height", "min_height=-1"] {
+            assert_eq!(get(&format!("tables?{query}")), Ok(ApiRequest::Tables), "{query}");
         }
+        let strictest = Consistency { min_height: Some(7), fresh: true };
+        assert_eq!(Consistency::parse("fresh&fresh=false&min_height=7&min_height=2"), strictest);
     }
 
     /// A page of any origin may hold the token for events, and must not cause transactions.

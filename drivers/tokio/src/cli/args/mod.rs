@@ -56,7 +56,7 @@ pub(crate) struct Cli {
     pub(crate) global: Global,
     #[command(subcommand)]
     pub(crate) command: Command,
-    /// What the command demands of its reads, if it shows the chain's state once.
+    /// The consistency level of the command's reads, if it shows the chain's state once.
     #[arg(skip)]
     pub(crate) demand: Option<Consistency>,
 }
